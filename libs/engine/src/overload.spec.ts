@@ -118,6 +118,21 @@ describe('three times as many transactions as a node can finish', () => {
     expect((await world.clock.settled(engine.submit('open', { branches: ['hold'], by: 'local' }))).kind).toBe('done');
     await world.allFinal(['neighbour', 'news', 'open', 'patient'], 700_000);
   });
+
+  it('count as overload, so that refusals are cheap, also with a short deadline and beside an idle participant', async () => {
+    const { world, engine } = await aWarmNode();
+    load(world, engine, 200, 20_000, (gid) => saga(`other-${gid}`, 'shipping'));
+    load(world, engine, 60 * 20, 20_000, (gid) => under('flash-sale', twice(gid)));
+    await world.clock.advance(10_000);
+    const seen = [];
+    for (let left = 50; left > 0; left -= 1) {
+      await world.clock.advance(70);
+      seen.push(engine.admission?.isOverloaded);
+    }
+    expect(seen.filter(Boolean).length).toBeGreaterThan(25);
+    await world.clock.advance(15_000);
+    expect(engine.admission?.isOverloaded).toBe(false);
+  });
 });
 
 describe('a burst', () => {

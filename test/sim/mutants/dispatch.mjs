@@ -171,8 +171,8 @@ export const dispatchMutants = [
   {
     name: 'accepts more than fits into memory, and forgets it at rest',
     file: `${engine}/dispatch/gate.ts`,
-    original: 'isFull ? Math.max(1, refusedForMs) : refusedForMs',
-    mutated: 'refusedForMs',
+    original: 'this.isFull ? Math.max(1, refusedForMs) : refusedForMs',
+    mutated: 'false ? 1 : refusedForMs',
     suite: `${engine}/overload.spec.ts`,
   },
   {
@@ -185,8 +185,43 @@ export const dispatchMutants = [
   {
     name: 'keeps the line as long as a burst has made it',
     file: `${engine}/dispatch/line.ts`,
-    original: ' else if (wait > LIMITS.long) this.limits[rank] = LIMITS.overload;',
+    original: ' else if (!isCalm || isFull) this.limits[rank] = LIMITS.overload;',
     mutated: '',
+    suite: `${engine}/overload.spec.ts`,
+  },
+  {
+    name: 'keeps the line as long as memory permits',
+    file: `${engine}/dispatch/line.ts`,
+    original: '!isCalm || isFull',
+    mutated: '!isCalm',
+    suite: `${engine}/dispatch/line.spec.ts`,
+  },
+  {
+    name: 'keeps the line shorter than a flush takes',
+    file: `${engine}/dispatch/line.ts`,
+    original: 'ENOUGH.flushes * this.flushMs',
+    mutated: '0',
+    suite: `${engine}/dispatch/line.spec.ts`,
+  },
+  {
+    name: 'takes the short line of an overload for its end',
+    file: `${engine}/dispatch/line.ts`,
+    original: 'wait <= SHORT && isCalm',
+    mutated: 'wait <= SHORT',
+    suite: `${engine}/dispatch/line.spec.ts`,
+  },
+  {
+    name: 'refuses bursts after an overload although the participant is idle',
+    file: `${engine}/dispatch/line.ts`,
+    original: 'if (hasSlack) this.refusedAtMs.fill(NEVER);',
+    mutated: '',
+    suite: `${engine}/dispatch/line.spec.ts`,
+  },
+  {
+    name: 'overlooks an overload of transactions with a short deadline',
+    file: `${engine}/commands/admission.ts`,
+    original: 'this.lastRefused = [callees, deadlineMs];',
+    mutated: 'this.lastRefused = [[], 30_000];',
     suite: `${engine}/overload.spec.ts`,
   },
   {

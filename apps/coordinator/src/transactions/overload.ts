@@ -1,6 +1,7 @@
 /**
  * Refuses begins while the node is overloaded (docs/design.md#admission). A refusal must cost much less than a transaction, or the node could
- * not finish what it has accepted. So these requests are answered before Fastify parses them and Nest handles them.
+ * not finish what it has accepted. So these requests are answered before Fastify parses them and Nest handles them. Even so,
+ * one costs a fifth of a saga, so a node that lacks CPU time answers them after its other work.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Engine } from '@assent/engine';
@@ -8,10 +9,12 @@ import { isLegalId } from '@assent/protocol';
 import type { FastifyInstance, RequestPayload } from 'fastify';
 import { ApiError } from '../rest/errors.js';
 import type { EngineHandle } from '../rest/handles.js';
+import { SpareTime } from '../rest/http/spare-time.js';
 import { type BeginBody, DEFAULT_POLICIES } from './begin.js';
 
 /** Adds the hook after those of access control, because only an admitted caller may learn whether a gid exists. */
 export function refuseOverload(server: FastifyInstance, handle: EngineHandle): void {
+  const spareTime = new SpareTime();
   server.addHook('preParsing', (request, reply, payload, done) => {
     const engine = handle.current;
     const isBegin = request.method === 'POST' && request.routeOptions.url === '/v1/transactions';
@@ -20,7 +23,9 @@ export function refuseOverload(server: FastifyInstance, handle: EngineHandle): v
       const refusal = await refusalOf(() => bodyOf(request.raw, payload), engine).catch(() => null);
       if (refusal === null) return done();
       void reply.hijack();
-      reply.raw.writeHead(429, { ...(reply.getHeaders() as Response['headers']), ...refusal.headers }).end(refusal.text);
+      const headers = Object.assign(reply.getHeaders(), refusal.headers);
+      const { raw } = reply;
+      spareTime.run(() => raw.writeHead(429, headers as Response['headers']).end(refusal.text));
     };
     // The body has usually come with the headers, and Node reads it when they are processed.
     setImmediate(() => void refuse());

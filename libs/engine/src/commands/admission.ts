@@ -21,8 +21,6 @@ export interface AdmissionPorts {
 
 /** A transaction has two or three flushes, so each may take this share of the time until the deadline. */
 const FLUSH_SHARE = 0.1;
-/** That of the policy `standard`. */
-const USUAL_DEADLINE_MS = 30_000;
 const RETRY_AFTER_MS = 1_000;
 const FULL: Refusal = { detail: 'This node has reached its transaction limit.', retryAfterMs: RETRY_AFTER_MS };
 const TOO_LATE = 'This node has so much to do that the transaction might miss its deadline. Nothing was stored.';
@@ -32,24 +30,24 @@ const MAX_GIDS = 500;
 export class Admission {
   /** Begins that were refused. */
   refused = 0;
+  /** What the last refused begin would have called, and its deadline. */
+  private lastRefused: Parameters<Admission['refusalOf']> | null = null;
   /** The next query for rows, while another one is running. */
   private next: { readonly gids: string[]; readonly rows: Promise<ReadonlyMap<string, StoredTransaction>> } | null = null;
   private running: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly ports: AdmissionPorts) {}
 
-  /** True while most new transactions are refused, because memory is full or every participant has too much to do. */
+  /** True while a begin like the last refused one would be refused again. */
   get isOverloaded(): boolean {
-    return this.refusalOf([], USUAL_DEADLINE_MS) !== null;
+    return this.lastRefused !== null && this.refusalOf(...this.lastRefused) !== null;
   }
 
   /** Why a new transaction would be refused now that is to call these participants first; `null`: it would be accepted. */
   refusalOf(callees: readonly Endpoint[], deadlineMs: number | null): Refusal | null {
-    const { driver, writer, options, dispatch } = this.ports;
-    if (driver.activeTransactions.room === 0 || writer.queueRows >= options.maxQueueRows) return FULL;
-    if (deadlineMs === null) return null;
-    const waitMs = Math.max(writer.waitMs - deadlineMs * FLUSH_SHARE, dispatch.refusesForMs(callees, deadlineMs));
-    return waitMs <= 0 ? null : { detail: TOO_LATE, retryAfterMs: Math.max(RETRY_AFTER_MS, waitMs) };
+    const refusal = this.judge(callees, deadlineMs);
+    if (refusal !== null) this.lastRefused = [callees, deadlineMs];
+    return refusal;
   }
 
   /**
@@ -78,6 +76,14 @@ export class Admission {
     const { gids, rows } = this.next;
     gids.push(gid);
     return (await rows).get(gid) ?? null;
+  }
+
+  private judge(callees: readonly Endpoint[], deadlineMs: number | null): Refusal | null {
+    const { driver, writer, options, dispatch } = this.ports;
+    if (driver.activeTransactions.room === 0 || writer.queueRows >= options.maxQueueRows) return FULL;
+    if (deadlineMs === null) return null;
+    const waitMs = Math.max(writer.waitMs - deadlineMs * FLUSH_SHARE, dispatch.refusesForMs(callees, deadlineMs));
+    return waitMs <= 0 ? null : { detail: TOO_LATE, retryAfterMs: Math.max(RETRY_AFTER_MS, waitMs) };
   }
 
   private query(): NonNullable<typeof this.next> {

@@ -205,10 +205,10 @@ export class Gate<Waiting> {
     return this.unanswered(lane, outcome as Outcome & { readonly kind: 'unknown' }, startedAtMs);
   }
 
-  /** To be called periodically, with monotonic time. */
-  measure(nowMs: number): void {
+  /** To be called periodically, with monotonic time. `flushMs`: the duration of a flush. */
+  measure(nowMs: number, flushMs: number): void {
     if (this.operatorPause !== null || this.breaker.isOpen) this.line.rest(nowMs);
-    else this.line.measure(nowMs, this.behindLine);
+    else this.line.measure(nowMs, { behind: this.behindLine, isFull: this.isFull, flushMs });
   }
 
   /** How long a new transaction would wait for its first call; 0: not at all, or unknown. */
@@ -223,8 +223,7 @@ export class Gate<Waiting> {
   refusesForMs(patienceMs: number, endpoint?: Endpoint): number {
     if (endpoint !== undefined && this.lanes.normal.get(contractOf(endpoint))?.hasFreePlaces === true) return 0;
     const refusedForMs = this.line.refusedForMs(patienceMs, this.behindLine);
-    const isFull = patienceMs < LONGEST_PATIENCE_MS && this.behindLine > 0 && this.limits.isCrowded();
-    return isFull ? Math.max(1, refusedForMs) : refusedForMs;
+    return patienceMs < LONGEST_PATIENCE_MS && this.isFull ? Math.max(1, refusedForMs) : refusedForMs;
   }
 
   /** Closes the breaker by an operator's order. Waiting calls are then sent gradually. */
@@ -242,6 +241,10 @@ export class Gate<Waiting> {
     if (this.operatorPause === null) return;
     this.operatorPause = null;
     this.resumeCalls();
+  }
+
+  private get isFull(): boolean {
+    return this.behindLine > 0 && this.limits.isCrowded();
   }
 
   /** The next transaction that may continue, among those whose calls end branches or among the others. Takes the contracts in turn. */

@@ -4,7 +4,7 @@
  * they go first, because their deadlines are older. So the length of the line divided by its speed is the wait of a new transaction.
  *
  * As in CoDel (RFC 8289), a long line alone is no overload: a burst that can be served in time passes. If the line stays long, transactions
- * are refused until it is shorter.
+ * are refused until it is just long enough to keep the participant busy: a longer one would finish no more, and cost time and memory.
  */
 
 /**
@@ -15,6 +15,11 @@ const LIMITS = { burst: 1, long: 1 / 6, overload: 0.1 };
 const BURST = 0.08;
 /** Below this share the line is short, and the next burst may begin. */
 const SHORT = 0.02;
+/** In an overload, so many waiting calls keep the participant busy, or those of so many flushes: the next ones must be stored first. */
+const ENOUGH = { calls: 64, flushes: 2 };
+/** An overload has ended when nothing was refused for so long, or when the participant serves less than this share of what it can. */
+const CALM_MS = 2_000;
+const SLACK = 0.5;
 /** Transactions with later deadlines are served later. Their line is therefore counted separately, by powers of two of about a second. */
 const RANKS = 10;
 const RANK_MS = 1_024;
@@ -28,23 +33,36 @@ const STANDSTILL_MS = 1_000;
 const COLD_CALLS = 5_000;
 const COLD_MS = 30_000;
 const FASTER_BY = 5;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+/** What a line must know of its node. */
+export interface Surroundings {
+  /** Further calls that wait until they may join the line. */
+  readonly behind: number;
+  /** Memory has no room for a longer line. */
+  readonly isFull: boolean;
+  /** The duration of a flush. */
+  readonly flushMs: number;
+}
 
 export class Line {
   /** By rank. */
   private readonly waiting = Array.from({ length: RANKS }, () => 0);
-  /** By rank: when the line was last short, the present limit, and the time until the deadline of the latest new transaction. */
+  /** By rank: when it was last short and last refused, its limit, and the time until the deadline of the latest new transaction. */
   private readonly shortAtMs = Array.from({ length: RANKS }, () => 0);
+  private readonly refusedAtMs = Array.from({ length: RANKS }, () => NEVER);
   private readonly limits = Array.from({ length: RANKS }, () => LIMITS.burst);
   private readonly patiencesMs = Array.from({ length: RANKS }, (_, rank) => RANK_MS * 2 ** rank);
   private length = 0;
   /** Calls that have left the line since `sinceMs`, and ever. */
   private served = 0;
   private servedTotal = 0;
-  private servedAtMs = Number.NEGATIVE_INFINITY;
+  private servedAtMs = NEVER;
   /** When it was first seen to serve a call; 0: it was not. */
   private firstAtMs = 0;
   private sinceMs = 0;
   private measuredAtMs = 0;
+  private flushMs = 0;
   private wasEmpty = true;
   private isStill = false;
   /** Calls per millisecond; 0: unknown. */
@@ -64,14 +82,17 @@ export class Line {
     this.servedTotal += 1;
   }
 
-  /** To be called periodically, with monotonic time. `behind`: further calls that wait until they may join the line. */
-  measure(nowMs: number, behind: number): void {
+  /** To be called periodically, with monotonic time. */
+  measure(nowMs: number, surroundings: Surroundings): void {
     const elapsedMs = nowMs - this.sinceMs;
     this.measuredAtMs = nowMs;
+    this.flushMs = surroundings.flushMs;
     if (this.served > 0) {
       this.servedAtMs = nowMs;
       if (this.firstAtMs === 0) this.firstAtMs = nowMs;
     }
+    const hasSlack = this.length === 0 && this.wasEmpty && this.served < SLACK * this.perMs * elapsedMs;
+    if (hasSlack) this.refusedAtMs.fill(NEVER);
     // Only a line that was never empty shows how fast the participant is.
     if (this.length === 0 || this.wasEmpty) this.restart(nowMs);
     else if (this.served > 0) {
@@ -81,7 +102,7 @@ export class Line {
       this.restart(nowMs);
     } else if (elapsedMs > STANDSTILL_MS) this.isStill = true;
     this.wasEmpty = this.length === 0;
-    for (let rank = 0; rank < RANKS; rank += 1) this.limit(rank, this.waitMs(behind, rank) / this.patiencesMs[rank]!);
+    for (let rank = 0; rank < RANKS; rank += 1) this.limit(rank, surroundings);
   }
 
   /** The participant is not called, for another reason than its load. */
@@ -111,18 +132,24 @@ export class Line {
     const rank = rankOf(patienceMs);
     this.patiencesMs[rank] = patienceMs;
     const waitMs = this.waitMs(behind, rank);
-    return waitMs <= patienceMs * this.limits[rank]! ? 0 : waitMs - patienceMs * LIMITS.overload;
+    const limit = this.limits[rank]!;
+    const enoughMs = Math.min(patienceMs * LIMITS.overload, Math.max(ENOUGH.calls / this.perMs, ENOUGH.flushes * this.flushMs));
+    if (waitMs <= (limit === LIMITS.overload ? enoughMs : patienceMs * limit)) return 0;
+    this.refusedAtMs[rank] = this.measuredAtMs;
+    return waitMs - enoughMs;
   }
 
-  /** Adapts the limit of a rank. `wait`: as a share of the time until the deadline. */
-  private limit(rank: number, wait: number): void {
+  /** Adapts the limit of a rank. */
+  private limit(rank: number, { behind, isFull }: Surroundings): void {
+    const wait = this.waitMs(behind, rank) / this.patiencesMs[rank]!;
     const longForMs = this.measuredAtMs - this.shortAtMs[rank]!;
-    if (wait <= SHORT) {
+    const isCalm = this.measuredAtMs - this.refusedAtMs[rank]! > CALM_MS;
+    if (wait <= SHORT && isCalm) {
       this.shortAtMs[rank] = this.measuredAtMs;
       this.limits[rank] = LIMITS.burst;
     } else if (this.limits[rank] === LIMITS.burst) {
       if (longForMs > this.patiencesMs[rank]! * BURST) this.limits[rank] = LIMITS.long;
-    } else if (wait > LIMITS.long) this.limits[rank] = LIMITS.overload;
+    } else if (!isCalm || isFull) this.limits[rank] = LIMITS.overload;
   }
 
   private restart(nowMs: number): void {
