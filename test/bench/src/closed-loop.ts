@@ -40,6 +40,19 @@ export async function closedLoop(inFlight: number, durationMs: number, work: () 
   };
 }
 
+/** Two kinds of work in turn, so that a machine that drifts slows both. Returns the pairs of rounds. */
+export async function inTurn(
+  inFlight: number,
+  { rounds, roundMs }: { readonly rounds: number; readonly roundMs: number },
+  [first, second]: readonly [() => Promise<void>, () => Promise<void>],
+): Promise<readonly (readonly [Measured, Measured])[]> {
+  const pairs: [Measured, Measured][] = [];
+  for (let round = 0; round < rounds; round += 1) {
+    pairs.push([await closedLoop(inFlight, roundMs, first), await closedLoop(inFlight, roundMs, second)]);
+  }
+  return pairs;
+}
+
 /** Does `work` so many times, `inFlight` at a time. A throw counts as a failure, and as done. */
 export async function repeat(
   inFlight: number,

@@ -4,7 +4,7 @@
  */
 import mysql from 'mysql2/promise';
 import { median } from '../../support/quantiles.js';
-import { closedLoop, type Measured } from './closed-loop.js';
+import { closedLoop, inTurn, type Measured } from './closed-loop.js';
 import { directWork, transactionWork, twoStepSaga, type Work, withPool } from './load/index.js';
 
 export interface Targets {
@@ -58,14 +58,14 @@ export async function measureAgainstDirect(
 ): Promise<Omit<SagaFigures, 'inFlight'>> {
   await closedLoop(inFlight, Math.min(warmUpMs, DIRECT_WARM_UP_MS), works.direct);
   await closedLoop(inFlight, warmUpMs, works.through);
-  const directs: Measured[] = [];
-  const throughs: Measured[] = [];
-  for (let round = 0; round < rounds; round += 1) {
-    directs.push(await closedLoop(inFlight, durationMs, works.direct));
-    throughs.push(await closedLoop(inFlight, durationMs, works.through));
-  }
-  const ratios = throughs.map((through, round) => through.perSecond / (directs[round] as Measured).perSecond);
-  return { direct: middle(directs), saga: middle(throughs), ratio: median(ratios), ratios };
+  const pairs = await inTurn(inFlight, { rounds, roundMs: durationMs }, [works.direct, works.through]);
+  const ratios = pairs.map(([direct, through]) => through.perSecond / direct.perSecond);
+  return {
+    direct: middle(pairs.map(([direct]) => direct)),
+    saga: middle(pairs.map(([, through]) => through)),
+    ratio: median(ratios),
+    ratios,
+  };
 }
 
 /** Latency at one in flight, against direct calls plus two single-row commits, after a warm-up at 64. */

@@ -24,6 +24,11 @@ export interface Settings {
   readonly orphans: number;
 }
 
+/** The same time in more rounds, for comparisons of two servers: the speed of a machine changes within seconds. */
+export function shortRounds({ rounds, roundMs }: Settings): Pick<Settings, 'rounds' | 'roundMs'> {
+  return { rounds: rounds * 5, roundMs: roundMs / 5 };
+}
+
 const levels = [1, 16, 64, 128];
 
 export const fullSettings: Settings = {

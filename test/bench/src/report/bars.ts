@@ -49,6 +49,13 @@ const coordinatorBars: readonly Bar[] = [
     show: ratio,
   },
   {
+    what: 'sagas a second at one in flight, against the server of --target',
+    wanted: '≥ 1.5',
+    figures: ['target.1.assent_against_it'],
+    isMet: atLeast(1.5),
+    show: ratio,
+  },
+  {
     what: '2-branch TCC driven by the coordinator (4 calls), against the saga (2 calls)',
     wanted: '≥ 0.6',
     figures: ['tcc.ratio'],
@@ -114,7 +121,7 @@ const coordinatorBars: readonly Bar[] = [
   ...['participants', 'coordinator'].map(
     (limit): Bar => ({
       what: `begins at three times the capacity of the ${limit}: commits against capacity, p99 and aborts of the accepted, p50 ten seconds later`,
-      wanted: '≥ 0.9, ≤ 0.25 of the deadline, ≤ 1 %, ≤ 1.25 of before',
+      wanted: '≥ 0.9, ≤ 0.25 of the deadline, ≤ 1 %, ≤ 1.25 of a spared node',
       figures: ['committed_ratio', 'p99_of_deadline', 'aborted_share', 'p50_after_ratio'].map((part) => `overload.${limit}.${part}`),
       isMet: ([committed, p99, aborted, after]) => committed! >= 0.9 && p99! <= 0.25 && aborted! <= 0.01 && after! <= 1.25,
       show: ([committed, p99, aborted, after]) =>

@@ -41,6 +41,14 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
       row('the same with units for a tenth of the orders', 'checkout.rush.*.speed_ratio'),
     ];
   },
+  overload: (shown) =>
+    Object.entries({
+      committed_ratio: 'transactions committed, against the capacity',
+      aborted_share: 'share of the accepted that were aborted',
+      p99_of_deadline: 'p99 of the accepted, against their deadline',
+      answered_share: 'share of the begins that the client could send',
+      p50_after_ratio: 'median time ten seconds later, against a node without that load',
+    }).map(([part, title]) => [title, ...['participants', 'coordinator'].map((limit) => shown(`overload.${limit}.${part}`, 2))]),
   console: (shown) => [
     ['95 % of the requests of its first screen, ms', shown('console.server.now_p95_ms')],
     ['first paint with an empty cache, ms', shown('console.first_paint_ms')],

@@ -1,14 +1,16 @@
 /**
  * Three times as many transactions as can be finished, for two minutes, as on the first day of a sale: first because the participants need time, then because
  * of the coordinator itself, which has a processor core of its own then. The database tells what has become of the transactions that were accepted.
+ * Afterwards the node is compared with a second one that was spared the load.
  */
 import type mysql from 'mysql2/promise';
-import { request } from 'undici';
+import { Pool, request } from 'undici';
 import { openLoop } from '../../../support/open-loop.js';
 import { quantile } from '../../../support/quantiles.js';
-import { closedLoop, repeat } from '../closed-loop.js';
+import { closedLoop, inTurn, repeat } from '../closed-loop.js';
 import { withOwnCore } from '../cores.js';
 import { transactionWork, twoStepSaga, unwatched, withPool } from '../load/index.js';
+import { shortRounds } from '../settings.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const FACTOR = 3;
@@ -17,6 +19,8 @@ const anOrder = unwatched(twoStepSaga);
 const SERVICE_MS = 200;
 /** Rounds that the load lasts. */
 const ROUNDS = { full: 30, quick: 4 };
+/** Rounds in which the capacity is measured, before and after it. */
+const CAPACITY_ROUNDS = { full: 6, quick: 1 };
 /** Transactions until a coordinator is as fast as it gets. */
 const WARM_UP = { full: 10_000, quick: 100 };
 const CONNECTIONS = 512;
@@ -34,19 +38,23 @@ export const overload: Scenario = {
     const { url, connection } = await ground.database();
     const participant = await ground.scriptedParticipant();
     const { baseUrl, process } = await ground.coordinator(url, { noop: participant.baseUrl });
+    const spared = await ground.coordinator((await ground.database()).url, { noop: participant.baseUrl });
+    const sparedPool = new Pool(spared.baseUrl, { connections: CONNECTIONS });
+    ground.started({ stop: () => sparedPool.destroy() });
     await withPool(baseUrl, CONNECTIONS, async (pool) => {
       const work = transactionWork(pool, twoStepSaga);
-      await repeat(FULL_LOAD, settings.isQuick ? WARM_UP.quick : WARM_UP.full, work);
+      const sparedWork = transactionWork(sparedPool, twoStepSaga);
+      for (const one of [sparedWork, work]) await repeat(FULL_LOAD, settings.isQuick ? WARM_UP.quick : WARM_UP.full, one);
       const begin = async () => {
         const { statusCode, body } = await pool.request(anOrder);
         await body.dump();
         if (statusCode !== 202 && statusCode !== 429) throw new Error(`answered ${statusCode}`);
       };
-      const load = { baseUrl, connection, work, begin };
+      const load = { baseUrl, connection, work, sparedWork, begin };
       await participant.behave({ status: 204, delayMs: SERVICE_MS });
       await measure(bench, 'overload.participants', load);
       await participant.behave({ status: 204, delayMs: 0 });
-      await withOwnCore(process.pid as number, () => measure(bench, 'overload.coordinator', load));
+      await withOwnCore([process, spared.process], () => measure(bench, 'overload.coordinator', load));
     });
   },
 };
@@ -56,12 +64,15 @@ interface Load {
   readonly connection: mysql.Connection;
   /** One transaction from its begin to its end. */
   readonly work: () => Promise<void>;
+  /** The same at the node that is not overloaded. */
+  readonly sparedWork: () => Promise<void>;
   /** One begin, which may be refused. */
   readonly begin: () => Promise<void>;
 }
 
-async function measure({ settings, figures, say }: Bench, name: string, { baseUrl, connection, work, begin }: Load): Promise<void> {
-  const capacity = () => closedLoop(FULL_LOAD, settings.roundMs * 2, work);
+async function measure({ settings, figures, say }: Bench, name: string, load: Load): Promise<void> {
+  const { baseUrl, connection, work, sparedWork, begin } = load;
+  const capacity = () => closedLoop(FULL_LOAD, settings.roundMs * (settings.isQuick ? CAPACITY_ROUNDS.quick : CAPACITY_ROUNDS.full), work);
   await closedLoop(FULL_LOAD, settings.warmUpMs, work);
   const before = await capacity();
   const durationMs = settings.roundMs * (settings.isQuick ? ROUNDS.quick : ROUNDS.full);
@@ -72,7 +83,8 @@ async function measure({ settings, figures, say }: Bench, name: string, { baseUr
   const answers = await openLoop({ ratePerSecond, durationMs, maxOutstanding: MAX_OUTSTANDING, patienceMs: DEADLINE_MS }, begin);
   const untilMs = await databaseTime(connection);
   const metricsMs = await endProbe();
-  await pause(RECOVERY_MS);
+  await Promise.all([pause(RECOVERY_MS), closedLoop(FULL_LOAD, RECOVERY_MS / 2, sparedWork)]);
+  const recovered = await inTurn(FULL_LOAD, shortRounds(settings), [work, sparedWork]);
   const after = await capacity();
   const ended = await outcomes(connection, fromMs, untilMs);
   figures.add(`${name}.capacity_per_s`, 'per second', [before.perSecond, after.perSecond]);
@@ -83,8 +95,13 @@ async function measure({ settings, figures, say }: Bench, name: string, { baseUr
   figures.add(`${name}.answer_p50_ms`, 'ms', answers.p50Ms);
   figures.add(`${name}.answer_p99_ms`, 'ms', answers.p99Ms);
   figures.add(`${name}.unanswered`, 'count', answers.shed + answers.failures);
+  figures.add(`${name}.answered_share`, 'ratio', answers.completed / answers.offered);
   figures.add(`${name}.metrics_max_ms`, 'ms', metricsMs);
-  figures.add(`${name}.p50_after_ratio`, 'ratio', after.p50Ms / before.p50Ms);
+  figures.add(
+    `${name}.p50_after_ratio`,
+    'ratio',
+    recovered.map(([loaded, spared]) => loaded.p50Ms / spared.p50Ms),
+  );
 }
 
 interface Outcomes {
