@@ -1,5 +1,6 @@
 /** The errors of failed requests. If a wait for a transaction times out, the client throws none, but returns the present state. */
 import { networkProblem } from '@assent/protocol';
+import { NoFreeConnection } from './request-queue.js';
 import type { TransactionResult } from './transaction-result.js';
 
 /** Base class of the errors below. Wrong use of the client throws other errors, such as `OutsideTransaction` and `RepeatableWorkError`. */
@@ -29,8 +30,9 @@ export class AssentUnavailableError extends AssentError {
 /** Why there was no answer, such as `: connect ECONNREFUSED 127.0.0.1:4100`. Other codes say enough. */
 function reasonFor(code: string, noAnswer: unknown): string {
   if (code === 'bad_answer') return ': another server has answered. Check baseUrl';
-  if (code !== 'connect_failed' && code !== 'reset') return '';
-  const reason = networkProblem((noAnswer as Error | undefined)?.cause);
+  const cause = (noAnswer as Error | undefined)?.cause;
+  if (code !== 'connect_failed' && code !== 'reset' && !(cause instanceof NoFreeConnection)) return '';
+  const reason = networkProblem(cause);
   return reason === '' ? '' : `: ${reason}`;
 }
 

@@ -2,6 +2,7 @@
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import { header, quoteUnsafeNumbers, writeFiniteJson } from '@assent/protocol';
 import { Pool } from 'undici';
+import { NoFreeConnection, RequestQueue } from './request-queue.js';
 
 /** `body`: parsed JSON, or `null`. A number that JavaScript cannot represent (9007199254740993) is a string of the same digits. */
 export interface HttpAnswer {
@@ -47,10 +48,15 @@ const jitter = 0.2;
 const connectTimeoutMs = 2_000;
 /** Time to connect to an address of a name before the next one is tried. Node's default of 250 ms is too short for slow lines. */
 const addressTimeoutMs = connectTimeoutMs / 2;
+const beginPath = '/v1/transactions';
 const connectFailures = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'UND_ERR_CONNECT_TIMEOUT']);
 
 export class HttpChannel implements Channel {
   private pool: Pool;
+  private readonly queue: RequestQueue;
+  /** One error for all requests that have found no connection, because in an overload there are thousands in a second. */
+  private readonly unsent: NoAnswer;
+  private closing: Promise<void> | null = null;
   private renewAtMs = 0;
   private readonly origin: string;
   private readonly prefix: string;
@@ -60,7 +66,7 @@ export class HttpChannel implements Channel {
   /** `connections`: limit of concurrent requests. `key`: API key or token. `lifeMs`: maximum age of a connection. */
   constructor(
     baseUrl: string,
-    private readonly connections: number,
+    connections: number,
     key?: string,
     private readonly lifeMs = maxAgeMs,
   ) {
@@ -68,13 +74,19 @@ export class HttpChannel implements Channel {
     const url = new URL(baseUrl);
     this.prefix = url.pathname.replace(/\/+$/, '');
     this.origin = url.origin;
+    this.queue = new RequestQueue(connections);
+    this.unsent = new NoAnswer('timeout', { cause: new NoFreeConnection(connections) });
     this.pool = this.open();
   }
 
   async send(request: HttpRequest): Promise<HttpAnswer> {
     const body = writeFiniteJson(request.body) ?? null;
+    if (this.closing !== null) throw new NoAnswer('closed');
+    const kind = request.method === 'POST' && request.path === beginPath ? 'begin' : 'other';
+    const leftMs = await this.queue.take(kind, request.timeoutMs);
+    if (leftMs === null) throw this.unsent;
     const deadline = new AbortController();
-    const timer = setTimeout(() => deadline.abort(), request.timeoutMs);
+    const timer = setTimeout(() => deadline.abort(), leftMs);
     try {
       return await this.exchange(request, body, deadline.signal);
     } catch (cause) {
@@ -82,24 +94,26 @@ export class HttpChannel implements Channel {
       throw new NoAnswer(deadline.signal.aborted ? 'timeout' : codeOf(cause), { cause });
     } finally {
       clearTimeout(timer);
+      this.queue.release();
     }
   }
 
-  /** Waits for requests in flight, which have their own time limits. */
+  /** Waits for requests that are in flight or queued, which have their own time limits. */
   close(): Promise<void> {
-    return this.pool.close();
+    this.closing ??= this.queue.idle().then(() => this.pool.close());
+    return this.closing;
   }
 
   private open(): Pool {
     this.renewAtMs = performance.now() + this.lifeMs * (1 - jitter * Math.random());
-    const { connections } = this;
+    const { connections } = this.queue;
     const connect = { timeout: connectTimeoutMs, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: addressTimeoutMs };
     return new Pool(this.origin, { connections, pipelining: 1, connect });
   }
 
   /** Replaces the pool after its maximum age. Requests in flight finish on their old connections. */
   private currentPool(): Pool {
-    if (performance.now() < this.renewAtMs || this.pool.closed) return this.pool;
+    if (performance.now() < this.renewAtMs) return this.pool;
     void this.pool.close();
     this.pool = this.open();
     return this.pool;
