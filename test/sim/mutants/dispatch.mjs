@@ -213,7 +213,7 @@ export const dispatchMutants = [
   {
     name: 'refuses bursts after an overload although the participant is idle',
     file: `${engine}/dispatch/line.ts`,
-    original: 'if (hasSlack) this.refusedAtMs.fill(NEVER);',
+    original: 'if (this.slackMs >= SLACK.forMs) this.refusedAtMs.fill(NEVER);',
     mutated: '',
     suite: `${engine}/dispatch/line.spec.ts`,
   },

@@ -54,16 +54,19 @@ describe('in a lasting overload the line', () => {
     expect(longestWaitMs).toBeLessThan(limitMs);
   });
 
-  it('stays short while refused clients wait for a second', () => {
+  it.each([
+    ['while refused clients wait for a second', SERVED_PER_MS, 1_500],
+    ['after a short pause', 0, 400],
+  ])('stays short %s', (_name, perMs, forMs) => {
     const node = anOverloadedNode();
-    node.load(SERVED_PER_MS, 1_500);
+    node.load(perMs, forMs);
     expect(node.load(3 * SERVED_PER_MS, 1_000).longestWaitMs).toBeLessThan(100);
   });
 });
 
 describe('after an overload a burst passes again', () => {
   it.each([
-    ['soon if the participant has little to do', 0, 400],
+    ['soon if the participant has little to do', 0, 800],
     ['once nothing was refused for a while', SERVED_PER_MS, 2_500],
   ])('%s', (_name, perMs, forMs) => {
     const node = anOverloadedNode();

@@ -17,9 +17,10 @@ const BURST = 0.08;
 const SHORT = 0.02;
 /** In an overload, so many waiting calls keep the participant busy, or those of so many flushes: the next ones must be stored first. */
 const ENOUGH = { calls: 64, flushes: 2 };
-/** An overload has ended when nothing was refused for so long, or when the participant serves less than this share of what it can. */
+/** An overload has ended when nothing was refused for so long. */
 const CALM_MS = 2_000;
-const SLACK = 0.5;
+/** It has also ended when the participant serves less than this share of what it can, for longer than a pause of node or database takes. */
+const SLACK = { share: 0.5, forMs: 500 };
 /** Transactions with later deadlines are served later. Their line is therefore counted separately, by powers of two of about a second. */
 const RANKS = 10;
 const RANK_MS = 1_024;
@@ -63,6 +64,8 @@ export class Line {
   private sinceMs = 0;
   private measuredAtMs = 0;
   private flushMs = 0;
+  /** For how long the participant has had little to do. */
+  private slackMs = 0;
   private wasEmpty = true;
   private isStill = false;
   /** Calls per millisecond; 0: unknown. */
@@ -91,8 +94,9 @@ export class Line {
       this.servedAtMs = nowMs;
       if (this.firstAtMs === 0) this.firstAtMs = nowMs;
     }
-    const hasSlack = this.length === 0 && this.wasEmpty && this.served < SLACK * this.perMs * elapsedMs;
-    if (hasSlack) this.refusedAtMs.fill(NEVER);
+    const hasSlack = this.length === 0 && this.wasEmpty && this.served < SLACK.share * this.perMs * elapsedMs;
+    this.slackMs = hasSlack ? this.slackMs + elapsedMs : 0;
+    if (this.slackMs >= SLACK.forMs) this.refusedAtMs.fill(NEVER);
     // Only a line that was never empty shows how fast the participant is.
     if (this.length === 0 || this.wasEmpty) this.restart(nowMs);
     else if (this.served > 0) {

@@ -1,7 +1,7 @@
 import { SpareTime } from './spare-time.js';
 
 describe('Work that may wait', () => {
-  let idleMs: number;
+  let cpuMs: number;
   let done: number[];
   let spareTime: SpareTime;
   let count: number;
@@ -11,40 +11,49 @@ describe('Work that may wait', () => {
       spareTime.run(() => done.push(number));
     }
   };
+  /** The process uses this share of a core for so long. */
+  const use = (share: number, forMs: number) => {
+    for (let left = forMs; left > 0; left -= 1) {
+      cpuMs += share;
+      jest.advanceTimersByTime(1);
+    }
+  };
 
   beforeEach(() => {
     jest.useFakeTimers();
-    [idleMs, done, count] = [60_000, [], 0];
-    spareTime = new SpareTime({ nowMs: () => Date.now(), idleMs: () => idleMs });
+    [cpuMs, done, count] = [0, [], 0];
+    spareTime = new SpareTime({ wallMs: () => Date.now(), cpuMs: () => cpuMs });
   });
   afterEach(() => jest.useRealTimers());
 
-  it('is done at once by a process that is idle for half of its time', () => {
-    for (let round = 0; round < 100; round += 1) {
-      add(400);
+  it('is done at once by a process that uses half a core', () => {
+    for (let round = 0; round < 20; round += 1) {
+      use(0.5, 100);
+      add(1_000);
       expect(done).toHaveLength(count);
-      idleMs += 50;
     }
   });
 
-  it('is done slowly and in order by a busy process, however long that was idle before', () => {
-    add(900);
-    const atOnce = done.length;
-    jest.advanceTimersByTime(200);
-    expect([Math.round(atOnce / 10), done.length - atOnce]).toEqual([50, 100]);
-    expect(done).toEqual([...done.keys()]);
+  it('is done slowly and in order by one that uses a whole core, however long that was idle before', () => {
+    jest.advanceTimersByTime(3_600_000);
+    add(1);
+    use(1, 200);
+    add(400);
+    use(1, 200);
+    expect(done).toEqual([...Array(101).keys()]);
   });
 
-  it('goes on as soon as the process is idle again', () => {
-    add(900);
-    idleMs += 50;
-    jest.advanceTimersByTime(5);
-    expect(done).toHaveLength(900);
+  it('goes on as soon as the process has time again', () => {
+    use(1, 200);
+    add(400);
+    use(0.5, 200);
+    expect(done).toHaveLength(400);
   });
 
   it('waits for at most a second, and leaves no timer', () => {
+    use(1, 200);
     add(10_000);
-    jest.advanceTimersByTime(1_000);
+    use(1, 1_000);
     expect([done.length, jest.getTimerCount()]).toEqual([10_000, 0]);
   });
 });

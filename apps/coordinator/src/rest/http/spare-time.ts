@@ -1,62 +1,72 @@
 /**
- * Does small pieces of work that may wait, such as refusals, in the time that the process has to spare (docs/design.md#admission): at once
- * while the event loop is idle now and then, and otherwise at a slow pace, with a limited wait.
+ * Does small pieces of work that may wait, such as refusals, in the time that the process has to spare (docs/design.md#admission): at once,
+ * unless it uses a whole processor core, and then at a slow pace, with a limited wait.
  */
-import { performance } from 'node:perf_hooks';
 
+/** A process that uses more of a core is limited by it. One that waits for a busy machine is not: it would gain little by the pace. */
+const WHOLE_CORE = 0.8;
+const MEASURED_OVER_MS = 200;
 /** The pace without spare time. */
 const EVERY_MS = 2;
 const LONGEST_WAIT_MS = 1_000;
-/** The idle time that permits one piece of work: about what a refused request costs, from its first byte to the last of its answer. */
-const PIECE_MS = 0.1;
-/** Idle time that can be saved for a burst. */
-const MAX_SAVED_MS = 50;
 const CHECK_EVERY_MS = 5;
 
-interface LoopTime {
-  readonly nowMs: () => number;
-  /** How long the event loop has waited for events since the start of the process. */
-  readonly idleMs: () => number;
+interface Times {
+  readonly wallMs: number;
+  readonly cpuMs: number;
 }
 
-const thisLoop: LoopTime = { nowMs: () => performance.now(), idleMs: () => performance.nodeTiming.idleTime };
+interface ProcessClock {
+  readonly wallMs: () => number;
+  readonly cpuMs: () => number;
+}
+
+const thisProcess: ProcessClock = {
+  wallMs: () => performance.now(),
+  cpuMs() {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  },
+};
 
 export class SpareTime {
   /** Oldest first. It holds what has arrived within the longest wait. */
   private readonly waiting: { readonly work: () => void; readonly dueAtMs: number }[] = [];
-  /** The idle time up to this value is spent. */
-  private spentMs = Number.NEGATIVE_INFINITY;
+  private measured: Times;
+  private wasBusy = false;
 
-  constructor(private readonly time: LoopTime = thisLoop) {}
+  constructor(private readonly clock: ProcessClock = thisProcess) {
+    this.measured = { wallMs: clock.wallMs(), cpuMs: clock.cpuMs() };
+  }
 
   /** `work` must not throw. */
   run(work: () => void): void {
+    const nowMs = this.clock.wallMs();
     const last = this.waiting.at(-1);
-    if (last === undefined && this.spend()) {
+    if (last === undefined && !this.isBusy(nowMs)) {
       work();
       return;
     }
-    const nowMs = this.time.nowMs();
     this.waiting.push({ work, dueAtMs: Math.min((last?.dueAtMs ?? nowMs) + EVERY_MS, nowMs + LONGEST_WAIT_MS) });
     if (last === undefined) this.checkLater();
   }
 
   private checkLater(): void {
     setTimeout(() => {
-      const nowMs = this.time.nowMs();
-      const staying = this.waiting.findIndex(({ dueAtMs }) => !this.spend() && dueAtMs > nowMs);
+      const nowMs = this.clock.wallMs();
+      const staying = this.isBusy(nowMs) ? this.waiting.findIndex(({ dueAtMs }) => dueAtMs > nowMs) : -1;
       const due = this.waiting.splice(0, staying < 0 ? this.waiting.length : staying);
       if (this.waiting.length > 0) this.checkLater();
       for (const { work } of due) work();
     }, CHECK_EVERY_MS);
   }
 
-  /** Takes the idle time for one piece of work. False if there is too little. */
-  private spend(): boolean {
-    const idleMs = this.time.idleMs();
-    const spentMs = Math.max(this.spentMs, idleMs - MAX_SAVED_MS) + PIECE_MS;
-    if (spentMs > idleMs) return false;
-    this.spentMs = spentMs;
-    return true;
+  private isBusy(wallMs: number): boolean {
+    const elapsedMs = wallMs - this.measured.wallMs;
+    if (elapsedMs < MEASURED_OVER_MS) return this.wasBusy;
+    const cpuMs = this.clock.cpuMs();
+    this.wasBusy = cpuMs - this.measured.cpuMs > elapsedMs * WHOLE_CORE;
+    this.measured = { wallMs, cpuMs };
+    return this.wasBusy;
   }
 }
