@@ -87,6 +87,8 @@ spec:
             httpGet: { path: /health/ready, port: http, httpHeaders: [{ name: host, value: localhost }] }
             periodSeconds: 2
             failureThreshold: 1
+            # When a sale begins, a new connection waits behind those of many clients. The node must not be taken out for that.
+            timeoutSeconds: 10
           resources:
             # A process uses at most one core. 20,000 transactions in memory take about 100 MB.
             requests: { cpu: 500m, memory: 256Mi }
