@@ -94,7 +94,7 @@ export class HttpChannel implements Channel {
       throw new NoAnswer(deadline.signal.aborted ? 'timeout' : codeOf(cause), { cause });
     } finally {
       clearTimeout(timer);
-      this.queue.release();
+      this.queue.release(deadline.signal.aborted ? 'timed out' : 'in time');
     }
   }
 

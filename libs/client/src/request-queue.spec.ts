@@ -31,7 +31,7 @@ async function request(kind: 'begin' | 'other', timeoutMs = TIMEOUT_MS, answerMs
   mostOpen = Math.max(mostOpen, open);
   await after(Math.min(leftMs, answerMs));
   open -= 1;
-  queue.release();
+  queue.release(leftMs >= answerMs ? 'in time' : 'timed out');
   return leftMs >= answerMs ? 'answered' : 'cut off';
 }
 
@@ -51,6 +51,12 @@ it('sends a burst in the order of its arrival', async () => {
   }
   await jest.advanceTimersByTimeAsync(TIMEOUT_MS);
   expect(ended).toEqual([...Array(300).keys()]);
+});
+
+it('serves all of a fixed number of callers, whose wait is just shorter than the timeout', async () => {
+  const callers = Array.from({ length: 460 }, async () => [await request('begin'), await request('begin'), await request('begin')]);
+  await jest.advanceTimersByTimeAsync(3 * TIMEOUT_MS);
+  expect(new Set((await Promise.all(callers)).flat())).toEqual(new Set(['answered']));
 });
 
 it('gets as many answers as its connections carry, under three times that load', async () => {

@@ -1,7 +1,7 @@
 /**
- * Requests that wait for one of the client's connections. They go in the order of their arrival until the oldest has hardly any time left.
- * If they went on so, each would be sent just before its timeout, and none would succeed. So the newest go first then, and requests for
- * accepted transactions before begins; the others time out unsent (adaptive LIFO).
+ * Requests that wait for one of the client's connections. They go in the order of their arrival until some time out and the oldest has
+ * hardly any time left. If they went on so, each would be sent just before its timeout, and none would succeed. So the newest go first then,
+ * and requests for accepted transactions before begins; the others time out unsent (adaptive LIFO).
  */
 
 /** A request that has waited for this share of its timeout has hardly any time left. */
@@ -28,6 +28,7 @@ export class NoFreeConnection extends Error {
 
 export class RequestQueue {
   private taken = 0;
+  private timedOutAtMs = Number.NEGATIVE_INFINITY;
   private readonly waiting: Readonly<Record<Kind, Line>> = { begin: new Line(), other: new Line() };
   private readonly whenIdle: (() => void)[] = [];
 
@@ -53,13 +54,16 @@ export class RequestQueue {
       const entry: Entry = { sinceMs, timeoutMs, go, older: null, newer: null };
       const timer = setTimeout(() => {
         line.remove(entry);
+        this.timedOutAtMs = this.nowMs();
         resolve(null);
       }, timeoutMs);
       line.add(entry);
     });
   }
 
-  release(): void {
+  /** `end`: whether the request has ended by its timeout. */
+  release(end: 'in time' | 'timed out'): void {
+    if (end === 'timed out') this.timedOutAtMs = this.nowMs();
     const next = this.next();
     if (next === null) this.taken -= 1;
     else next.go();
@@ -78,7 +82,9 @@ export class RequestQueue {
   }
 
   private isLate(entry: Entry | null): boolean {
-    return entry !== null && this.nowMs() - entry.sinceMs > entry.timeoutMs * LATE;
+    if (entry === null) return false;
+    const nowMs = this.nowMs();
+    return nowMs - entry.sinceMs > entry.timeoutMs * LATE && nowMs - this.timedOutAtMs < entry.timeoutMs;
   }
 }
 

@@ -310,7 +310,7 @@ export class NodeSession implements WriterHost {
   /** Answers requests that have waited too long for durability, and sends calls that waited for a valid lease. */
   private tick(): void {
     this.driver.expectations.sweep();
-    this.dispatch.measure(this.ports.clock.monotonicMs(), this.writer.lastFlushMs);
+    this.dispatch.measure(this.ports.clock.monotonicMs());
     if (this.lease.isValid() && this.driver.calls.resume(this.slowStart.size) > 0) this.slowStart.grow();
   }
 

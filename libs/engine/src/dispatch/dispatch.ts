@@ -172,9 +172,9 @@ export class Dispatch<Waiting> {
     }
   }
 
-  /** To be called periodically, with monotonic time: measures how long new transactions would wait. `flushMs`: the duration of a flush. */
-  measure(nowMs: number, flushMs: number): void {
-    for (const gate of this.gates.values()) gate.measure(nowMs, flushMs);
+  /** To be called periodically, with monotonic time: measures how long new transactions would wait. */
+  measure(nowMs: number): void {
+    for (const gate of this.gates.values()) gate.measure(nowMs);
   }
 
   /**

@@ -40,8 +40,6 @@ export interface WriterHost {
 const QUIET_CONFLICTS = 5;
 
 export class Writer {
-  /** The duration of the last committed flush. */
-  lastFlushMs = 0;
   private queue = new ChurnMap<string, WriteItem>();
   /** Parts of a batch that the store has refused. They are written separately, to find the faulty item. */
   private readonly groups: WriteItem[][] = [];
@@ -51,6 +49,8 @@ export class Writer {
   private readonly backoff: Backoff;
   /** The number of committed flushes; the fence compares it with the node's row. */
   private flushes = 0;
+  /** The duration of the last committed flush. */
+  private lastFlushMs = 0;
   private isHeartbeatDue = false;
   private isStartScheduled = false;
   private isRunning = false;
