@@ -135,6 +135,18 @@ describe('three times as many transactions as a node can finish', () => {
   });
 });
 
+it('a malformed begin that a full node has refused does not affect later ones', async () => {
+  const world = aWorld();
+  world.branches.places.set('stock', new Places(8, 200));
+  const { engine } = await world.start('a', { maxInMemory: 1 });
+  await world.clock.settled(engine.begin(twice('first')));
+  expect(await engine.admission?.refusalOfNew(null, [{ contract: 7 as unknown as string }], DEADLINE_MS)).not.toBeNull();
+  expect(engine.admission?.isOverloaded).toBe(true);
+  await world.allFinal(['first']);
+  await world.clock.advance(1_000);
+  expect(engine.admission?.isOverloaded).toBe(false);
+});
+
 describe('a burst', () => {
   it('of 2,000 transactions is accepted if they can be finished in time, also by a cold process', async () => {
     const world = aWorld();

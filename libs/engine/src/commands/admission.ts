@@ -46,7 +46,8 @@ export class Admission {
   /** Why a new transaction would be refused now that is to call these participants first; `null`: it would be accepted. */
   refusalOf(callees: readonly Endpoint[], deadlineMs: number | null): Refusal | null {
     const refusal = this.judge(callees, deadlineMs);
-    if (refusal !== null) this.lastRefused = [callees, deadlineMs];
+    // A full node has not looked at the callees, which may come from a request that nothing has checked yet.
+    if (refusal !== null) this.lastRefused = refusal === FULL ? [[], null] : [callees, deadlineMs];
     return refusal;
   }
 

@@ -205,10 +205,10 @@ export class Gate<Waiting> {
     return this.unanswered(lane, outcome as Outcome & { readonly kind: 'unknown' }, startedAtMs);
   }
 
-  /** To be called periodically, with monotonic time. `flushMs`: the duration of a flush. */
-  measure(nowMs: number, flushMs: number): void {
+  /** To be called periodically, with monotonic time. */
+  measure(nowMs: number): void {
     if (this.operatorPause !== null || this.breaker.isOpen) this.line.rest(nowMs);
-    else this.line.measure(nowMs, { behind: this.behindLine, isFull: this.isFull, flushMs });
+    else this.line.measure(nowMs, { behind: this.behindLine, isFull: this.isFull });
   }
 
   /** How long a new transaction would wait for its first call; 0: not at all, or unknown. */

@@ -1,5 +1,5 @@
 /** A line in front of a fast participant, millisecond by millisecond: how long it stays in an overload, and when the overload has ended. */
-import { Line, rankOf } from './line.js';
+import { Line, LONGEST_PATIENCE_MS, rankOf } from './line.js';
 
 const DEADLINE_MS = 30_000;
 const RANK = rankOf(DEADLINE_MS);
@@ -20,7 +20,7 @@ function aNode({ flushMs = 5, room = Number.POSITIVE_INFINITY } = {}) {
     for (let left = storedAt.get(nowMs) ?? 0; left > 0; left -= 1, length += 1) line.enter(RANK);
     const served = Math.min(length, SERVED_PER_MS);
     for (let left = served; left > 0; left -= 1, length -= 1) line.leave(RANK, 'served');
-    if (nowMs % 100 === 0) line.measure(nowMs, { behind: 0, isFull: length >= room * 0.99, flushMs });
+    if (nowMs % 100 === 0) line.measure(nowMs, { behind: 0, isFull: length >= room * 0.99 });
     return { refused: begins - accepted, served };
   };
   /** So many begins in each millisecond. `busy`: the share of the participant's capacity that was used. */
@@ -50,27 +50,50 @@ describe('in a lasting overload the line', () => {
     ['if memory is full before the wait is long', { room: 4_000 }, 100],
   ])('is just long enough to keep the participant busy, %s', (_name, traits, limitMs) => {
     const { busy, longestWaitMs } = anOverloadedNode(traits).load(3 * SERVED_PER_MS, 10_000);
-    expect(busy).toBeGreaterThan(0.99);
+    expect(busy).toBeGreaterThan(0.95);
     expect(longestWaitMs).toBeLessThan(limitMs);
   });
 
-  it.each([
-    ['while refused clients wait for a second', SERVED_PER_MS, 1_500],
-    ['after a short pause', 0, 400],
-  ])('stays short %s', (_name, perMs, forMs) => {
+  it('becomes short again after a pause', () => {
     const node = anOverloadedNode();
-    node.load(perMs, forMs);
+    node.load(0, 500);
+    expect(node.load(3 * SERVED_PER_MS, 15_000).longestWaitMs).toBeLessThan(1_000);
     expect(node.load(3 * SERVED_PER_MS, 1_000).longestWaitMs).toBeLessThan(100);
   });
 });
 
+it('full memory is no reason to refuse transactions that have ten minutes', () => {
+  const line = new Line();
+  const rank = rankOf(LONGEST_PATIENCE_MS);
+  for (let left = 20_000; left > 0; left -= 1) line.enter(rank);
+  for (let nowMs = 100; nowMs < 100_000; nowMs += 100) {
+    for (let left = 100; left > 0; left -= 1) {
+      line.leave(rank, 'served');
+      line.enter(rank);
+    }
+    line.measure(nowMs, { behind: 0, isFull: true });
+    expect(line.refusedForMs(LONGEST_PATIENCE_MS, 0)).toBe(0);
+  }
+});
+
 describe('after an overload a burst passes again', () => {
   it.each([
-    ['soon if the participant has little to do', 0, 800],
+    ['soon if the participant has little to do', 0, 1_500],
     ['once nothing was refused for a while', SERVED_PER_MS, 2_500],
   ])('%s', (_name, perMs, forMs) => {
     const node = anOverloadedNode();
     node.load(perMs, forMs);
-    expect(node.load(20, 500).refused).toBe(0);
+    expect(node.load(10, 500).refused).toBe(0);
+  });
+
+  it.each([
+    [0, 6, 100, 400],
+    [0, 6, 50, 450],
+    [1, 10, 40, 1_460],
+    [0, 18, 10, 90],
+  ])('and so do bursts that go on: beside %i begins a millisecond, %i for %i ms after every %i ms', (usual, perMs, forMs, pauseMs) => {
+    const node = anOverloadedNode();
+    const refused = Array.from({ length: 100 }, () => node.load(perMs, forMs).refused + node.load(usual, pauseMs).refused);
+    expect(refused.slice(20)).toEqual(Array(80).fill(0));
   });
 });

@@ -15,12 +15,13 @@ const LIMITS = { burst: 1, long: 1 / 6, overload: 0.1 };
 const BURST = 0.08;
 /** Below this share the line is short, and the next burst may begin. */
 const SHORT = 0.02;
-/** In an overload, so many waiting calls keep the participant busy, or those of so many flushes: the next ones must be stored first. */
-const ENOUGH = { calls: 64, flushes: 2 };
+/**
+ * How many waiting calls keep the participant busy in an overload. That depends on the flushes and on how evenly begins arrive, so each
+ * measurement raises the number if the line has run empty, and lowers it a little otherwise.
+ */
+const ENOUGH = { min: 64, max: 65_536, raised: 1.5, lowered: 0.98 };
 /** An overload has ended when nothing was refused for so long. */
 const CALM_MS = 2_000;
-/** It has also ended when the participant serves less than this share of what it can, for longer than a pause of node or database takes. */
-const SLACK = { share: 0.5, forMs: 500 };
 /** Transactions with later deadlines are served later. Their line is therefore counted separately, by powers of two of about a second. */
 const RANKS = 10;
 const RANK_MS = 1_024;
@@ -40,10 +41,8 @@ const NEVER = Number.NEGATIVE_INFINITY;
 export interface Surroundings {
   /** Further calls that wait until they may join the line. */
   readonly behind: number;
-  /** Memory has no room for a longer line. */
+  /** Memory has no room for a longer line, except of transactions with the longest patience. */
   readonly isFull: boolean;
-  /** The duration of a flush. */
-  readonly flushMs: number;
 }
 
 export class Line {
@@ -63,9 +62,9 @@ export class Line {
   private firstAtMs = 0;
   private sinceMs = 0;
   private measuredAtMs = 0;
-  private flushMs = 0;
-  /** For how long the participant has had little to do. */
-  private slackMs = 0;
+  private enoughCalls = ENOUGH.min;
+  /** At any time since the last measurement. */
+  private hasRunEmpty = false;
   private wasEmpty = true;
   private isStill = false;
   /** Calls per millisecond; 0: unknown. */
@@ -80,6 +79,7 @@ export class Line {
   leave(rank: number, why: 'served' | 'gone'): void {
     this.waiting[rank]! -= 1;
     this.length -= 1;
+    if (this.length === 0) this.hasRunEmpty = true;
     if (why === 'gone') return;
     this.served += 1;
     this.servedTotal += 1;
@@ -89,14 +89,13 @@ export class Line {
   measure(nowMs: number, surroundings: Surroundings): void {
     const elapsedMs = nowMs - this.sinceMs;
     this.measuredAtMs = nowMs;
-    this.flushMs = surroundings.flushMs;
     if (this.served > 0) {
       this.servedAtMs = nowMs;
       if (this.firstAtMs === 0) this.firstAtMs = nowMs;
     }
-    const hasSlack = this.length === 0 && this.wasEmpty && this.served < SLACK.share * this.perMs * elapsedMs;
-    this.slackMs = hasSlack ? this.slackMs + elapsedMs : 0;
-    if (this.slackMs >= SLACK.forMs) this.refusedAtMs.fill(NEVER);
+    const factor = this.hasRunEmpty ? ENOUGH.raised : ENOUGH.lowered;
+    this.enoughCalls = Math.min(ENOUGH.max, Math.max(ENOUGH.min, this.enoughCalls * factor));
+    this.hasRunEmpty = this.length === 0;
     // Only a line that was never empty shows how fast the participant is.
     if (this.length === 0 || this.wasEmpty) this.restart(nowMs);
     else if (this.served > 0) {
@@ -137,7 +136,7 @@ export class Line {
     this.patiencesMs[rank] = patienceMs;
     const waitMs = this.waitMs(behind, rank);
     const limit = this.limits[rank]!;
-    const enoughMs = Math.min(patienceMs * LIMITS.overload, Math.max(ENOUGH.calls / this.perMs, ENOUGH.flushes * this.flushMs));
+    const enoughMs = Math.min(patienceMs * LIMITS.overload, this.enoughCalls / this.perMs);
     if (waitMs <= (limit === LIMITS.overload ? enoughMs : patienceMs * limit)) return 0;
     this.refusedAtMs[rank] = this.measuredAtMs;
     return waitMs - enoughMs;
@@ -145,15 +144,19 @@ export class Line {
 
   /** Adapts the limit of a rank. */
   private limit(rank: number, { behind, isFull }: Surroundings): void {
-    const wait = this.waitMs(behind, rank) / this.patiencesMs[rank]!;
+    const patienceMs = this.patiencesMs[rank]!;
+    const wait = this.waitMs(behind, rank) / patienceMs;
     const longForMs = this.measuredAtMs - this.shortAtMs[rank]!;
     const isCalm = this.measuredAtMs - this.refusedAtMs[rank]! > CALM_MS;
     if (wait <= SHORT && isCalm) {
       this.shortAtMs[rank] = this.measuredAtMs;
       this.limits[rank] = LIMITS.burst;
     } else if (this.limits[rank] === LIMITS.burst) {
-      if (longForMs > this.patiencesMs[rank]! * BURST) this.limits[rank] = LIMITS.long;
-    } else if (!isCalm || isFull) this.limits[rank] = LIMITS.overload;
+      if (longForMs > patienceMs * BURST) this.limits[rank] = LIMITS.long;
+    } else if (this.limits[rank] === LIMITS.long && (!isCalm || (isFull && patienceMs < LONGEST_PATIENCE_MS))) {
+      this.limits[rank] = LIMITS.overload;
+      this.enoughCalls = ENOUGH.min;
+    }
   }
 
   private restart(nowMs: number): void {
