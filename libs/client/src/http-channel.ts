@@ -29,7 +29,7 @@ export interface HttpRequest {
   readonly body?: unknown;
   /** In addition to the headers of every request. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** For the whole exchange: connection, request and answer. */
+  /** For the whole exchange: the wait for a connection, the request and the answer. */
   readonly timeoutMs: number;
 }
 

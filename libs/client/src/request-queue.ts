@@ -29,7 +29,7 @@ export class NoFreeConnection extends Error {
 export class RequestQueue {
   private taken = 0;
   private timedOutAtMs = Number.NEGATIVE_INFINITY;
-  private readonly waiting: Readonly<Record<Kind, Line>> = { begin: new Line(), other: new Line() };
+  private readonly waiting: Readonly<Record<Kind, Entries>> = { begin: new Entries(), other: new Entries() };
   private readonly whenIdle: (() => void)[] = [];
 
   constructor(
@@ -43,21 +43,21 @@ export class RequestQueue {
       this.taken += 1;
       return timeoutMs;
     }
-    const line = this.waiting[kind];
+    const entries = this.waiting[kind];
     const sinceMs = this.nowMs();
     return new Promise((resolve) => {
       const go = () => {
         clearTimeout(timer);
-        line.remove(entry);
+        entries.remove(entry);
         resolve(Math.max(1, Math.ceil(sinceMs + timeoutMs - this.nowMs())));
       };
       const entry: Entry = { sinceMs, timeoutMs, go, older: null, newer: null };
       const timer = setTimeout(() => {
-        line.remove(entry);
+        entries.remove(entry);
         this.timedOutAtMs = this.nowMs();
         resolve(null);
       }, timeoutMs);
-      line.add(entry);
+      entries.add(entry);
     });
   }
 
@@ -93,7 +93,7 @@ function arrivalOf(entry: Entry | null): number {
 }
 
 /** Entries in the order of their arrival. They are linked, because `shift` copies an array of tens of thousands. */
-class Line {
+class Entries {
   oldest: Entry | null = null;
   newest: Entry | null = null;
 

@@ -1,7 +1,7 @@
 /**
  * Refuses begins while the node is overloaded (docs/design.md#admission). A refusal must cost much less than a transaction, or the node could
  * not finish what it has accepted. So these requests are answered before Fastify parses them and Nest handles them. Even so,
- * one costs a fifth of a saga, so a node that uses a whole core answers them after its other work.
+ * one costs a fifth of a saga, so a node that uses a whole core answers them at a slow pace.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Engine } from '@assent/engine';

@@ -9,11 +9,11 @@
 
 /**
  * How long a new transaction may have to wait, as shares of the time until its deadline: in a burst, when the line has been long for the time
- * `BURST`, and once it has nevertheless reached the second limit.
+ * `BURST`, and at most in an overload, which begins with a refusal at the second limit, or with full memory.
  */
 const LIMITS = { burst: 1, long: 1 / 6, overload: 0.1 };
 const BURST = 0.08;
-/** Below this share the line is short, and the next burst may begin. */
+/** Below this share the line is short, and the next burst may begin if nothing is refused any more. */
 const SHORT = 0.02;
 /**
  * How many waiting calls keep the participant busy in an overload. That depends on the flushes and on how evenly begins arrive, so each
@@ -130,7 +130,7 @@ export class Line {
     return ahead / (this.perMs * (1 + FASTER_BY * (1 - warmth)));
   }
 
-  /** After which time a new transaction would be accepted that is to be decided within `patienceMs`; 0: now. */
+  /** After which time a new transaction would be accepted that is to be decided within `patienceMs`; 0: now. Notes a refusal. */
   refusedForMs(patienceMs: number, behind: number): number {
     const rank = rankOf(patienceMs);
     this.patiencesMs[rank] = patienceMs;
