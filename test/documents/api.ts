@@ -55,7 +55,8 @@ function index(): string {
       .replaceAll(' ', '-');
     return `| [\`${method} ${path}\`](#${anchor}) | ${summary} | ${[access].flat().join(', ')} |`;
   });
-  return `## Routes\n\nThe last column lists the [roles](security.md#roles) that may call each route when access control is on. A service can access only its own transactions.\n
+  return `## Routes\n\nThe last column lists the [roles](security.md#roles) that may call each route when access control is on.
+A service can access only the transactions that it has started or joined.\n
 | route | effect | roles |\n|---|---|---|\n${rows.join('\n')}\n`;
 }
 
@@ -131,10 +132,11 @@ A running coordinator shows this reference at \`/docs\`, and serves the descript
 
 - Request bodies are JSON with the header \`content-type: application/json\`. Responses are JSON. Errors are \`application/problem+json\`; see [errors](errors.md).
 - Unknown fields and query parameters are rejected.
-- \`null\` in an optional field means that the field is absent. Exceptions are payloads and fields in which \`null\` has its own meaning, such as \`deadlineMs\`.
+- \`null\` in an optional field means that the field is absent.
+  This does not apply inside payloads, or to fields in which \`null\` has its own meaning, such as the \`deadlineMs\` of a policy.
 - The \`version\` of a transaction increases with every stored change. The \`ETag\` of a response that returns the transaction starts with this version.
 - A GET request with the \`ETag\` of an earlier response in \`If-None-Match\` receives 304 without a body if nothing has changed.
-- Clients that poll the participants, approval requests or audit records should send \`cache-control: max-age=<seconds>\`.
+- Clients that poll the lists of participants, approval requests or audit records should send \`cache-control: max-age=<seconds>\`.
   The coordinator may then return a cached response up to that age (at most five seconds) instead of reading the database again.
 
 ### Authentication
@@ -143,17 +145,20 @@ With \`ASSENT_AUTH=on\`, every request, except to a route that is marked as publ
 The key or token identifies the caller, who is called a principal and has one of four roles; see [security](security.md).
 A caller with the role \`service\` can access the transactions that it started.
 To access any other transaction, it must send that transaction's \`joinToken\` in the header \`assent-join-token\`; otherwise the response is 404.
+The service that starts a transaction receives this token in the response, and passes it on to the services that need it.
 
 With \`ASSENT_AUTH=off\`, the API is available on loopback only, and every caller is the principal \`local\`.
 The \`host\` header must be a loopback name or listed in \`ASSENT_ALLOWED_HOSTS\`; otherwise the response is 421 \`host_not_allowed\`.
 A request that carries proxy headers, such as \`x-forwarded-for\`, is served only if its host is listed in \`ASSENT_ALLOWED_HOSTS\`.
 
 The examples below assume \`ASSENT_AUTH=off\`.
-The demo runs with access control on and writes the header with its admin key to a file, so send the examples to the demo with \`curl -H @.assent/key\`.
+The demo, however, runs with \`ASSENT_AUTH=on\`, and writes a request header that contains its admin key to the file \`.assent/key\`.
+To send an example to the demo, add that header with \`curl -H @.assent/key\`.
 
 ### Retries
 
-- Set the gid (the global id of the transaction) in the start request, preferably to a UUIDv7. The client library does this for you.
+- Set the gid (the global id of the transaction) in the start request, \`POST /v1/transactions\`, preferably to a UUIDv7.
+  The gid serves as an idempotency key, and the client library sets it for you.
   With a gid, every request is safe to retry, even after the error \`outcome_unknown\`.
 - A start request that repeats the gid and the content of an earlier one returns 200 and the existing transaction. If the content differs, it returns 409 \`gid_conflict\`.
   The coordinator compares the two bodies as canonical JSON (RFC 8785), and ignores \`wait\` and \`timeoutMs\`.
@@ -166,12 +171,14 @@ The demo runs with access control on and writes the header with its admin key to
 
 ### Waiting for an outcome
 
-The field \`wait\` of a request names a state to wait for, either \`decided\` or \`final\`.
+The field \`wait\` of a request delays the response until the transaction has reached a state, either \`decided\` or \`final\`.
+A transaction is \`decided\` once the decision to commit or abort is stored, and \`final\` once all of its branches have finished as well.
 The request returns 200 when the transaction reaches that state, and 202 if the wait times out.
 The transaction continues in both cases. If the client closes the connection, the wait ends.
 
 ### Branches
 
+- A branch is the part of a transaction that runs in one participant service. The branches of a saga are also called steps.
 - The steps of a saga run in the listed order. To define a dependency graph instead, list in each step's \`after\` the steps that must succeed first; \`"after": []\` marks a step that depends on none.
 - The branches of a TCC transaction run in parallel, unless \`after\` defines an order.
 - A contract is the named interface that a branch calls, such as \`inventory.reserve\`. The part before the first \`.\` names the participant.
@@ -182,9 +189,10 @@ The transaction continues in both cases. If the client closes the connection, th
 - Payloads are stored as JSON values. Their whitespace, their escape sequences and the order of their numeric keys may therefore change.
 - Numbers that an IEEE 754 double cannot represent exactly, such as 12345678901234567890 or 1e400, are rejected with \`unsafe_number\`. Send them as strings.
 - Duplicate keys, and the keys \`__proto__\`, \`constructor\` and \`prototype\`, are rejected.
-- Results are returned exactly as the participant wrote them. A client that parses numbers as doubles may lose digits of \`9007199254740993\`; the client library returns such a number as a string.
+- The result of a branch is returned exactly as the participant wrote it, so it can contain a number such as \`9007199254740993\`.
+  A client that parses numbers as doubles may lose digits of such a number; the client library returns it as a string.
 - A response includes the results of the branches, in branch order, up to a total of 1 MiB. Results that do not fit are omitted and marked with \`resultOnRequest\`.
-  Request them with \`GET /v1/transactions/{gid}?resultsOf=stock,charge\`.
+  Request them by branch id, as in \`GET /v1/transactions/{gid}?resultsOf=stock,charge\`.
 
 ### Connections
 
@@ -200,12 +208,12 @@ If you configure links to your own tools, such as a trace viewer, in \`ASSENT_LI
 
 const errorsOfAll = `## Common errors
 
-Each group of routes in this table can return the following errors, in addition to those that are listed under the individual route.
+In addition to the errors that are listed in its own section, a route can return those of every row of this table that applies to it.
 `;
 
 const sampleTransaction = `## The transaction
 
-Most routes below \`/v1/transactions\` respond with the transaction:
+Most routes under \`/v1/transactions\` respond with the current state of the transaction, as in this example:
 
 \`\`\`json
 {

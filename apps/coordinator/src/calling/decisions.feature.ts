@@ -32,7 +32,7 @@ class DecisionsController {
 
   @Route('POST /v1/decisions', {
     name: 'decisions',
-    summary: 'Returns the decisions on prepared XA branches of a participant',
+    summary: 'Tells a participant whether to commit or roll back its prepared XA branches',
     notes:
       'A participant sends this request to learn whether to commit or roll back the XA branches that it has prepared. It authenticates by signing the request, as it does when it [registers an instance](participant-protocol.md#announcing-an-instance).',
     access: openTo.public,
@@ -49,7 +49,10 @@ class DecisionsController {
     name: 'poll',
     summary: 'Asks the coordinator to poll a pending branch now',
     notes:
-      'A participant sends this request when it has finished an operation that it had reported as pending. The request only triggers a poll: the coordinator learns the outcome from the response to that poll. The participant authenticates by signing the request, as it does when it [registers an instance](participant-protocol.md#announcing-an-instance).',
+      'A participant sends this request when it has finished an operation that it had reported as pending (still in progress). The ' +
+      'request carries no outcome: it only makes the coordinator poll the participant now, and the participant reports the outcome in ' +
+      'its response to that poll. The participant authenticates by signing the request, as it does when it [registers an ' +
+      'instance](participant-protocol.md#announcing-an-instance).',
     access: openTo.public,
     body: pollSchema,
     headers: signatureHeaderSchemas,

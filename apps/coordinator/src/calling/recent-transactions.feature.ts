@@ -54,7 +54,7 @@ class RecentTransactionsController {
 
   @Route('POST /v1/recent-transactions', {
     name: 'recentTransactions',
-    summary: 'Returns the transactions whose barrier rows a participant must keep',
+    summary: 'Returns the transactions whose deduplication (barrier) rows a participant must keep',
     notes:
       'A participant sends this request before it deletes old rows from its barrier, the table in which it records calls to make them idempotent. It authenticates by signing the request, as it does when it [registers an instance](participant-protocol.md#announcing-an-instance).',
     access: openTo.public,

@@ -82,7 +82,9 @@ class RegistryController {
     name: 'announce',
     summary: 'Registers a service instance with its contracts and endpoints',
     notes:
-      'This request is called an [announcement](participant-protocol.md#announcing-an-instance). It needs no API key, because the participant authenticates by signing it with its signing key. The body can have at most 256 KiB.',
+      'With this request, an instance of a participant [registers](participant-protocol.md#announcing-an-instance) its address and the ' +
+      'contracts (named interfaces) that it serves. The API calls the registration an `announcement`. The request needs no API key, ' +
+      'because the participant authenticates by signing it with its signing key. The body can have at most 256 KiB.',
     access: openTo.public,
     body: announcementSchema,
     headers: signatureHeaderSchemas,
@@ -110,6 +112,9 @@ class RegistryController {
   @Route('GET /v1/registry', {
     name: 'registry',
     summary: 'Returns registered contracts and instances, and the branches that no instance serves',
+    notes:
+      'This is the service registry. It lists the participant instances that have registered with the coordinator, and the contracts ' +
+      '(named interfaces) that they serve.',
     example: 'curl -s localhost:4100/v1/registry',
     access: openTo.readers,
     answers: [{ status: 200, meaning: 'The registry.', schema: statusSchema }],

@@ -12,13 +12,15 @@ export const preconditionHeaders = {
   'If-Match': {
     type: 'string',
     description:
-      "ETag of the transaction. The request fails with 412 if the transaction has changed since. The coordinator's own polls and retries count as changes only if they finish or park an operation.",
+      "ETag of the transaction. The request fails with 412 if the transaction has changed since. The coordinator's own polls and retries " +
+      'count as changes only if they finish an operation or park it (stop retrying it until an operator acts).',
   },
   'Idempotency-Key': {
     type: 'string',
     maxLength: 128,
     description:
-      'Key chosen by the client. The coordinator stores the response for one day, and returns it to any retry with the same key and content. It does not store a temporary error such as `not_sealed`, so a retry after such an error runs the request again.',
+      'Key chosen by the client. The coordinator stores the response for one day, and returns it to any retry with the same key and ' +
+      'content. It does not store a transient error, such as `not_sealed`, so a retry after such an error runs the request again.',
   },
 } as const;
 

@@ -48,6 +48,10 @@ export class DriveController {
   @Route('POST /v1/transactions/{gid}/branches', {
     name: 'register',
     summary: 'Registers a branch of an initiator-driven transaction',
+    notes:
+      'A transaction is initiator-driven if it was started with `"driver": "initiator"`. In TCC and XA, such a transaction starts ' +
+      'without branches, and each branch is added with this request. The service that started the transaction (the initiator) then asks ' +
+      'the coordinator to commit or abort it.',
     example: `curl -s localhost:4100/v1/transactions/transfer-5/branches -H 'content-type: application/json' \\
   -d '{ "contract": "inventory.reserve", "payload": { "lines": [ { "sku": "tea", "quantity": 2 } ] }, "run": "coordinator" }'`,
     access: openTo.initiators,
@@ -55,7 +59,7 @@ export class DriveController {
     answers: [
       {
         status: 201,
-        meaning: 'Registered and stored. `branch.forward` has the outcome of a try that the coordinator runs.',
+        meaning: 'The branch is registered and stored. If the coordinator runs the try or prepare, `branch.forward` contains its outcome.',
         schema: registrationSchema,
       },
       { status: 200, meaning: 'The branch was already registered with the same content.', schema: registrationSchema },
@@ -89,6 +93,10 @@ export class DriveController {
   @Route('POST /v1/transactions/{gid}/submit', {
     name: 'submit',
     summary: 'Commits an initiator-driven transaction',
+    notes:
+      'This is the commit request for a transaction that was started with `"driver": "initiator"`. Send it when the try or prepare of ' +
+      'every branch has succeeded or, for a [two-phase message](protocols.md#two-phase-message), when your local transaction has ' +
+      'committed.',
     example: `curl -s localhost:4100/v1/transactions/transfer-5/submit -H 'content-type: application/json' \\
   -d '{ "branches": ["inventory.reserve"], "wait": "final" }'`,
     access: openTo.initiators,
@@ -122,7 +130,9 @@ export class DriveController {
     name: 'abort',
     summary: 'Aborts a transaction',
     notes:
-      'This request does not directly abort a transaction of the pattern `message` that is still undecided. Instead, the coordinator asks the initiator whether its local transaction has committed, and then delivers the message if it has, or aborts the message if it never will.',
+      'This request does not directly abort a [two-phase message](protocols.md#two-phase-message) that is still undecided. Instead, the ' +
+      'coordinator asks the service that started the message whether its local transaction has committed. The message is delivered if ' +
+      'that transaction has committed, and aborted if it can no longer commit.',
     example: `curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
   "gid": "transfer-6", "name": "checkout", "pattern": "tcc", "driver": "initiator", "branches": [] }'
 

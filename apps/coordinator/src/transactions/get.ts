@@ -134,12 +134,14 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
   @Route('POST /v1/transactions/{gid}/payloads', {
     name: 'payloads',
     summary: 'Shows the payload and the results of a branch',
-    notes: 'The audit log records the request, as `read-payload` with your reason, before the coordinator responds.',
+    notes:
+      'Payloads and results can contain sensitive data, so every read is audited. Before the coordinator responds, it writes a record ' +
+      'with the action `read-payload` and your reason to the audit log.',
     example: `curl -s localhost:4100/v1/transactions/order-77/payloads -H 'content-type: application/json' \\
   -d '{ "branch": "charge", "reason": "the customer disputes the amount" }'`,
     access: openTo.operators,
     body: payloadsSchema,
-    answers: [{ status: 200, meaning: 'The values, unmasked.', schema: payloadsAnswer }],
+    answers: [{ status: 200, meaning: 'The payload and the results, with no value masked.', schema: payloadsAnswer }],
     errors: ['invalid_gid', 'not_found', 'unknown_branch', ...engineErrors],
   })
   async show(

@@ -29,7 +29,10 @@ const answer = (status: number, meaning: string) => ({ status, meaning, schema: 
 
 const described = {
   notes:
-    "A signal is a named message to a running [saga as code](code-sagas.md), and the coordinator stores it until the saga function waits for it. If the saga's start request lists the signal in `code.signalsFrom`, only the principals listed there may send it, and the response that they receive contains only `gid` and `status`. Other signals may be sent only by the principal that started the saga.",
+    'A signal is a named message to a running [saga as code](code-sagas.md), and the coordinator stores it until the saga function waits ' +
+    "for it. If the saga's start request lists the signal in `code.signalsFrom`, only the principals (authenticated callers) listed " +
+    'there may send it, and the response that they receive contains only `gid` and `status`. A signal that is not listed may be sent ' +
+    'only by the principal that started the saga.',
   access: openTo.initiators,
   answers: [
     answer(200, 'The signal is stored, or was already stored with the same id and content. The awaited state, if any, is reached.'),

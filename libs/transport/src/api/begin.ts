@@ -33,20 +33,22 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
     type: 'string',
     enum: ['coordinator', 'initiator'],
     description:
-      '`coordinator` (default): the coordinator runs the listed branches. `initiator`: the caller registers branches, then submits or aborts.',
+      '`coordinator` (default): the coordinator runs the listed branches. `initiator`: the caller registers the branches with later ' +
+      'requests, and then requests the commit (`submit`) or the abort.',
   },
   stepwise: { type: 'boolean', description: 'Sagas only: the coordinator stores the progress of the saga before it calls each step.' },
   branches: {
     type: 'array',
     description:
-      'Branches of the transaction. With `"driver": "initiator"`, the list must be empty, unless the transaction is a message. It can be omitted if `code` is given.',
+      'Branches of the transaction. With `"driver": "initiator"`, the list must be empty, unless the pattern is `message`. The list can ' +
+      'be omitted if `code` is given.',
     items: {
       type: 'object',
       additionalProperties: false,
       properties: {
         ...branchProperties,
         compensate: { type: 'string', enum: ['none'], description: 'Sagas only: the step needs no compensation.' },
-        pivot: { type: 'boolean', description: 'Sagas only: the step cannot be undone, and its success commits the transaction.' },
+        pivot: { type: 'boolean', description: 'Sagas only: the step cannot be compensated, and its success commits the transaction.' },
       },
     },
   },
@@ -63,7 +65,8 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
         propertyNames: idSchema,
         additionalProperties: { type: 'array', maxItems: 50, items: nameSchema },
         description:
-          'Maps the name of a signal to the only principals that may send that signal. A signal that is not listed may be sent only by the principal that starts the saga.',
+          'Maps the name of a signal to the only principals (authenticated callers) that may send that signal. A signal that is not ' +
+          'listed may be sent only by the principal that starts the saga.',
       },
     },
     description:
@@ -73,7 +76,7 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
     type: 'integer',
     minimum: 1,
     maximum: MAX_DEADLINE_MS,
-    description: 'Time from the start to the deadline, in milliseconds. Replaces the deadline of the policy.',
+    description: 'Time within which the transaction must be decided, in milliseconds from its start. Overrides the deadline of the policy.',
   },
   delayMs: delaySchema,
   checkBack: {
@@ -84,7 +87,8 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
       urls: { type: 'object', additionalProperties: false, required: ['check'], properties: { check: urlSchema } },
     },
     description:
-      'Messages with `"driver": "initiator"` only: the endpoint that the coordinator calls (operation `check`) to ask whether your local transaction has committed.',
+      'Only for two-phase messages (the pattern `message` with `"driver": "initiator"`): the endpoint that the coordinator calls ' +
+      '(operation `check`) to ask whether your local transaction has committed.',
   },
   wait: waitSchema,
   timeoutMs: timeoutSchema,

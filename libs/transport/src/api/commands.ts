@@ -41,7 +41,7 @@ export const submitSchema = requestOf([], {
     maxItems: 200,
     uniqueItems: true,
     items: idSchema,
-    description: 'Ids of the branches whose try or prepare succeeded. Optional for messages.',
+    description: 'Ids of the branches whose try or prepare succeeded. Optional for the pattern `message`.',
   },
   delayMs: delaySchema,
   wait: waitSchema,

@@ -142,5 +142,5 @@ export const delaySchema = {
   type: 'integer',
   minimum: 1,
   maximum: 604_800_000,
-  description: 'Messages only: deliver this many milliseconds after the commit, at most 7 days.',
+  description: 'Only for the pattern `message`: delay between the commit and the delivery, in milliseconds. At most 7 days.',
 } as const;

@@ -65,13 +65,17 @@ curl -s localhost:4100/v1/transactions/transfer-7/actions/pause -H 'content-type
   body: actionSchema,
   query: { dryRun: { type: 'boolean', description: 'Same as `dryRun` in the body.' } },
   headers: preconditionHeaders,
-  notes: `The action is stored before the coordinator responds. Rejected actions are audited as well.\n\n${actionTable()}`,
+  notes:
+    'An operator action is a manual intervention in one transaction, such as a retry or an abort; the table lists all of them. ' +
+    'The coordinator stores the action before it responds, and records it in the audit log even if it rejects the action. ' +
+    `An operation is called parked if the coordinator has stopped retrying it until an operator acts.\n\n${actionTable()}`,
   answers: [
-    { status: 200, meaning: 'The outcome is `done`, `repeated` (there was nothing to change), or `dry_run`.', schema: actionResponse },
+    { status: 200, meaning: '`outcome` is `done`, `repeated` (there was nothing to change), or `dry_run`.', schema: actionResponse },
     {
       status: 202,
       meaning:
-        'The action has not run yet. `recorded`: it is stored, and the coordinator node that owns the transaction will run it. `approval_requested`: another person must approve it first.',
+        'The action has not run yet. If `outcome` is `recorded`, the action is stored, and the coordinator node that owns the ' +
+        'transaction will run it. If it is `approval_requested`, another person must approve the action first.',
       schema: actionResponse,
     },
   ],
@@ -105,7 +109,9 @@ class ActionsController {
       {
         status: 200,
         meaning:
-          'All actions. `legal` is true for those that are currently allowed. The fields `consequence`, `undo` and `safety` describe what an action would do to this particular transaction. If an action has required parameters, use a dry run to get these details.',
+          'All actions. `legal` is true for those that are currently allowed. The fields `consequence`, `undo` and `safety` describe ' +
+          'what an action would do to this particular transaction, and whether and how it can be undone. If an action has required ' +
+          'parameters, use a dry run to get these details.',
         schema: {
           type: 'object',
           properties: {

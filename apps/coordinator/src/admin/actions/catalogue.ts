@@ -27,10 +27,12 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   retry: {
     title: 'Retry now',
     consequence:
-      'Parked and waiting operations are called immediately, and their retry limits start over. For an undecided message, the coordinator asks the sender whether its local transaction has committed.',
+      'Parked and waiting operations are called immediately, and their retry limits start over. For an undecided two-phase message, the ' +
+      'coordinator asks the sender whether its local transaction has committed.',
     notes:
-      '`branch` limits the retry to one branch. Without `branch`, the action also sends a delayed message immediately, unless it runs as part of a bulk job.',
-    undo: 'Not possible. The barrier ensures that a retried call takes effect only once.',
+      '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed message transaction immediately, ' +
+      'unless the action runs as part of a bulk job.',
+    undo: "Not possible. The participant's barrier (its deduplication table) ensures that a retried call takes effect only once.",
     safety: 'harmless',
     mayAbort: false,
     parameters: { branch: { ...branch, description: `Only retry this branch: ${LEGAL_ID}.` } },
@@ -40,7 +42,8 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     title: 'Pause',
     consequence: 'No more calls are sent until an operator resumes the transaction.',
     notes:
-      'If a submit or an abort arrives or the deadline passes during the pause, the coordinator records it and acts on it when the transaction is resumed. XA transactions cannot be paused, because their branches hold row locks.',
+      'If a commit request (`submit`) or an abort request arrives or the deadline passes during the pause, the coordinator records it ' +
+      'and acts on it when the transaction is resumed. XA transactions cannot be paused, because their branches hold row locks.',
     undo: 'Resume the transaction.',
     safety: 'reversible',
     mayAbort: false,
@@ -49,7 +52,8 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   },
   resume: {
     title: 'Resume',
-    consequence: 'Calls are sent again, and a submit, abort or deadline that was recorded during the pause takes effect.',
+    consequence:
+      'Calls are sent again, and a commit request, abort request or expired deadline that was recorded during the pause takes effect.',
     notes: '',
     undo: 'Pause the transaction again.',
     safety: 'reversible',
@@ -61,9 +65,10 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     title: 'Abort',
     consequence:
       'The transaction aborts, and every branch that may have been called is rolled back, unless it cannot be undone. ' +
-      'An undecided message is still delivered if its sender has committed.',
+      'An undecided two-phase message is still delivered if its sender has committed its local transaction.',
     notes:
-      'Branches that ran in a defined order, such as the steps of a saga, are rolled back in reverse order. A dtm workflow ends without compensating its finished steps.',
+      'Branches that ran in a defined order, such as the steps of a saga, are rolled back in reverse order. A workflow that a dtm client ' +
+      'runs ends without compensating its finished steps.',
     undo: 'Not possible: a decision is final.',
     safety: 'final',
     mayAbort: true,
@@ -96,7 +101,10 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     consequence: 'The transaction continues with the given outcome.',
     notes:
       'The coordinator first tells the participant to block the operation, so that a delayed call cannot take effect afterwards. ' +
-      'The outcome `failed` declares that the operation did not take effect and never will. If a commit or rollback operation is resolved as `failed`, the transaction ends as `mixed`, which means that its branches have different outcomes. To cancel a delayed message, resolve its delivery as `failed`. ' +
+      'The outcome `failed` declares that the operation did not take effect and never will. ' +
+      'If a commit or rollback operation is resolved as `failed`, the transaction ends with a heuristic outcome (`mixed`), ' +
+      'which means that its branches have different outcomes. ' +
+      'To cancel a delayed message transaction, resolve its delivery as `failed`. ' +
       'If you resolve a `try` as `succeeded`, the participant has nothing to confirm, so you must resolve the `confirm` too.',
     undo: 'Not possible: the participant never runs the operation again.',
     safety: 'final',
@@ -120,7 +128,9 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   settle: {
     title: 'Settle a mixed transaction',
     consequence: 'You confirm that the data of the failed branches was corrected by hand, and the transaction no longer needs attention.',
-    notes: 'Its `mixed` flag, which shows that the branches had different outcomes, remains set. No participant is called.',
+    notes:
+      'The action applies to a transaction with a heuristic (mixed) outcome, whose branches had different outcomes. Its `mixed` flag ' +
+      'remains set. No participant is called.',
     undo: 'Not possible. The audit log keeps the reason.',
     safety: 'final',
     mayAbort: false,
@@ -244,7 +254,9 @@ export const actionSchema = {
       {
         type: 'boolean',
         description:
-          'For `resolve`: proceed even if the participant cannot block the operation or reports another outcome, or if the operation is not parked. For `abort`: abort a child saga even though it is waiting for the decision of its parent, which relies on it.',
+          'For `resolve`: proceed even if the participant cannot block the operation or reports another outcome, or if the operation is ' +
+          'not parked (waiting for an operator). For `abort`: abort a child saga even though it is waiting for the decision of its ' +
+          'parent saga, which relies on the child being able to commit.',
       },
     ],
   ]) as Readonly<Record<string, object>>,

@@ -74,7 +74,9 @@ const ruleSchema = requestOf(['name', 'kind', 'severity', 'url'], {
     type: 'string',
     enum: KINDS,
     description:
-      'Condition to report. `parked`: an operation waits for an operator. `stuck`: a transaction is unfinished. `breaker_open`: a circuit breaker is open. `mixed`: a transaction finished with a mixed outcome.',
+      'Condition to report. `parked`: an operation waits for an operator. `stuck`: a transaction is unfinished. `breaker_open`: a ' +
+      'circuit breaker is open. `mixed`: a transaction finished with a heuristic (mixed) outcome, in which its branches have different ' +
+      'outcomes.',
   },
   severity: { type: 'string', enum: SEVERITIES, description: 'Severity of the alerts.' },
   url: { ...urlSchema, description: 'Webhook URL without whitespace. Its origin must be listed in ASSENT_WEBHOOK_ORIGINS.' },
@@ -166,7 +168,7 @@ const deliveriesQuery = { before: positionSchema, limit: limitOf(MAX_LISTED) } a
 type DeliveriesQuery = QueryText<keyof typeof deliveriesQuery>;
 
 const alertsQuery = {
-  state: { type: 'string', enum: STATES, description: 'Only items in this state.' },
+  state: { type: 'string', enum: STATES, description: 'Only alerts in this state.' },
   gid: { type: 'string', description: 'Only alerts about this transaction.' },
   ...pageQuery(MAX_LISTED),
 } as const;
@@ -193,6 +195,9 @@ class AlertController {
   @Route('POST /v1/escalation-rules', {
     name: 'putEscalationRule',
     summary: 'Creates or replaces an escalation rule',
+    notes:
+      'An [escalation rule](security.md#escalation) is an alerting rule. When its condition occurs, the coordinator raises an alert, ' +
+      'calls a webhook, and sends reminders until the alert is acknowledged.',
     example: `curl -s localhost:4100/v1/escalation-rules -H 'content-type: application/json' -d '{
   "name": "parked", "kind": "parked", "severity": "critical", "url": "https://hooks.pager.example/assent",
   "repeatMs": 900000, "escalationUrl": "https://hooks.pager.example/boss", "escalateMs": 3600000 }'`,
@@ -242,7 +247,7 @@ class AlertController {
     example: 'curl -s localhost:4100/v1/escalation-rules/parked/deliveries',
     access: openTo.readers,
     query: deliveriesQuery,
-    answers: [{ status: 200, meaning: 'A page, including test messages.', schema: pageOf(deliverySchema, 'before') }],
+    answers: [{ status: 200, meaning: 'A page of deliveries, including test messages.', schema: pageOf(deliverySchema, 'before') }],
     errors: [alertNotFound],
   })
   ruleDeliveries(@Param('rule', idInPath) rule: string, @Query() query: DeliveriesQuery): Promise<object> {
@@ -255,7 +260,7 @@ class AlertController {
     example: "curl -s 'localhost:4100/v1/alerts?state=open'",
     access: openTo.readers,
     query: alertsQuery,
-    answers: [{ status: 200, meaning: 'A page.', schema: pageOf(alertSchema) }],
+    answers: [{ status: 200, meaning: 'A page of alerts.', schema: pageOf(alertSchema) }],
     errors: ['invalid_gid'],
   })
   async alerts(@Query() { state, gid, after, limit }: QueryText<keyof typeof alertsQuery>): Promise<object> {
@@ -271,7 +276,7 @@ class AlertController {
     example: `curl -s localhost:4100/v1/alerts/0199c2a0-7c1e-7a0b-9c55-0242ac120009/acknowledge -H 'content-type: application/json' -d '{ "comment": "checking the payment service" }'`,
     access: openTo.operators,
     body: acknowledgeSchema,
-    answers: [{ status: 200, meaning: 'Acknowledged, or already acknowledged before.', schema: alertSchema }],
+    answers: [{ status: 200, meaning: 'The alert is now acknowledged, or was already acknowledged.', schema: alertSchema }],
     errors: [alertNotFound, alertResolved],
   })
   async acknowledge(

@@ -68,7 +68,9 @@ const ruleSchema = requestOf(['action', 'role'], {
   action: {
     type: 'string',
     enum: [...actionNames, 'force', 'repair'],
-    description: 'Name of an action, `force` for every action with `"force": true`, or `repair` for repairs of findings.',
+    description:
+      'Name of an action, `force` for every action with `"force": true`, or `repair` for repairs of the discrepancies that ' +
+      'reconciliation finds.',
   },
   role: { type: 'string', enum: actingRoles, description: 'Role whose actions require an approval.' },
   ttlMs: {
@@ -154,7 +156,7 @@ const ruleListSchema = listOf({
 });
 
 const approvalsQuery = {
-  state: { type: 'string', enum: STATES, description: 'Only items in this state.' },
+  state: { type: 'string', enum: STATES, description: 'Only requests in this state.' },
   gid: { type: 'string', description: 'Only requests about this transaction.' },
   ...pageQuery(MAX_LISTED),
 } as const;
@@ -174,6 +176,9 @@ class ApprovalController {
   @Route('GET /v1/approvals', {
     name: 'listApprovals',
     summary: 'Lists approval requests, oldest first',
+    notes:
+      'If an operator action needs [two-person approval](security.md#four-eyes), the coordinator does not run it, but creates an ' +
+      'approval request that a second person must approve or reject.',
     example: "curl -s 'localhost:4100/v1/approvals?state=pending'",
     access: openTo.readers,
     isShared: true,
@@ -194,7 +199,7 @@ class ApprovalController {
 
   @Route('GET /v1/approvals/{id}', {
     name: 'showApproval',
-    summary: 'Returns an approval request with a preview of its current effect',
+    summary: 'Returns an approval request with a preview of what its action would do now',
     example: 'curl -s localhost:4100/v1/approvals/0199c2a0-7c1e-7a0b-9c55-0242ac120009',
     access: openTo.readers,
     answers: [{ status: 200, meaning: 'The request.', schema: approvalDetailSchema }],
@@ -215,7 +220,8 @@ class ApprovalController {
     answers: [
       {
         status: 200,
-        meaning: 'Approved. `outcome` has the response of the action. If the action fails, its error is returned.',
+        meaning:
+          'The request is approved, and `outcome` contains the response of its action. If the action fails, its error is returned instead.',
         schema: approvalSchema,
       },
     ],
@@ -253,6 +259,9 @@ class ApprovalController {
   @Route('POST /v1/approval-rules', {
     name: 'demandApproval',
     summary: 'Creates or replaces an approval rule',
+    notes:
+      'An approval rule requires [two-person approval](security.md#four-eyes): when a user with the given role requests the given ' +
+      'action, the action runs only after a second person has approved it.',
     example: `curl -s localhost:4100/v1/approval-rules -H 'content-type: application/json' -d '{ "action": "force", "role": "operator" }'`,
     access: openTo.admins,
     body: ruleSchema,

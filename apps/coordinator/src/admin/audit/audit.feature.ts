@@ -127,7 +127,8 @@ const auditQuery = {
   participant: {
     ...text,
     description:
-      'Only records that name this participant: operator actions on it (such as a pause or a circuit breaker reset), reconciliations and accepted findings.',
+      'Only records that name this participant: operator actions on it (such as a pause or a circuit breaker reset), reconciliation runs ' +
+      'and accepted discrepancies.',
   },
   from: { ...momentSchema, description: 'Only records at or after this time.' },
   to: { ...momentSchema, description: 'Only records before this time.' },
@@ -160,7 +161,7 @@ class AuditController {
     answers: [
       {
         status: 200,
-        meaning: 'A page.',
+        meaning: 'A page of audit records.',
         schema: pageOf(row, 'before'),
       },
     ],
@@ -187,12 +188,17 @@ class AuditController {
   @Route('GET /v1/audit/head', {
     name: 'auditHead',
     summary: 'Returns the latest link of the audit hash chain',
+    notes:
+      'A hash chain makes the audit log [tamper-evident](security.md#proof-of-integrity): each link of the chain holds a hash of one ' +
+      'audit record and of the previous link.',
     example: 'curl -s localhost:4100/v1/audit/head',
     access: openTo.readers,
     answers: [
       {
         status: 200,
-        meaning: 'The head of the chain, that is, its latest link. Store it elsewhere to check it later with `GET /v1/audit/verify`.',
+        meaning:
+          'The head of the chain, that is, its latest link. Store it outside the database, so that you can later check it with `GET ' +
+          '/v1/audit/verify`.',
         schema: { type: 'object', properties: { head } },
       },
     ],

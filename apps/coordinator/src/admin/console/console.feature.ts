@@ -115,7 +115,8 @@ class SessionController {
     name: 'makeSignInCode',
     summary: 'Creates a single-use sign-in code for the console',
     notes:
-      'This route is available only in development mode, and rejects callers that authenticate with a JSON Web Token. Opening `/console/#code=<code>` in a browser signs the user in to the console. The code expires after ten minutes.',
+      'This route is available only in development mode (`ASSENT_MODE=development`), and rejects callers that authenticate with a JSON ' +
+      'Web Token. Opening `/console/#code=<code>` in a browser signs the user in to the console. The code expires after ten minutes.',
     example: 'curl -s -X POST localhost:4100/console/codes',
     access: openTo.readers,
     answers: [{ status: 201, meaning: 'The code.', schema: { type: 'object', properties: { code: text, expiresAt: time } } }],
@@ -134,7 +135,9 @@ class SessionController {
     name: 'signIn',
     summary: 'Starts a console session',
     example: `curl -si localhost:4100/console/session -H 'content-type: application/json' -d '{ "key": "assent_..." }'`,
-    notes: 'The session lasts twelve hours, and ends earlier if the key is revoked. Keys of the role `service` are rejected.',
+    notes:
+      'This request signs a user in to the web console with an API key. The session lasts twelve hours, and ends earlier if that key is ' +
+      'revoked. Keys with the role `service` cannot sign in.',
     access: openTo.public,
     body: signInSchema,
     answers: [
@@ -171,7 +174,7 @@ class SessionController {
 
   @Route('DELETE /console/session', {
     name: 'signOut',
-    summary: 'Ends a session of the console',
+    summary: 'Ends a console session',
     example: 'curl -si -X DELETE localhost:4100/console/session',
     access: openTo.public,
     answers: [{ status: 204, meaning: 'The cookie is deleted.' }],

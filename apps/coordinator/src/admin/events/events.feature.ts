@@ -69,10 +69,13 @@ class EventsController {
   @Route('GET /v1/events/refused', {
     name: 'listRefusedEvents',
     summary: 'Lists events that NATS rejected, without their content',
+    notes:
+      'The coordinator publishes status changes of transactions as [events](events.md#publishing) to NATS JetStream. If NATS rejects an ' +
+      'event, for example because it is too large, the coordinator sets it aside together with the later events of the same transaction.',
     example: "curl -s 'localhost:4100/v1/events/refused?limit=20'",
     access: openTo.readers,
     query: { after: { ...positionSchema, pattern: '^[!-~]{0,75}$' }, limit: limitOf(MAX_LISTED) },
-    answers: [{ status: 200, meaning: 'A page, ordered by gid and version.', schema: pageOf(refusedEvent) }],
+    answers: [{ status: 200, meaning: 'A page of events, ordered by gid and version.', schema: pageOf(refusedEvent) }],
   })
   async list(@Query() { after = '', limit }: QueryText<'after' | 'limit'>): Promise<object> {
     const position = after === '' ? START : keyIn(after);
@@ -82,10 +85,11 @@ class EventsController {
 
   @Route('POST /v1/events/refused/{gid}/{version}/retry', {
     name: 'retryRefusedEvent',
-    summary: 'Retries publishing a rejected event within seconds',
+    summary: 'Schedules an event that NATS rejected to be published again within seconds',
     example: `curl -s localhost:4100/v1/events/refused/order-77/2/retry -H 'content-type: application/json' -d '{ "reason": "max_payload raised" }'`,
     notes:
-      'After this event, the coordinator publishes the other rejected events of the same transaction in order. Even without this request, it retries rejected events every minute.',
+      'Once NATS accepts this event, the coordinator publishes, in order, the other events of the same transaction that it has set ' +
+      'aside. Even without this request, the coordinator retries rejected events every minute.',
     access: openTo.operators,
     body: reasonOnlySchema,
     answers: [
@@ -103,9 +107,9 @@ class EventsController {
 
   @Route('POST /v1/events/refused/{gid}/{version}/discard', {
     name: 'discardRefusedEvent',
-    summary: 'Deletes a rejected event, so that the later ones of its transaction can be published',
+    summary: 'Deletes a rejected event, so that later events of its transaction can be published',
     example: `curl -s localhost:4100/v1/events/refused/order-77/2/discard -H 'content-type: application/json' -d '{ "reason": "consumers informed" }'`,
-    notes: 'Consumers never receive the event. This cannot be undone.',
+    notes: 'The event, which NATS has rejected, is never published, so consumers never receive it. The deletion cannot be undone.',
     access: openTo.operators,
     body: reasonOnlySchema,
     answers: [{ status: 200, meaning: 'The outcome is `done`, or `repeated` if the event had already been discarded.', schema: changed }],

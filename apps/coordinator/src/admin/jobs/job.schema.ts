@@ -65,7 +65,9 @@ export const itemState = {
   title: 'JobItemState',
   type: 'string',
   enum: ITEM_STATES,
-  description: 'State of the item.',
+  description:
+    'State of the action for one transaction of the job. `pending`: not run yet. `repeated`: there was nothing to change. `recorded`: ' +
+    'stored for the coordinator node that owns the transaction to run.',
 } as const;
 
 export const jobResponse = {

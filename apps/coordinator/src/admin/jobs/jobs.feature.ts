@@ -90,12 +90,18 @@ class JobsController {
     body: jobSchema,
     headers: { 'Idempotency-Key': preconditionHeaders['Idempotency-Key'] },
     notes:
-      'If you previewed the job with a dry run, it runs on exactly the transactions that the dry run counted. The job uses the dry run that `selection` identifies, or else the latest dry run of the same request in the last ten minutes. ' +
-      'Without a dry run, the job first collects the matching transactions. If more than 100,000 match, it stops without changing any.\n\n' +
-      'As a canary, the job first runs the action on five transactions, one after the other, and stops if it fails on one of them (`canary_failed`). ' +
-      'Otherwise it continues with the rest. If the coordinator node that runs the job fails, another node continues it, and each transaction is still processed once.\n\n' +
-      'The job also stops if the key or token that created it is no longer valid (`owner_gone`), or if an approval rule has since come to apply to its action ' +
-      "(`job_needs_approval`).\n\nIf another node owns a transaction, the action is stored for that node to run, and the job's item for the transaction has the state `recorded`. The job waits up to 30 seconds for the results of such items.",
+      'A job is a bulk operation that runs in the background. If you previewed the job with a dry run, it runs on exactly the ' +
+      'transactions that the dry run counted. The job uses the dry run that `selection` identifies, or else the latest dry run of the ' +
+      'same request in the last ten minutes. Without a dry run, the job first collects the matching transactions. If more than 100,000 ' +
+      'match, it stops without changing any.\n\n' +
+      'As a canary, the job first runs the action on five transactions, one after the other. If the action fails on one of them, the job ' +
+      'stops with the code `canary_failed`; otherwise it continues with the rest. If the coordinator node that runs the job fails, ' +
+      'another node continues it, and each transaction is still processed once.\n\n' +
+      'A running job stops if the API key or token that created it is no longer valid (`owner_gone`), or if its action now requires a ' +
+      "second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
+      'Only the coordinator node that owns a transaction can run an action on it. If that is not the node that runs the job, the job ' +
+      'stores the action for the owner, and lists the transaction with the state `recorded`. The job waits up to 30 seconds for the ' +
+      'results of such actions.',
     answers: [
       { status: 201, meaning: 'Created. The job starts within one second.', schema: jobResponse },
       {
@@ -221,7 +227,7 @@ class JobsController {
     name: 'retryJob',
     summary: 'Resumes a stopped or finished job',
     example: `curl -s localhost:4100/v1/jobs/0199c2a0-7c1e-7a0b-9c55-0242ac120009/retry -H 'content-type: application/json' -d '{ "reason": "contract fixed" }'`,
-    notes: 'The job continues with the remaining transactions and retries the failed ones.',
+    notes: 'The job continues with the transactions that it has not processed yet, and retries those on which its action failed.',
     access: openTo.operators,
     body: reasonOnlySchema,
     answers: [{ status: 200, meaning: 'Resumed. The job again starts with five transactions as a canary.', schema: jobResponse }],

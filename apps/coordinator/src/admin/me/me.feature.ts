@@ -33,7 +33,7 @@ class MeController {
 
   @Route('GET /v1/me', {
     name: 'me',
-    summary: 'Returns your name, your role and what you may do',
+    summary: 'Returns the name, the role and the permissions of the caller',
     example: 'curl -s localhost:4100/v1/me',
     access: openTo.allRoles,
     answers: [{ status: 200, meaning: 'The authenticated principal, or `local` if access control is off.', schema: meSchema }],

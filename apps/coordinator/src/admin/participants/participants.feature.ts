@@ -173,7 +173,7 @@ const OrderRoute = ({ path }: Order, name: string, summary: string, reason: stri
     access: openTo.operators,
     // The reason is required, because other operators must learn why a participant is paused.
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'Stored, and active on all nodes within one second.', schema: participantSchema }],
+    answers: [{ status: 200, meaning: 'The action is stored, and applies on all nodes within one second.', schema: participantSchema }],
     errors: [participantNotFound, 'draining'],
   });
 
@@ -185,14 +185,16 @@ class ParticipantsController {
     name: 'participants',
     summary: 'Lists participants with their circuit breaker state, load and waiting branches',
     example: 'curl -s localhost:4100/v1/participants',
-    notes: 'The response covers all coordinator nodes. Data from nodes other than the one that responds is up to five seconds old.',
+    notes:
+      'The response combines the data that all coordinator nodes have about each participant. Data from nodes other than the one that ' +
+      'responds is up to five seconds old.',
     access: openTo.readers,
     // Open consoles poll this route, so clients of the same role share its responses.
     isShared: true,
     answers: [
       {
         status: 200,
-        meaning: 'All participants, by name.',
+        meaning: 'All participants, sorted by name.',
         schema: {
           title: 'Participants',
           type: 'object',
@@ -247,7 +249,7 @@ class ParticipantsController {
     return { name: status.name, actions: ordersBody(status) };
   }
 
-  @OrderRoute(orders.pause, 'pauseParticipant', 'Pauses calls to a participant, without using up attempts', 'database migration')
+  @OrderRoute(orders.pause, 'pauseParticipant', 'Pauses calls to a participant, without using up retry attempts', 'database migration')
   pause(@Param('name') name: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {
     return this.order('pause', name, by, reason);
   }

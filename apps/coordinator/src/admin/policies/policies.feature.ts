@@ -27,25 +27,28 @@ const fieldSchemas = {
     type: ['integer', 'null'],
     minimum: 1,
     maximum: YEAR_MS,
-    description: 'Time from the start to the deadline, in milliseconds. `null`: no deadline (not allowed for TCC and XA).',
+    description:
+      'Time within which a transaction must be decided, in milliseconds from its start. `null`: no deadline (not allowed for TCC and XA).',
   },
   forwardTimeoutMs: ms(MAX_CALL_MS, 'Timeout of a forward call (`action`, `try` or `prepare`)'),
-  endTimeoutMs: ms(MAX_CALL_MS, 'Timeout of the first commit or rollback call'),
-  initialIntervalMs: ms(DAY_MS, 'Interval after the first failed attempt'),
-  multiplier: { type: 'number', minimum: 1, maximum: 10, description: 'Factor by which the interval grows after each attempt.' },
-  maxIntervalMs: ms(DAY_MS, 'Maximum interval'),
-  jitter: { type: 'number', minimum: 0, maximum: 1, description: 'Maximum random reduction of an interval, as a fraction.' },
-  forwardAttempts: attempts('Maximum attempts of a forward call.'),
+  endTimeoutMs: ms(MAX_CALL_MS, 'Timeout of the first attempt of a commit or rollback call'),
+  initialIntervalMs: ms(DAY_MS, 'Retry interval after the first failed attempt'),
+  multiplier: { type: 'number', minimum: 1, maximum: 10, description: 'Factor by which the retry interval grows after each attempt.' },
+  maxIntervalMs: ms(DAY_MS, 'Maximum retry interval'),
+  jitter: { type: 'number', minimum: 0, maximum: 1, description: 'Maximum random reduction of a retry interval, as a fraction.' },
+  forwardAttempts: attempts('Maximum attempts of a forward call (`action`, `try` or `prepare`).'),
   endAttempts: attempts(
     'Maximum attempts of a commit or rollback call. After the last attempt, the operation is parked, which means that it waits for an operator.',
   ),
   onExhausted: {
     type: 'string',
     enum: ['abort', 'park'],
-    description: 'Whether to abort the transaction or to park the operation for an operator when the last attempt of a forward call fails.',
+    description:
+      'Applies when the last attempt of an `action`, `try` or `prepare` fails. `abort`: the transaction aborts. `park`: the operation ' +
+      'waits for an operator.',
   },
   pollIntervalMs: ms(DAY_MS, 'Interval for polling a pending branch (one whose participant is still working)'),
-  maxPendingMs: ms(YEAR_MS, 'Maximum time that a branch can stay pending before it is parked for an operator'),
+  maxPendingMs: ms(YEAR_MS, 'Maximum time that a branch can stay pending before polling stops and it waits for an operator'),
 } as const;
 
 /** The names that two fields had in build b8be670. Requests may still use them, and responses contain both the old and new names. */
@@ -147,7 +150,9 @@ class PoliciesController {
     summary: 'Creates a policy',
     example: `curl -s localhost:4100/v1/policies -H 'content-type: application/json' \\
   -d '{ "name": "night", "reason": "for nightly batches", "deadlineMs": 3600000, "maxIntervalMs": 60000 }'`,
-    notes: 'A field that you omit takes its value from version 1 of the policy `standard`.',
+    notes:
+      'A policy is a named set of a deadline, timeouts and retry limits for transactions. A field that you omit takes its value from ' +
+      'version 1 of the policy `standard`.',
     access: openTo.admins,
     body: newPolicySchema,
     answers: [{ status: 201, meaning: 'The policy was created as version 1. Every node can use it within one second.', schema: policy }],
@@ -188,7 +193,7 @@ class PoliciesController {
     example: `curl -s localhost:4100/v1/policies/night/retire -H 'content-type: application/json' -d '{ "reason": "replaced by standard" }'`,
     access: openTo.admins,
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'Retired, or already retired before.', schema: retired }],
+    answers: [{ status: 200, meaning: 'The policy is now retired, or was already retired.', schema: retired }],
     errors: [policyNotFound],
   })
   async retire(@Param('name') name: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {

@@ -64,7 +64,9 @@ class ReconciliationController {
     summary: 'Compares transactions with the records of participants',
     example: `curl -s localhost:4100/v1/reconciliations -H 'content-type: application/json' -d '{ "participant": "inventory" }'`,
     notes:
-      'The coordinator also runs this comparison, which is called reconciliation, every night (`ASSENT_RECONCILE_AT`). See [operations](operations.md#reconciliation).',
+      'This request starts a reconciliation run, which detects operations that a participant has lost, for example because its database ' +
+      'was restored from a backup. The coordinator also starts a run every night (`ASSENT_RECONCILE_AT`). See ' +
+      '[operations](operations.md#reconciliation).',
     access: openTo.operators,
     body: beginSchema,
     answers: [{ status: 201, meaning: 'The run has started. `links.self` shows its progress.', schema: runSchema }],
@@ -92,7 +94,7 @@ class ReconciliationController {
     example: 'curl -s localhost:4100/v1/reconciliations',
     access: openTo.readers,
     query: runsQuery,
-    answers: [{ status: 200, meaning: 'A page.', schema: pageOf(runSchema, 'before') }],
+    answers: [{ status: 200, meaning: 'A page of reconciliation runs.', schema: pageOf(runSchema, 'before') }],
   })
   async list(@Query() { before, limit }: QueryText<keyof typeof runsQuery>): Promise<object> {
     const position = before === undefined ? null : readPosition('before', before);
@@ -121,7 +123,9 @@ class ReconciliationController {
     example: `curl -s localhost:4100/v1/reconciliations/${EXAMPLE_RUN}/repair -H 'content-type: application/json' \\
   -d '{ "class": "missing", "reason": "inventory was restored from a backup" }'`,
     notes:
-      'Branches are repaired one after the other, in the order in which their transactions began. The first five serve as a canary: if one of them cannot be repaired, the whole repair stops. If there is an approval rule for `repair`, a second person must approve the request.',
+      'This request repairs the discrepancies (`findings`) of one class that the reconciliation run has found. The affected branches are ' +
+      'repaired one after the other, in the order in which their transactions began. The first five serve as a canary: if one of them ' +
+      'cannot be repaired, the whole repair stops. If there is an approval rule for `repair`, a second person must approve the request.',
     access: openTo.operators,
     body: repairSchema,
     headers: { 'Idempotency-Key': preconditionHeaders['Idempotency-Key'] },
@@ -170,11 +174,11 @@ class ReconciliationController {
 
   @Route('GET /v1/findings', {
     name: 'findings',
-    summary: 'Lists differences that reconciliation has found',
+    summary: 'Lists the discrepancies (findings) that reconciliation has detected',
     example: "curl -s 'localhost:4100/v1/findings?state=open'",
     access: openTo.readers,
     query: findingsQuery,
-    answers: [{ status: 200, meaning: 'A page, oldest first.', schema: findingsSchema }],
+    answers: [{ status: 200, meaning: 'A page of discrepancies, oldest first.', schema: findingsSchema }],
   })
   async findings(@Query() query: QueryText<keyof typeof findingsQuery>): Promise<object> {
     const { participant, run, after, limit } = query;
@@ -192,14 +196,16 @@ class ReconciliationController {
 
   @Route('POST /v1/findings/accept', {
     name: 'acceptFindings',
-    summary: 'Accepts findings that cannot be repaired',
+    summary: 'Accepts discrepancies (findings) that cannot be repaired',
     example: `curl -s localhost:4100/v1/findings/accept -H 'content-type: application/json' \\
   -d '{ "participant": "payment", "class": "contradiction", "gid": "order-77", "reason": "refunded by hand" }'`,
     notes:
-      "A finding is a difference between the coordinator's records and a participant's data that [reconciliation](operations.md#reconciliation) has found. Accepting a finding stops it from raising alerts, but changes neither side's data. An accepted finding is reopened if a later reconciliation assigns it a different class.",
+      "[Reconciliation](operations.md#reconciliation) detects discrepancies between the coordinator's records and a participant's data, " +
+      "which the API calls `findings`. Accepting a discrepancy stops it from raising alerts, but changes neither side's data. An " +
+      'accepted discrepancy is reopened if a later reconciliation run assigns it a different `class` (kind of discrepancy).',
     access: openTo.operators,
     body: acceptSchema,
-    answers: [{ status: 200, meaning: 'The number of open findings that were accepted.', schema: acceptedSchema }],
+    answers: [{ status: 200, meaning: 'The number of open discrepancies that were accepted.', schema: acceptedSchema }],
   })
   async accept(@Body(checked(acceptSchema)) body: BodyOf<typeof acceptSchema>, @Caller() by: Principal): Promise<object> {
     const { participant, class: kind, gid, reason } = body;
@@ -215,6 +221,9 @@ class ReconciliationController {
   @Route('GET /v1/invariants', {
     name: 'invariants',
     summary: 'Lists the invariants of participants and their violations',
+    notes:
+      'An [invariant](participants.md#invariants-and-shared-totals) is a consistency check that a participant defines on its own data. ' +
+      'The checks run during reconciliation.',
     example: 'curl -s localhost:4100/v1/invariants',
     access: openTo.readers,
     answers: [{ status: 200, meaning: 'The results of the last reconciliation, by participant.', schema: invariantsSchema }],

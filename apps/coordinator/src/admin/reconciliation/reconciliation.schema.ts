@@ -46,14 +46,20 @@ export const beginSchema = requestOf([], {
 });
 
 export const repairSchema = requestOf(['class', 'reason'], {
-  class: { type: 'string', enum: REPAIRABLE, description: 'Class of the findings to repair.' },
+  class: {
+    type: 'string',
+    enum: REPAIRABLE,
+    description:
+      'Kind of discrepancy to repair. The participant has lost a confirmation (`unconfirmed`), a cancellation (`unreleased`), a ' +
+      'compensation (`not_undone`) or a whole committed branch (`missing`).',
+  },
   reason: reasonSchema,
-  dryRun: { type: 'boolean', description: 'Return the findings that would be repaired first, without repairing them.' },
+  dryRun: { type: 'boolean', description: 'Return the discrepancies that would be repaired first, without repairing them.' },
 });
 
 export const acceptSchema = requestOf(['participant', 'class', 'reason'], {
   participant: participantName,
-  class: { type: 'string', enum: CLASSES, description: 'Class of the findings to accept.' },
+  class: { type: 'string', enum: CLASSES, description: 'Kind of discrepancy to accept.' },
   gid: { ...idSchema, description: 'Only the findings of this transaction.' },
   reason: reasonSchema,
 });
@@ -158,8 +164,12 @@ export const invariantsSchema = listOf({
 export const runsQuery = { before: positionSchema, limit: limitOf(MAX_LISTED) } as const;
 
 export const findingsQuery = {
-  state: { type: 'string', enum: FINDING_STATES, description: 'Only findings in this state.' },
-  class: { type: 'string', enum: CLASSES, description: 'Only findings of this class.' },
+  state: { type: 'string', enum: FINDING_STATES, description: 'Only discrepancies in this state.' },
+  class: {
+    type: 'string',
+    enum: CLASSES,
+    description: 'Only discrepancies of this kind. See [reconciliation](operations.md#reconciliation).',
+  },
   participant: { ...positionSchema, description: 'Only findings of this participant.' },
   run: { ...positionSchema, description: 'Id of a reconciliation run. Returns only the findings that were last detected by that run.' },
   ...pageQuery(MAX_LISTED),

@@ -37,7 +37,10 @@ export const listQuery = {
     type: 'string',
     enum: ATTENTION,
     description:
-      'Only transactions that need attention, that is, are not making normal progress. `any` matches every reason; the other values select one reason.',
+      'Only transactions that need attention, that is, are not making normal progress. `any` matches every reason. `retrying`: a call ' +
+      'has failed and is being retried. `waiting`: a participant is paused or its circuit breaker is open. `parked`: retries have ' +
+      'stopped until an operator acts. `paused`: an operator has paused the transaction. `mixed`: it has finished with a heuristic ' +
+      '(mixed) outcome.',
   },
   participant: text(
     'Only transactions that have a branch in this participant. With `attention`: only those that need attention because of this participant.',
@@ -45,10 +48,8 @@ export const listQuery = {
   code: text(
     'Only transactions whose abort reason or failed operation has this error code. With `attention`: only those that need attention with this code.',
   ),
-  op: text('Only transactions that are held up at this operation, such as `compensate`. Implies `attention=any`.'),
-  cause: text(
-    'Only transactions that are held up by a call whose last response was this one, such as `http_500`. Implies `attention=any`.',
-  ),
+  op: text('Only transactions that are blocked at this operation, such as `compensate`. Implies `attention=any`.'),
+  cause: text('Only transactions blocked by a call that last failed with this code, such as `http_500`. Implies `attention=any`.'),
   recovery: {
     type: 'string',
     enum: RECOVERIES,
@@ -58,7 +59,7 @@ export const listQuery = {
   pattern: { type: 'string', enum: PATTERNS, description: 'Transaction pattern.' },
   name: text('Only transactions with exactly this name.'),
   key: text('Only transactions with exactly this business key.'),
-  createdBy: text('Principal that began the transaction.'),
+  createdBy: text('Only transactions that this principal (authenticated caller) started.'),
   from: text('Started at or after this time (ISO 8601).'),
   to: text('Started before this time (ISO 8601).'),
   endedFrom: text('Finished at or after this time (ISO 8601).'),
@@ -73,10 +74,11 @@ export const listQuery = {
     type: 'string',
     enum: ['yes', 'no'],
     description:
-      'Whether the first page includes the field `counts`. Computing the counts takes most of the response time of that page. Default: `yes`. Always `no` with `find`.',
+      'Whether the first page includes the field `counts`, which has the number of matching transactions by status. Computing the counts ' +
+      'takes most of the response time of that page. Default: `yes`. Always `no` with `find`.',
   },
   limit: { type: 'integer', minimum: 1, maximum: LARGEST_LIMIT, description: `Items per page. Default: ${DEFAULT_LIMIT}.` },
-  cursor: { ...text('`next` of the previous page.'), maxLength: 1_024 },
+  cursor: { ...text('Value of `next` from the previous page.'), maxLength: 1_024 },
 } as const;
 
 /** Parses the list query. `cipher` decrypts the cursor. Throws `ApiError` `invalid_query`. */

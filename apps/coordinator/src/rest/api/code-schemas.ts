@@ -4,7 +4,8 @@ import { partialObject, text, time } from './schemas.js';
 const namedAfter = {
   type: 'integer',
   description:
-    'Number of entries that `code.journal` had when the saga function requested this step or note. It ran in parallel with all steps and notes that had not ended by then.',
+    'Only for sagas as code: the length of `code.journal` at the time when the saga function requested this item (a step or an entry of ' +
+    '`code.notes`). The item ran in parallel with all items that had not finished by then.',
 } as const;
 
 const note = {
@@ -54,7 +55,9 @@ export const codeRecordProperties = {
   journal: {
     type: 'array',
     items: text,
-    description: 'Ids of the steps and of the entries of `code.notes`, in the order in which they ended.',
+    description:
+      'Ids of the steps and of the entries of `code.notes`, in the order in which they finished. A replay of the saga function follows ' +
+      'this order.',
   },
   notes: {
     type: 'array',
@@ -62,7 +65,11 @@ export const codeRecordProperties = {
     description:
       'Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`.',
   },
-  signals: { type: 'array', items: signal, description: 'All signals in the order of their arrival.' },
+  signals: {
+    type: 'array',
+    items: signal,
+    description: 'All signals (named messages) that were sent to the saga, in the order of their arrival.',
+  },
   parent: {
     ...partialObject([], { gid: text, step: text, held: { type: 'boolean' } }),
     description:
@@ -72,7 +79,11 @@ export const codeRecordProperties = {
 
 export const codeStatusProperties = {
   progress: { description: 'Only for sagas as code: the value that the saga function last reported with `saga.progress`.' },
-  waitsFor: { type: 'array', items: wait, description: 'Only for sagas as code: the steps, sleeps and waits that have not ended.' },
+  waitsFor: {
+    type: 'array',
+    items: wait,
+    description: 'Only for sagas as code: the steps, sleeps and waits for signals that have not finished.',
+  },
   unreadSignals: {
     type: 'array',
     items: signal,
@@ -96,7 +107,9 @@ export const codeStepProperties = {
   },
   failure: {
     ...partialObject([], { code: text, message: text }),
-    description: 'Why the coordinator stopped calling the step: `timed_out`, `attempts_exhausted` or `undone`.',
+    description:
+      'Why the coordinator stopped calling the step: `timed_out`, `attempts_exhausted` or `undone` (the saga function called `saga.undo` ' +
+      'for it).',
   },
   timeoutAt: { ...time, description: 'When the step times out.' },
 } as const;

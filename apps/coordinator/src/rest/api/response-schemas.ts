@@ -69,19 +69,28 @@ const branch = {
     },
     urls: { type: 'object', additionalProperties: text, description: 'One URL per operation.' },
     after: { type: 'array', items: text, description: 'Ids of the branches that must succeed first.' },
-    pivot: { type: 'boolean', description: 'The success of this step commits the transaction.' },
+    pivot: {
+      type: 'boolean',
+      description: 'Whether this step is the pivot of a saga: the step that cannot be compensated, and whose success commits the saga.',
+    },
     run: {
       type: 'string',
       enum: ['coordinator', 'self'],
-      description: 'Who runs the forward operation: the coordinator, or (`self`) the service that registered the branch.',
+      description:
+        'Who runs the first operation of the branch, such as `try`. `coordinator`: the coordinator. `self`: the service that registered ' +
+        'the branch.',
     },
-    forward: { ...orNull(op), description: 'Call of the forward operation: `action`, `try` or `prepare`.' },
-    end: { ...orNull(op), description: 'Call of the operation that commits or rolls back the branch. `null` before the decision.' },
+    forward: { ...orNull(op), description: 'State of the first (forward) operation of the branch: `action`, `try` or `prepare`.' },
+    end: {
+      ...orNull(op),
+      description: 'State of the operation that commits or rolls back the branch. `null` until the transaction is decided.',
+    },
     attention: {
       type: 'string',
       enum: ['none', 'retrying', 'parked', 'failed'],
       description:
-        '`retrying`: a call failed and will be retried. `parked`: the coordinator has stopped retrying, and an operator must act. `failed`: the commit or rollback of the branch failed permanently.',
+        'Why the branch is not making normal progress. `retrying`: a call failed and will be retried. `parked`: the coordinator has ' +
+        'stopped retrying, and an operator must act. `failed`: the commit or rollback of the branch failed permanently.',
     },
     ...codeStepProperties,
   },
@@ -97,7 +106,7 @@ const decision = {
       ...orNull(time),
       description: 'Time of the decision. `null` if the decision was made by an older coordinator version that did not store the time.',
     },
-    notBefore: { ...time, description: 'Only for a delayed message: when it is delivered.' },
+    notBefore: { ...time, description: 'Only for a message transaction with `delayMs`: the earliest time of its delivery.' },
     reason: {
       ...refusalSchema,
       description:
@@ -159,7 +168,11 @@ export const transactionSchema = {
       },
       name: { ...text, description: 'Name given in the start request. Default: `unnamed`.' },
       pattern: { type: 'string', enum: ['saga', 'tcc', 'xa', 'message'] },
-      driver: { type: 'string', enum: ['coordinator', 'initiator'] },
+      driver: {
+        type: 'string',
+        enum: ['coordinator', 'initiator'],
+        description: 'Who requests the commit: the coordinator itself, or the initiator (the service that started the transaction).',
+      },
       policy: { type: 'object', properties: { name: text, version: { type: 'integer' } }, description: 'Retry policy.' },
       status: {
         ...status,
@@ -172,21 +185,24 @@ export const transactionSchema = {
       key: { ...orNull(text), description: 'Business key: your own identifier for the transaction, such as an order number.' },
       mixed: {
         type: 'boolean',
-        description: 'A commit or rollback operation failed permanently, so the branches have different outcomes.',
+        description:
+          'Heuristic (mixed) outcome: a commit or rollback operation failed permanently, so the branches have different outcomes.',
       },
       paused: { type: 'boolean', description: 'An operator has paused the transaction, so the coordinator sends no calls for it.' },
       createdAt: time,
       deadlineAt: {
         ...orNull(time),
         description:
-          'Time at which the transaction aborts if it is still undecided. For a message, the coordinator instead asks the initiator at this time whether its local transaction has committed.',
+          'Time at which the transaction aborts if it is still undecided. A two-phase message does not abort at this time; instead, the ' +
+          'coordinator asks the service that started it whether its local transaction has committed.',
       },
       finishedAt: { ...orNull(time), description: 'When the last branch of the transaction finished.' },
-      decision: { ...orNull(decision), description: '`null` while the transaction is undecided.' },
+      decision: { ...orNull(decision), description: 'The decision to commit or abort. `null` while the transaction is undecided.' },
       checkBack: {
         ...partialObject(['contract'], { contract: text, call: orNull(op) }),
         description:
-          'Only for initiator-driven messages: the call with which the coordinator asks the initiator whether its local transaction has committed. `call` is `null` if the coordinator has not asked.',
+          'Only for two-phase messages: the status query with which the coordinator asks the service that started the message whether ' +
+          'its local transaction has committed. `call` is `null` if the coordinator has not asked.',
       },
       code: {
         ...partialObject(['contract', 'journal', 'notes', 'signals', 'parent'], {
@@ -201,7 +217,8 @@ export const transactionSchema = {
       workflow: {
         ...partialObject([], { name: text }),
         description:
-          'Only for workflows that a dtm client runs. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`.',
+          'Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches ' +
+          'of such a transaction are the steps that the client has run, each with its outcome in `forward`.',
       },
       branches: { type: 'array', items: branch },
       links,
