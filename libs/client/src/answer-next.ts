@@ -22,13 +22,17 @@ import {
 } from '@assent/context';
 
 /**
- * Describes one call from the coordinator. Read the values from the request headers: `gid` from the first part of `webhook-id`, `begunAtMs`
- * from `assent-begun`, `remainingMs` from `assent-timeout-ms`, and `traceparent` from the header of the same name.
+ * Describes one call from the coordinator to a saga function. Read the values from the request headers: `gid` from the first part of
+ * `webhook-id`, `begunAtMs` from `assent-begun`, `remainingMs` from `assent-timeout-ms`, and `traceparent` from the header of the same
+ * name.
  */
 export interface NextCall extends Pick<SagaCall, 'gid' | 'begunAtMs' | 'remainingMs' | 'traceparent' | 'warn'> {
-  /** The branch id from the header `webhook-id` (`gid/branch/contract/op/attempt`). It is required for inline steps. */
+  /** The branch id from the header `webhook-id` (`gid/branch/contract/op/attempt`). Required for inline steps (`saga.run`). */
   readonly branch?: string;
-  /** The operation from the header `webhook-id`: `next` (the default), or `run` or `undo` for an inline step. */
+  /**
+   * The operation from the header `webhook-id`: `next` (the default) asks the saga function for its next steps, `run` executes an inline
+   * step (`saga.run`), and `undo` compensates one.
+   */
   readonly op?: string;
   /** A Standard Schema for the payload. The payload is validated only once, and every replay of the function gets the same output. */
   readonly schema?: PayloadSchema;

@@ -25,8 +25,8 @@ export interface TransactionOptions {
   /** A business key, such as an order number, by which operators can find the transaction. */
   readonly key?: string;
   /**
-   * Overrides the policy's deadline, in milliseconds from the start of the transaction. For a saga function, the time spent in sleeps and
-   * in waits for signals counts towards the deadline.
+   * Overrides the policy's deadline, in milliseconds from the start of the transaction. The time that a saga function spends sleeping or
+   * waiting for signals counts towards the deadline.
    */
   readonly deadlineMs?: number;
 }
@@ -52,14 +52,14 @@ abstract class TransactionBuilder<Results> {
   }
 
   /**
-   * True if the builder generated the gid, and false if the caller chose it. `Outbox.begin` remembers a caller's gid for longer to detect
-   * duplicates, because the caller might use it again.
+   * True if the builder generated the gid, and false if the caller chose it. `Outbox.begin` keeps a gid that the caller chose for longer,
+   * to detect duplicates, because the caller might use that gid again.
    */
   get hasGeneratedGid(): boolean {
     return this.options.gid === undefined;
   }
 
-  /** Returns the start request that `run` sends. `Outbox.begin` in `assent/participant` stores this request to send it later. */
+  /** Returns the request that `run` would send. `Outbox.begin` in `assent/participant` stores this request to send it later. */
   request(): BuiltRequest {
     const { gid, name, pattern, namedBy: code, branches } = this;
     return { ...this.options, gid, name, pattern, ...(code && { code }), branches };
@@ -97,7 +97,7 @@ export interface CodeSaga<Result> {
   readonly gid: string;
   /** Starts the saga, like the `run` method of the other builders. The field `result` holds the return value of the saga function. */
   run(waiting?: Waiting): Promise<TransactionResult<Record<string, unknown>, Result>>;
-  /** Returns the start request. `Outbox.begin` in `assent/participant` stores this request to send it later. */
+  /** Returns the request that starts the saga, without sending it. `Outbox.begin` in `assent/participant` stores it to send it later. */
   request(): BuiltRequest;
 }
 
@@ -116,8 +116,10 @@ export interface CodeSaga<Result> {
 export class SagaBuilder<C extends ContractMap<C>, Results = unknown> extends TransactionBuilder<Results> {
   /**
    * Lets a saga function choose the steps, instead of listing them with `step` (docs/code-sagas.md). `contract` is the name given in the
-   * function's `@Saga` decorator. `signalsFrom` maps the name of a signal to the principals (authenticated callers) that may send it. A
-   * signal that is not listed there can be sent only by the service that starts the saga.
+   * function's `@Saga` decorator.
+   *
+   * `signalsFrom` controls who may send signals to the running saga: it maps the name of each signal to the principals (authenticated
+   * callers) that may send it. A signal that is not listed there can be sent only by the service that starts the saga.
    *
    * @example
    * ```ts
@@ -185,7 +187,7 @@ export interface DeliverOptions {
 }
 
 /**
- * Builds a message, which the coordinator delivers to each of its receivers.
+ * Builds a message transaction, which the coordinator delivers to each of its receivers.
  *
  * @example
  * ```ts
@@ -195,7 +197,7 @@ export interface DeliverOptions {
 export class MessageBuilder<C extends ContractMap<C>> extends TransactionBuilder<Record<string, unknown>> {
   /**
    * Adds a receiver of the message. The receiving service implements it like a saga step, with an `@Action` method. A receiver must not
-   * reject the message; if it keeps doing so, an operator has to intervene.
+   * reject the message. After repeated rejections, the coordinator stops retrying and waits for an operator.
    */
   deliver<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options: DeliverOptions = {}): this {
     this.branches.push({ id: options.id ?? contract, contract, payload, ...(options.after && { after: options.after }) });

@@ -4,8 +4,8 @@ import { NoFreeConnection } from './request-queue.js';
 import type { TransactionResult } from './transaction-result.js';
 
 /**
- * The base class of the errors for failed requests and branches. Incorrect use of the client throws other errors, such as
- * `NoGlobalTransactionError` and `RepeatableWorkError`.
+ * The base class of the errors that the client throws when a request to the coordinator fails or a branch does not succeed. Incorrect use
+ * of the client throws errors of other classes, such as `NoGlobalTransactionError` and `RepeatableWorkError`.
  *
  * @example
  * ```ts
@@ -17,8 +17,8 @@ export class AssentError extends Error {
 }
 
 /**
- * The coordinator was unreachable or overloaded, or could not tell whether it has carried out the request. It is safe to retry the call
- * with the same gid.
+ * The coordinator was unreachable or overloaded, or could not confirm whether the request took effect. It is safe to retry the call with
+ * the same gid.
  *
  * @example
  * ```ts
@@ -37,8 +37,9 @@ export class AssentUnavailableError extends AssentError {
   constructor(
     readonly gid: string,
     /**
-     * The cause of the last failed attempt. It is one of the coordinator's error codes, such as `overloaded`, or the `code` of a `NoAnswer`
-     * error. If the response came from a server other than the coordinator, it is a code such as `bad_answer` or `http_502`.
+     * The cause of the last failed attempt. It is one of the coordinator's error codes, such as `overloaded`, or, if there was no response,
+     * the `code` of the `NoAnswer` error. If the response came from a server other than the coordinator, it is a code such as `bad_answer`
+     * or `http_502`.
      */
     readonly code: string,
     /** How long the coordinator asked the client to wait before retrying, or `null` if it did not say. */
@@ -86,7 +87,7 @@ export class AssentRequestError extends AssentError implements ProblemDetails {
   readonly title: string;
   readonly detail: string;
   readonly pointer?: string;
-  /** The current state of the transaction, if the command was rejected because it came too late. */
+  /** The current state of the transaction, if the request was rejected because it came too late, such as an abort after a commit. */
   readonly transaction?: TransactionResult;
 
   constructor(
@@ -118,7 +119,7 @@ export class BranchRejectedError extends AssentError {
   constructor(
     readonly gid: string,
     readonly branch: string,
-    /** The participant's business code, such as `OUT_OF_STOCK`. */
+    /** The participant's own error code, such as `OUT_OF_STOCK`. */
     readonly code: string,
     message: string,
   ) {
@@ -127,8 +128,8 @@ export class BranchRejectedError extends AssentError {
 }
 
 /**
- * Thrown by `try` when its wait times out before the branch has succeeded or been rejected. If you repeat the same call in the same
- * transaction, it resumes waiting for that branch instead of adding a new one.
+ * Thrown by `try` when it times out before the participant has accepted or rejected the branch, so the outcome is still unknown. If you
+ * repeat the same call in the same transaction, it resumes waiting for that branch instead of adding a new one.
  *
  * @example
  * ```ts

@@ -46,7 +46,7 @@ export class AssentModule {
 
 /** @deprecated Import it from `assent/client/nest`. `AssentModule` installs it. */
 export class PropagationInterceptor {
-  /** `execution` and `next` are Nest's `ExecutionContext` and `CallHandler`, and `Answer` is an `Observable`. */
+  /** `execution` and `next` are Nest's `ExecutionContext` and `CallHandler`, and the type parameter `Answer` is an `Observable`. */
   async intercept<Answer>(execution: unknown, next: { handle(): Answer }): Promise<Answer> {
     const nest = await loadNest();
     const [context, handler] = [execution, next] as unknown as Parameters<Nest.PropagationInterceptor['intercept']>;

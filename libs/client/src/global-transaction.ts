@@ -34,7 +34,7 @@ export interface TryOptions {
  * ```
  */
 export class NoGlobalTransactionError extends Error {
-  /** The error keeps the former name of its class, so that existing code and log searches that match the name still work. */
+  /** `name` is the former name of this class, so that existing code and log searches that match it still work. */
   override readonly name = 'OutsideTransaction';
 
   constructor() {

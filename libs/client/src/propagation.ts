@@ -92,13 +92,15 @@ const READ_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 /**
  * Works like `fetch`, but adds headers that propagate the current transaction and trace, so that the called service can add branches to the
- * transaction. Its response lists those that succeeded, and the initiator lists them in its commit request, along with its own branches.
+ * transaction. That service's response lists the branches that succeeded, and the initiator (the service that started the transaction)
+ * includes them in its commit request.
  *
- * Each request carries a sequence number. If you retry a failed request, it gets the same number, so the called service retries its
- * branches instead of adding new ones.
+ * Each request carries a sequence number. If you retry a failed request, it gets the same number, so the called service retries the
+ * branches that it has already added instead of adding new ones.
  *
- * Call only services that you trust, because the headers permit them to change the transaction. Inside a local transaction, a request with
- * an HTTP method other than GET, HEAD or OPTIONS throws `RepeatableWorkError`.
+ * Call only services that you trust, because the headers permit them to change the transaction.
+ *
+ * Inside a local database transaction, a request with an HTTP method other than GET, HEAD or OPTIONS throws `RepeatableWorkError`.
  *
  * @example
  * ```ts

@@ -5,11 +5,11 @@ import type { TransactionResult } from './transaction-result.js';
 
 /**
  * Where the coordinator sends the calls for a branch: to a participant's contract, or to one URL per operation. URLs are accepted only if
- * the coordinator's egress policy allows them.
+ * the coordinator's egress policy (its allowlist for outgoing calls) permits them.
  */
 export type EndpointRequest = { readonly contract: string } | { readonly urls: Readonly<Partial<Record<Op, string>>> };
 
-/** One branch in a start request. See `SagaStepOptions` for the meaning of `after`, `compensate` and `pivot`. */
+/** One branch in the request that starts a transaction. See `SagaStepOptions` for the meaning of `after`, `compensate` and `pivot`. */
 export type BranchRequest = EndpointRequest & {
   /** The id of the branch, which must be unique within the transaction. Defaults to the name of the contract. */
   readonly id?: string;
@@ -38,7 +38,7 @@ export interface BeginRequest {
   readonly driver?: 'coordinator' | 'initiator';
   /** For sagas only. If true, the coordinator stores the saga's progress durably before it calls each step. */
   readonly stepwise?: boolean;
-  /** For messages only. How long to delay the delivery, in milliseconds. */
+  /** For message transactions only. How long to delay the delivery, in milliseconds. */
   readonly delayMs?: number;
   /** Overrides the policy's deadline, in milliseconds from the start of the transaction. */
   readonly deadlineMs?: number;
@@ -51,7 +51,7 @@ export interface BeginRequest {
   readonly branches: readonly BranchRequest[];
 }
 
-/** The start request of a builder. It always has a gid, so it starts only one transaction no matter how often it is sent. */
+/** The request with which a builder starts its transaction. It always has a gid, so sending it again starts no second transaction. */
 export type BuiltRequest = BeginRequest & { readonly gid: string };
 
 /** Throws `RepeatableWorkError` inside a local transaction, because each retry of it would start another global transaction. */
@@ -92,7 +92,7 @@ export type RegisterRequest = EndpointRequest & {
 export type Milestone = 'decided' | 'final';
 
 export interface Waiting {
-  /** The milestone to wait for. By default the call returns as soon as the request has been stored. */
+  /** Wait until the transaction is `decided` or `final`. By default the call returns as soon as the request has been stored. */
   readonly wait?: Milestone;
   /** How long to wait before the current state is returned, in milliseconds. Defaults to 5,000. */
   readonly timeoutMs?: number;

@@ -4,14 +4,14 @@ import { AssentUnavailableError } from './errors.js';
 import { pathOf, type Waiting } from './requests.js';
 
 /**
- * Addresses a saga without its gid: by the name that it has in `@Saga`, its business key and the principal that started it. If several
- * sagas match, the newest one receives the signal.
+ * Identifies a saga without its gid, by three values: the name in its `@Saga` decorator, its business key, and the principal (authenticated
+ * caller) that started it. If several sagas match, the newest one receives the signal.
  */
 export interface SignalTarget<Name extends string = string> {
   /** The name that the saga function has in `@Saga`. */
   readonly saga: Name;
   readonly key: string;
-  /** The principal that started the saga. Defaults to the sender of the signal. */
+  /** The principal (authenticated caller) that started the saga. Defaults to the sender of the signal. */
   readonly createdBy?: string;
 }
 

@@ -7,7 +7,7 @@ import type { BranchView, DecisionView, OpView, Refusal, SignalView, Transaction
 /** The rejection that caused a transaction to abort, with the id of the rejected branch. */
 export interface Rejection extends Refusal {
   readonly branch: string;
-  /** If a saga function did not catch the rejection of a step, the id of that step. In that case, `branch` is `_initiator`. */
+  /** The id of the rejected step, if a saga function did not catch that rejection. `branch` then has the reserved value `_initiator`. */
   readonly step?: string;
 }
 
@@ -15,7 +15,7 @@ export interface Rejection extends Refusal {
 export interface TransactionResult<Results = Record<string, unknown>, Result = unknown> extends TransactionView {
   /** Set if the transaction was aborted because a participant rejected a branch. */
   readonly rejection?: Rejection;
-  /** Permits another service to join the transaction. Returned only by `begin`, and only if the coordinator has access control enabled. */
+  /** A token that lets another service join the transaction. Only `begin` returns it, and only if access control is enabled. */
   readonly joinToken?: string;
   /** True if the transaction already existed, so that this call started nothing. Set only by `begin`, `run` and `globalTransaction`. */
   readonly resumed?: true;

@@ -89,7 +89,9 @@ const CALL = /^[0-9a-f]{1,12}(\.[0-9]{1,6}){0,3}$/;
 /**
  * Returns the HTTP headers that propagate the current transaction and trace to another service. Outside a transaction or trace, the result
  * is empty. The headers include a sequence number, so call this function once for each new request, and reuse the headers when you retry
- * that request. Pass `number` only if you have already taken the request's sequence number from `context.calls`.
+ * that request.
+ *
+ * Normally omit the parameter `number`. Pass it only if you have already obtained the request's sequence number from `context.calls`.
  *
  * @example
  * ```ts
@@ -135,9 +137,9 @@ export interface NumberedCall {
 
 /**
  * Assigns sequence numbers to the calls that are made in one transaction context: `try` calls and requests to other services. Branch ids
- * are derived from these numbers. A retry gets the number that `giveBack` released for the identical earlier call, so it reaches the same
- * branch, and every other call gets the next number. Because the numbering is deterministic, a method that is run again with the same gid
- * also reaches the branches of its earlier run.
+ * are derived from these numbers. A retry reuses the number of the identical earlier call (released with `giveBack`), so it reaches the
+ * same branch, and every other call gets the next number. Because the numbering is deterministic, a method that is run again with the same
+ * gid also reaches the branches of its earlier run.
  */
 export class CallNumbers {
   /** The last number that was assigned, by kind of call. */

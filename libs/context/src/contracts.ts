@@ -10,7 +10,7 @@
  */
 
 /**
- * Declares the types of a contract, which is a named branch that a participant offers, such as `inventory.reserve`. `Payload` (a JSON
+ * Declares the types of a contract, which is a named interface that a participant offers, such as `inventory.reserve`. `Payload` (a JSON
  * object) and `Result` are the input and output of its forward operation, such as `try` or `action`. The contract of a saga function can
  * also map the names of its signals to their payload types.
  *

@@ -14,13 +14,13 @@ const UNNAMED = 'REFUSED';
 
 /**
  * Throw this from a handler to reject a branch for a business reason. A rejection guarantees that the branch has not taken effect and never
- * will. Only a forward operation (such as `try` or `action`) may be rejected, and the barrier stores that rejection. Rejecting a commit or
- * rollback operation violates the participant contract.
+ * will. Only a forward operation (such as `try` or `action`) may be rejected, and the rejection is stored so that a duplicate call gets the
+ * same response. Rejecting a commit or rollback operation violates the participant contract.
  *
  * `code` is the service's own error code of at most 64 characters. `message` is human-readable and is truncated to 1,024 characters.
  *
- * The constructor never throws, because that would turn the rejection into a failure that is retried. Instead, it converts an invalid code
- * to a valid one, and prepends the original code to the message.
+ * The constructor does not throw for an invalid `code`, because that would turn the rejection into a failure that is retried. Instead, it
+ * converts the code to a valid one, and prepends the original code to the message.
  *
  * @example
  * ```ts

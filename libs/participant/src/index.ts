@@ -23,7 +23,7 @@ export {
 export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
 export {
   type BarrierAnswer,
-  /** The former name of `BarrierAnswer`. Like the event consumer exports below, it is kept for compatibility. */
+  /** The former name of `BarrierAnswer`. It is kept for compatibility, as are the event consumer exports below. */
   type BarrierAnswer as Answer,
   BarrierBusy,
   type BarrierCall,
@@ -148,7 +148,7 @@ export { XaBarrier, type XaDatabase } from './typeorm/xa/xa-barrier.js';
 
 /**
  * The migrations that create the barrier table. Add them to the `migrations` of the data source that holds the participant's business
- * tables. They can resume after an interruption.
+ * tables. If a migration is interrupted, it resumes the next time that it runs.
  */
 export const participantMigrations = resumable([CreateBranchBarrier1764000000000, AddBarrierKeptAt1766100000000]);
 
@@ -156,9 +156,12 @@ export const participantMigrations = resumable([CreateBranchBarrier1764000000000
 export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxUsedIds1767000000300]);
 
 /**
- * Makes each branch operation take effect at most once, by recording it as a row in the same local transaction as the handler's writes.
- * Inject it to call its methods.
- * @example await barrier.vouch(manager, gid);
+ * Deduplicates calls from the coordinator, so that each branch operation takes effect at most once. It records each operation as a row in
+ * the same local transaction as the handler's writes. Inject it to complete pending operations or to send a two-phase message.
+ *
+ * @example
+ * // Deliver the two-phase message `gid` only if this local transaction commits.
+ * await barrier.vouch(manager, gid);
  */
 export const Barrier: {
   new <Tx = EntityManager>(...parts: ConstructorParameters<typeof AnyBarrier<Tx>>): Barrier<Tx>;
@@ -167,8 +170,8 @@ export const Barrier: {
 export type Barrier<Tx = EntityManager> = AnyBarrier<Tx>;
 
 /**
- * The transactional outbox. It stores global transactions and events in your local transaction, and sends them after the commit, so that
- * they are sent if and only if your own writes commit. `OutboxModule` provides it for injection.
+ * The transactional outbox. It stores events, and requests to start global transactions, as part of your local transaction. It sends them
+ * after the commit, so they are sent if and only if your own writes commit. `OutboxModule` provides it for injection.
  *
  * @example
  * await transactions.run((manager) => outbox.publish(manager, 'order.placed', { id: order.id }));

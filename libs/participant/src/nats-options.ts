@@ -83,13 +83,16 @@ export function checkNatsAddress(module: string, nats: NatsAddress): void {
   checkOptions(`nats of ${module}`, nats, { servers: required(listOf(address, 1)) });
 }
 
-/** The error that a branch returns to its caller. Only `rejected` guarantees that the operation did not take effect and never will. */
+/**
+ * The error in a branch's response over NATS. Only `assent: 'rejected'` guarantees that the operation did not take effect and never will.
+ * With `assent: 'unknown'`, it may have taken effect.
+ */
 export interface BranchError {
   readonly assent: 'rejected' | 'unknown';
   readonly status: number;
   readonly code: string;
   readonly message: string;
-  /** For a saga function, the id of the step whose rejection it has not caught. */
+  /** The id of the rejected step, if the error is a rejection that a saga function did not catch. */
   readonly step?: string;
   /** The minimum delay before the next call, in milliseconds. */
   readonly retryAfterMs?: number;

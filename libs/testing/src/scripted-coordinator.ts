@@ -9,7 +9,7 @@ export interface Asked {
   readonly body: Record<string, unknown> | null;
 }
 
-/** A scripted response. `reset` closes the connection instead of responding, and `silence` never responds. */
+/** A scripted response. With `reset`, the server closes the connection instead of responding. With `silence`, it never responds. */
 export type Scripted =
   | { readonly status: number; readonly body?: unknown; readonly headers?: Record<string, string> }
   | 'reset'
@@ -23,6 +23,7 @@ export type Scripted =
  * ```ts
  * const coordinator = new ScriptedCoordinator();
  * const assent = new AssentClient({ baseUrl: await coordinator.start() });
+ * // Close the connection on the first request, and respond to the retry.
  * coordinator.willAnswer('reset', { status: 200, body: aTransaction('committed') });
  * expect((await assent.get('g1'))?.status).toBe('committed');
  * ```

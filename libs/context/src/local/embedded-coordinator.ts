@@ -215,7 +215,7 @@ function problem(status: number, code: string): LocalResponse {
 
 /** The options of `startCoordinator`. */
 export interface StartCoordinatorOptions extends EmbeddedOptions {
-  /** The name of the application. Its requests are authenticated under this name, and the names of its contracts start with it. */
+  /** The name of the application. The coordinator identifies its requests by this name, which also prefixes its contract names. */
   readonly name: string;
   /** Receives the coordinator's log. By default, the lines are written to standard error as JSON. */
   readonly log?: ((line: LogLine) => void) | undefined;

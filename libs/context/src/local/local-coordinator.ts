@@ -22,12 +22,12 @@ export interface LocalCall {
   readonly text: string;
   /** When the transaction started, in milliseconds since the epoch. */
   readonly begunAtMs: number;
-  /** Every transaction that started before this time has finished. It is `null` if no such time is known. */
+  /** A low watermark: every transaction that started before this time has finished. It is `null` if no such time is known. */
   readonly endedBeforeMs: number | null;
   /** How much longer the coordinator waits for the response, in milliseconds. */
   readonly timeoutMs: number;
   readonly traceparent?: string | undefined;
-  /** The operation that would compensate this action if the saga aborted. */
+  /** For a saga's `action`, the name of the operation that would compensate it if the saga aborted. */
   readonly undoneBy?: string | undefined;
 }
 
@@ -53,7 +53,7 @@ export interface LocalResponse {
   readonly body: string;
 }
 
-/** The branch handlers that run in this process. */
+/** The branch handlers that run in the same process as the coordinator, which calls them without HTTP. */
 export interface LocalBranches {
   /** The full names of the contracts, including those of saga functions. */
   readonly contracts: readonly string[];
@@ -61,9 +61,9 @@ export interface LocalBranches {
   answer(call: LocalCall): Promise<LocalResponse>;
 }
 
-/** A participant as a coordinator in its process sees it. */
+/** The interface that a participant provides to a coordinator in the same process. */
 export interface LocalParticipant extends LocalBranches {
-  /** The current name, which is also the principal of the application's requests, followed by the former names. */
+  /** The participant's current name, followed by its former names. The current name also identifies it as the sender of requests. */
   readonly names: readonly string[];
   /** The signing key, if the application has configured one. */
   readonly key?: string | undefined;
@@ -74,13 +74,13 @@ export interface LocalParticipant extends LocalBranches {
 /** A coordinator that runs in the same process as its client. */
 export interface LocalCoordinator {
   /**
-   * Starts the coordinator, and resolves with the participant's signing key once it accepts transactions. Branch calls may arrive before
-   * the promise resolves.
+   * Starts the coordinator. Once it accepts transactions, the promise resolves with the signing key of `participant`. The coordinator may
+   * call the participant's branches before then.
    */
   start(participant: LocalParticipant): Promise<string>;
   /**
    * Sends a request to the coordinator. The promise rejects if no response arrives. The outcome is then unknown, so the client retries
-   * unless the error is a `TypeError`. The error's `code` may be `timeout`, or `closed` after `stop`.
+   * unless the error is a `TypeError`. The error's `code` may be `timeout`, or `closed` if `stop` has been called.
    */
   send(request: LocalRequest): Promise<LocalResponse>;
   /** Waits for calls in flight and stops the coordinator. Unfinished transactions are resumed by another node, or after a restart. */

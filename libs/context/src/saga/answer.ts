@@ -19,7 +19,7 @@ export function misuse(message: string): BusinessRejection {
   return new BusinessRejection('handler_invalid', message);
 }
 
-/** Returns the rejection for a saga function that tried to write data or send a command, although it may only read. */
+/** Returns the rejection for a saga function that tried to write data or change another service. Saga functions may only read. */
 export function forbiddenIn({ message }: Error): SagaAnswer {
   return rejectionIn(misuse(`the function of a saga runs again after each step, so it may only read; let a step do the rest. ${message}`))!;
 }

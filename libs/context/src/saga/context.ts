@@ -2,11 +2,11 @@
 import type { AnyContracts, ContractMap, ContractName, PayloadOf, ResultOf, SignalsOf } from '../contracts.js';
 
 /**
- * Limits for a single step. A step that exceeds a limit throws `StepFailedError` and is compensated. You cannot set limits on a pivot or on
- * the steps after it.
+ * Limits for a single step. A step that exceeds a limit throws `StepFailedError` and is compensated. You cannot set limits on a pivot (the
+ * saga's point of no return) or on the steps after it.
  */
 export interface StepLimits {
-  /** How long the step may take in milliseconds, including all retries and the time in which it is pending. */
+  /** How long the step may take in milliseconds, including all retries and any time in which the participant responds with "pending". */
   readonly timeoutMs?: number;
   /** The maximum number of attempts for the step. */
   readonly attempts?: number;
@@ -30,14 +30,14 @@ export type Jsonified<T> = T extends { toJSON(): infer Json }
       ? { [Key in keyof T]: Jsonified<T[Key]> }
       : T;
 
-/** The argument that `saga.run` passes to the action of an inline step and to its compensation callbacks. */
+/** The argument that `saga.run` passes to its callbacks: the action, and the compensations `undo` and `undoUnknown`. */
 export interface InlineCall {
   /**
    * The idempotency key to pass to the external service that the step calls. It is the same for all attempts. The `undo` callback gets a
    * different key than the action.
    */
   readonly key: string;
-  /** Pass this signal to your outgoing request. It is aborted shortly before the coordinator's call for this attempt times out. */
+  /** An `AbortSignal` to pass to your outgoing request. It fires shortly before the coordinator's timeout for this attempt expires. */
   readonly signal: AbortSignal;
 }
 
@@ -66,9 +66,10 @@ export type InlineOptions<Result> =
   | { readonly pivot: true; readonly undo?: undefined };
 
 /**
- * The second argument of a saga function, through which it runs steps, sleeps and waits for signals. As with `AssentClient`, `C` lists the
- * contracts that the function uses. To type-check signals, pass the name of the saga's own contract as `Self`, from which `Signals` is
- * derived.
+ * The second argument of a saga function, through which it runs steps, sleeps and waits for signals.
+ *
+ * The type parameter `C` lists the contracts that the function uses, as it does for `AssentClient`. To type-check signals, pass the name of
+ * the saga's own contract as `Self`; the type parameter `Signals` is then inferred from that contract.
  */
 export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self extends ContractName<C> = never, Signals = SignalsOf<C, Self>> {
   readonly gid: string;
@@ -86,8 +87,8 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    */
   step<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options?: CodeStepOptions): Promise<ResultOf<C, Name>>;
   /**
-   * Calls `read` and records its result as JSON. Later replays of the function get the recorded value, so use this for anything that is not
-   * deterministic, such as the time or a database query.
+   * Calls `read` and records its result as JSON. When the saga function is replayed (run again from the start), it gets the recorded value
+   * instead. Use this method for anything that is not deterministic, such as the time or a database query.
    *
    * @example
    * ```ts
@@ -108,7 +109,7 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
   sleep(time: number | Date, options?: { readonly id?: string }): Promise<void>;
   /**
    * Waits for the next signal with this name and returns its payload, or `undefined` after `timeoutMs`. A signal that arrives early is
-   * buffered until the function waits for it. The function must not wait for the same name twice concurrently.
+   * buffered until the function waits for it. The function must not have two concurrent waits for the same signal name.
    *
    * @example
    * ```ts
@@ -125,9 +126,10 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * Runs `action` as an inline step, which executes in this service instead of calling a participant, and returns its result as JSON. It is
    * typically used to call an external service, such as a payment provider.
    *
-   * The action runs at least once, so it must be idempotent, using the `key` that it receives. Throw `BusinessRejection` only if no
-   * attempt with this key has had an effect. The action and its compensation callbacks see the saga function's variables as they were when
-   * it called `run`.
+   * The action may run more than once, so make it idempotent with the idempotency `key` that it receives. Throw `BusinessRejection` only if
+   * no attempt with this key has had an effect.
+   *
+   * The action and its compensation callbacks see the saga function's variables as they were when it called `run`.
    *
    * @example
    * ```ts
@@ -148,8 +150,8 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    */
   child<Name extends ContractName<C>>(saga: Name, payload: PayloadOf<C, Name>, options?: CodeStepOptions): Promise<ResultOf<C, Name>>;
   /**
-   * Compensates one step without aborting the saga, and resolves when the compensation has succeeded. If the step is still running, it is
-   * stopped. Pass the promise that `step`, `run` or `child` returned.
+   * Compensates one step without aborting the saga, and resolves when the compensation has succeeded. If the step is still in flight, it is
+   * cancelled. Pass the promise that `step`, `run` or `child` returned.
    *
    * @example
    * ```ts
@@ -180,7 +182,10 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
   progress(value: object): void;
 }
 
-/** The function of a saga that is written as code. The type is declared as a method so that its parameters may have narrower types. */
+/**
+ * The function that chooses the steps of a saga that is written as code. The type is declared with method syntax so that TypeScript accepts
+ * functions with narrower parameter types.
+ */
 export type SagaFunction<
   C extends ContractMap<C> = AnyContracts,
   Payload = unknown,
@@ -216,15 +221,15 @@ export class StepRefusedError extends Error {
     super(message);
   }
 
-  /** Matches by name, because the code that catches the error may have loaded another copy of the library. */
+  /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */
   static override [Symbol.hasInstance](thrown: unknown): boolean {
     return thrown instanceof Error && thrown.name === 'StepRefusedError';
   }
 }
 
 /**
- * Thrown in a saga function when a step has exceeded its `timeoutMs` or `attempts`, or has been stopped by `saga.undo`. The step may or may
- * not have taken effect, so the coordinator compensates it while the function continues. If the function does not catch the error, the
+ * Thrown in a saga function when a step has exceeded its `timeoutMs` or `attempts`, or has been cancelled by `saga.undo`. The step may or
+ * may not have taken effect, so the coordinator compensates it while the function continues. If the function does not catch the error, the
  * transaction is aborted.
  *
  * @example
@@ -240,7 +245,7 @@ export class StepRefusedError extends Error {
 export class StepFailedError extends Error {
   override readonly name = 'StepFailedError';
 
-  /** `step` is the id of the failed step, and `code` is `timed_out`, `attempts_exhausted` or `undone`. */
+  /** `step` is the id of the failed step, and `code` is `timed_out`, `attempts_exhausted` or `undone` (cancelled by `saga.undo`). */
   constructor(
     readonly step: string,
     readonly code: string,
@@ -249,7 +254,7 @@ export class StepFailedError extends Error {
     super(message);
   }
 
-  /** Matches by name, because the code that catches the error may have loaded another copy of the library. */
+  /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */
   static override [Symbol.hasInstance](thrown: unknown): boolean {
     return thrown instanceof Error && thrown.name === 'StepFailedError';
   }

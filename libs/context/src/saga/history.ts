@@ -2,9 +2,9 @@
 import { quoteUnsafeNumbers, type Refusal } from '@assent/protocol';
 import type { SchemaIssue } from '../schema-issues.js';
 
-/** What the coordinator has recorded about a step, value, sleep or wait. */
+/** What the coordinator has recorded about one entry in a saga's history: a step, a `saga.value`, a sleep, or a wait for a signal. */
 export interface Recorded {
-  /** The fingerprint that the function sent when it requested the entry. */
+  /** The fingerprint (hash) of the request with which the saga function created this entry. Replays compare it to detect changed code. */
   readonly check?: string;
   readonly result?: unknown;
   /** Set instead of `result` if the result was too large for the coordinator's database. */
@@ -13,7 +13,7 @@ export interface Recorded {
   /** Set together with `refused` if the coordinator gave up on the step, as opposed to the participant rejecting it. */
   readonly failed?: true;
   readonly value?: unknown;
-  /** Set together with the `result` of a wait if the function's previous response listed that wait in `unread`. */
+  /** Set on a completed wait for a signal if, in its previous run, the saga function did not consume that signal. */
   readonly unread?: true;
 }
 
@@ -30,7 +30,7 @@ export interface SagaHistory {
   readonly payload: unknown;
   /** The entries that have finished, by id. */
   readonly steps: Readonly<Record<string, Recorded>>;
-  /** The ids of `steps` in the order in which they finished. Absent if the saga started on an older coordinator without a journal. */
+  /** The ids of `steps` in the order in which they finished. Absent if the saga started on an older coordinator that did not record it. */
   readonly journal?: readonly string[];
   /** The entries that have not finished yet, by id. */
   readonly open?: Readonly<Record<string, Recorded>>;
@@ -65,9 +65,9 @@ export function isEmpty({ steps, open = {} }: SagaHistory): boolean {
 }
 
 /**
- * True if the function receives its outcomes one at a time, in journal order. A saga that an older coordinator or library has run stays in
- * the legacy "lockstep" mode instead, in which every finished entry resolves immediately. It cannot switch modes, because its automatically
- * numbered step ids depend on the order in which promises resolve.
+ * True if the function receives its outcomes one at a time, in the order in which they were recorded (`journal`). A saga that an older
+ * coordinator or library has run stays in the legacy "lockstep" mode instead, in which every finished entry resolves immediately. It cannot
+ * switch modes, because its automatically numbered step ids depend on the order in which promises resolve.
  */
 export function isOrdered(history: SagaHistory): boolean {
   return Array.isArray(history.journal) && (history.input !== undefined || isEmpty(history));

@@ -12,7 +12,10 @@ import { Run, type RunEnd } from './run.js';
 /** A run ends this many milliseconds before the coordinator stops waiting. */
 const MARGIN_MS = 100;
 
-/** Handles a `next` call. A rejection becomes the response; `SagaChangedError` and all other errors of the function are thrown. */
+/**
+ * Replays a saga function to find its next steps (a `next` call). A rejection is returned as the response. `SagaChangedError` and all other
+ * errors from the function are thrown.
+ */
 export function replay(code: SagaFunction, history: SagaHistory, call: SagaCall): Promise<SagaAnswer> {
   return perform(new Run(history, call, { kind: 'respond' }, endOf(call)), code, history, call) as Promise<SagaAnswer>;
 }
@@ -28,8 +31,8 @@ export function endOf({ remainingMs }: SagaCall): number {
 }
 
 /**
- * Runs the saga function, and forbids writes and commands while the run lasts. The ban is lifted when the run ends, even for callbacks that
- * it leaves behind, because a connection that the function has opened may later serve other code.
+ * Runs the saga function, and forbids it to write data or change other services. The restriction ends with the run, even for callbacks that
+ * the function has registered, because a connection that the function has opened may later serve other code.
  */
 export async function perform(run: Run, code: SagaFunction, history: SagaHistory, call: SagaCall): Promise<RunEnd> {
   const lost = Object.keys(history.steps).find((id) => history.steps[id]?.resultLeftOut);

@@ -18,7 +18,7 @@ const MAX_ATTEMPTS = 1_000_000;
 const MAX_PROGRESS_BYTES = 4_096;
 const MAX_ID_LENGTH = 64;
 
-/** The prefixes of the values that the library records for `saga.patched` and for a callback of `saga.value` that has thrown. */
+/** The id prefixes of the history entries that record a `saga.patched` call, and an error thrown by a `saga.value` callback. */
 export const PATCH = '_patch.';
 export const FAILED = '_failed.';
 /** The prefix that distinguishes the fingerprint (`check`) of a wait from that of a step. */
@@ -47,7 +47,7 @@ export function isStep({ kind }: Request): boolean {
   return kind === 'step' || kind === 'irreversible' || kind === 'pivot';
 }
 
-/** True for a recorded step or value. Unlike sleeps and waits, these may change their order when the function is modified. */
+/** True for a recorded step or value. A new version of the saga function may reorder these, but not its sleeps and waits for signals. */
 export function isMovable(recorded: Recorded): boolean {
   return 'value' in recorded || recorded.check?.startsWith(WAIT) === false;
 }
@@ -57,7 +57,7 @@ export function hasSignal({ check, result }: Recorded): boolean {
   return result !== undefined && check?.startsWith(WAIT) === true;
 }
 
-/** Builds the requests of one run. All methods throw a `handler_invalid` rejection for invalid arguments. */
+/** Builds the requests for steps, sleeps and waits in one run of a saga function. Invalid arguments throw `handler_invalid` rejections. */
 export class Requests {
   /** The id of the pivot, once the run has seen it succeed. */
   committedBy: string | null = null;

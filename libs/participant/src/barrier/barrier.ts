@@ -36,9 +36,9 @@ type Ended = Ending<BarrierAnswer>;
 export interface BarrierOptions {
   /** How long barrier rows are kept after their global transaction started, in milliseconds. */
   readonly retentionMs: number;
-  /** Returns the current time in milliseconds since the epoch, which determines the age of rows. */
+  /** Returns the current time in milliseconds since the epoch. The barrier uses it to compute the age of its rows. */
   readonly now: () => number;
-  /** The failpoints at which tests interrupt the process. By default, none are enabled. */
+  /** Fault injection points (failpoints) at which tests interrupt the process. By default, none are enabled. */
   readonly failpoints?: Failpoints;
 }
 
@@ -50,9 +50,12 @@ export const retentionRule = wholeNumberFrom(1_000, 36_500 * 86_400_000);
 const MAX_LATE_SUCCESSES = 1_000;
 
 /**
- * Makes each branch operation take effect at most once, by recording it as a row in the same local transaction as the handler's writes.
- * Inject it to call its methods.
- * @example await barrier.vouch(manager, gid);
+ * Deduplicates calls from the coordinator, so that each branch operation takes effect at most once. It records each operation as a row in
+ * the same local transaction as the handler's writes. Inject it to complete pending operations or to send a two-phase message.
+ *
+ * @example
+ * // Deliver the two-phase message `gid` only if this local transaction commits.
+ * await barrier.vouch(manager, gid);
  */
 export class Barrier<Tx = unknown> {
   /** Calls in progress in this process, by gid, branch and op. */
@@ -74,11 +77,12 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Handles one call from the coordinator. `work` runs only if the branch's barrier rows permit it, and takes effect at most once. If
-   * `together` is given, it may handle the call in a local transaction that is shared with other calls, or return `null` to decline.
+   * Handles one call from the coordinator and returns the response. The handler `work` takes effect at most once: it is skipped if the
+   * barrier rows show, for example, that the call is a duplicate. The optional callback `together` is tried first. It either handles the
+   * call in a batch with other calls, or returns `null` so that the call gets its own local transaction.
    *
    * Errors from the store, and errors from `work` other than `BusinessRejection`, are rethrown; nothing is then stored, and the outcome is
-   * unknown. An unknown operation throws RangeError.
+   * unknown. An unrecognized operation name throws `RangeError`.
    */
   async answer(call: BarrierCall, work: BranchWork<Tx>, together?: () => Promise<BarrierAnswer | null>): Promise<BarrierAnswer> {
     if (call.endedBeforeMs !== null) this.endedBeforeMs = Math.max(call.endedBeforeMs, this.endedBeforeMs ?? 0);
@@ -108,9 +112,9 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Completes a forward operation whose handler called `branch.pending()`. It marks the operation successful, and runs `work` in the same
-   * local transaction to produce the operation's result. If the branch has already finished or been rolled back, it returns `already_ended`
-   * without running `work`.
+   * Completes an asynchronous forward operation (such as `try` or `action`), that is, one whose handler called `branch.pending()`. It marks
+   * the operation successful, and runs `work` in the same local transaction to produce the operation's result. If the branch has already
+   * finished or been rolled back, it returns `already_ended` without running `work`.
    *
    * This method first waits for the operation's handler to commit, so that handler must not await it. If the wait times out, or the handler
    * failed and left no barrier row, it throws `BarrierBusy`, and you should retry later.
@@ -133,9 +137,9 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Returns the outcome of a forward operation. Use it to find out why `complete` returned `already_ended`. In a payment webhook, for
-   * example, `completed` means that the webhook is a duplicate, and `rolled_back` means that the payment must be refunded. It throws
-   * `BarrierBusy` in the same cases as `complete`.
+   * Returns the outcome of a branch's forward operation (such as `try` or `action`). Use it to find out why `complete` returned
+   * `already_ended`. In a payment webhook, for example, `completed` means that the webhook is a duplicate, and `rolled_back` means that the
+   * payment must be refunded. It throws `BarrierBusy` in the same cases as `complete`.
    * @example const needsRefund = (await barrier.outcomeOf(gid, branch)) === 'rolled_back';
    */
   outcomeOf(gid: string, branch: string): Promise<BranchOutcome> {
@@ -148,10 +152,13 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Makes the delivery of a two-phase message depend on the local transaction `tx`. It writes a barrier row through `tx`, so that the
-   * coordinator's status query (docs/design.md#check-back) succeeds if and only if `tx` commits. Throws `BusinessRejection` if an earlier
-   * status query has already aborted the message; `tx` must then roll back.
-   * @example await barrier.vouch(manager, gid);
+   * Ties the two-phase message `gid` to the local transaction `tx`, so that the message is delivered if and only if `tx` commits. It writes
+   * a barrier row through `tx`, which the coordinator's status query (docs/design.md#check-back) later looks for. Throws
+   * `BusinessRejection` if an earlier status query has already aborted the message; `tx` must then roll back.
+   *
+   * @example
+   * // Deliver the two-phase message `gid` only if this local transaction commits.
+   * await barrier.vouch(manager, gid);
    */
   async vouch(tx: Tx, gid: string): Promise<void> {
     const row = this.rowOf({ gid, branch: initiatorBranch, begunAtMs: this.options.now() }, 1, VOUCHED, 'succeeded');
@@ -161,8 +168,10 @@ export class Barrier<Tx = unknown> {
   /**
    * Deletes old barrier rows, and returns the number of branches whose rows were deleted. A row is deleted only if the coordinator has
    * reported its transaction as finished, and if the retention period has elapsed both since the transaction started and since the row was
-   * written. `findRecent` queries the status of individual transactions, so that one long-running transaction does not delay the cleanup of
-   * later ones.
+   * written.
+   *
+   * The optional `findRecent` asks the coordinator for the status of individual transactions. Without it, one long-running transaction
+   * delays the cleanup of all transactions that started after it.
    */
   async purge(nowMs: number = this.options.now(), findRecent?: FindRecent): Promise<number> {
     const { endedBeforeMs } = this;
@@ -320,7 +329,7 @@ export class Barrier<Tx = unknown> {
     for (const [call, answered] of this.running) if (call.startsWith(`${gid}/${branch}/`)) await answered.catch(() => undefined);
   }
 
-  /** Builds the barrier row that is inserted for an operation before its work runs. */
+  /** Builds the barrier row that is inserted for an operation before its handler runs. */
   rowOf(
     { gid, branch, begunAtMs }: Pick<BarrierCall, 'gid' | 'branch' | 'begunAtMs'>,
     phase: Phase,

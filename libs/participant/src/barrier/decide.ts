@@ -25,8 +25,9 @@ export function refusal(code: BarrierCode): Refused {
 }
 
 /**
- * Returns the response to a forward op whose row may have been purged. For a check-back it throws instead, so that the coordinator parks
- * the message: a purged row does not mean that the initiator's local transaction was rolled back.
+ * Returns the response to a forward op whose row may have been purged. For the status query (check-back) of a two-phase message it throws
+ * instead, so that the coordinator leaves the message to an operator: a purged row does not mean that the initiator's local transaction was
+ * rolled back.
  */
 export function expiredForward({ gid, op }: BarrierCall): BarrierAnswer {
   if (op === CHECK) throw new Error(`Message ${gid} is older than the retention time of the barrier`);
@@ -121,10 +122,10 @@ export function forwardEnd(first: HeldRow | null): ForwardEnd {
   return first.outcome === 'pending' ? { state: 'pending', result: null } : noForward;
 }
 
-/** The report for an XA branch that cannot be sealed because it has already committed. */
+/** The report for an XA branch that an operator cannot block (`seal-<op>`) because it has already committed. */
 export const xaCommitReport: SealReport = { sealed: false, op: 'commit', outcome: 'succeeded', result: null, forward: 'succeeded' };
 
-/** Builds the report that tells the operator whether `op` is sealed. `row` is the new or existing row for the op's phase. */
+/** Builds the report that tells the operator whether `op` is now blocked. `row` is the new or existing row for the op's phase. */
 export function sealReport(op: string, row: HeldRow, first: HeldRow | null): SealReport {
   const sealed = row.op === op && row.outcome === 'by_hand';
   const forward = first === null || isRollback(first.op) ? 'none' : first.outcome;

@@ -3,7 +3,7 @@
 /** Phase 1 is the forward op, and phase 2 is the commit or rollback op. */
 export type Phase = 1 | 2;
 
-/** The outcome stored in a barrier row. `by_hand` means that an operator has sealed the op, so that it never runs. */
+/** The outcome stored in a barrier row. `by_hand` means that an operator has resolved the op manually, so that it never runs. */
 export type StoredOutcome = 'succeeded' | 'rejected' | 'pending' | 'by_hand';
 
 export interface BranchKey {
@@ -33,7 +33,7 @@ export interface NewRow extends BranchKey, HeldRow {
 export interface BarrierCall extends BranchKey {
   readonly op: string;
   readonly begunAtMs: number;
-  /** The coordinator's signed guarantee that every transaction that started before this time has finished, or `null` if it sent none. */
+  /** A low watermark, signed by the coordinator: all transactions that started before this time have finished. `null` if none was sent. */
   readonly endedBeforeMs: number | null;
   /**
    * Returns the number of milliseconds until the coordinator's call times out, which is never negative. The handler of an XA branch must
@@ -41,8 +41,8 @@ export interface BarrierCall extends BranchKey {
    */
   readonly remainingMs?: () => number;
   /**
-   * True if reconciliation is resending a lost operation. A rejection of the forward operation is then not stored, because a later attempt
-   * may succeed.
+   * True if reconciliation is resending an operation whose effect the participant's database has lost. A rejection of the forward operation
+   * is then not stored, because a later attempt may succeed.
    */
   readonly isRepair?: boolean;
 }
@@ -54,9 +54,12 @@ export interface Refused {
 }
 
 /**
- * The response to a `seal-<op>` call, with which an operator permanently blocks an operation from running. `sealed: false` means that the
- * call came too late, because the operation or its opposite had already run; the other fields then describe the barrier row that it left.
- * For a commit or rollback operation, `forward` gives the outcome of the preceding forward operation.
+ * The response to a `seal-<op>` call. When an operator resolves an operation manually, this call permanently blocks the operation from
+ * running.
+ *
+ * `sealed: false` means that the call came too late, because the operation or its opposite (such as `cancel` for `confirm`) had already
+ * run. `op`, `outcome` and `result` then describe the operation that ran. If a commit or rollback operation was to be blocked, `forward`
+ * gives the outcome of the branch's forward operation (such as `try`).
  */
 export interface SealReport {
   readonly sealed: boolean;
@@ -76,7 +79,7 @@ export type BarrierAnswer =
   | { readonly kind: 'busy' }
   | { readonly kind: 'sealed'; readonly report: SealReport };
 
-/** The outcome of a branch's handler, if it did not throw a `BusinessRejection`. */
+/** The outcome of a branch's handler that has returned normally. A handler reports a rejection by throwing `BusinessRejection` instead. */
 export type WorkEnd =
   | { readonly kind: 'done'; readonly result: string | null }
   | { readonly kind: 'pending'; readonly retryAfterMs?: number };
@@ -87,7 +90,10 @@ export type WorkEnd =
  */
 export type ForwardState = 'none' | 'succeeded' | 'pending';
 
-/** The outcome of the forward operation, which is passed to a commit or rollback. `result` is JSON text, or `null` if there is none. */
+/**
+ * The outcome of a branch's forward operation (such as `try`), as its commit or rollback handler receives it. `result` is JSON text, or
+ * `null` if there is none.
+ */
 export interface ForwardEnd {
   readonly state: ForwardState;
   readonly result: string | null;

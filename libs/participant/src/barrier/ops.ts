@@ -15,7 +15,7 @@ export const PREPARE = 'prepare';
 
 /** Asks the initiator of a two-phase message whether its local transaction has committed (docs/design.md#check-back). */
 export const CHECK = 'check';
-/** The op name that `Barrier.vouch` stores in the initiator's local transaction, for `check` to find. It never appears in a call. */
+/** The op name in the barrier row that `Barrier.vouch` writes for a two-phase message, and that `check` looks for. No call uses it. */
 export const VOUCHED = 'message';
 
 const roles: ReadonlyMap<string, OpRole> = new Map<string, OpRole>([
@@ -47,7 +47,10 @@ export function followsForward(op: string): boolean {
   return role?.kind === 'rollback' || (role?.kind === 'commit' && role.forward !== null);
 }
 
-/** Forward ops whose success row alone shows a finished branch: either there is no commit op, or (XA) the commit made the row visible. */
+/**
+ * Forward ops for which a success row means that the branch has finished. Either they have no commit op, or, in XA, the row becomes visible
+ * only when the branch commits.
+ */
 export const forwardOpsWithoutPhase2: readonly string[] = ['action', PREPARE, CHECK, VOUCHED];
 
 const SEAL = 'seal-';
@@ -64,7 +67,7 @@ export function sealedOp(op: string): string | null {
  */
 const DRY_RUN = 'dry-run-';
 
-/** The op that `dry-run-<op>` runs, or `null` for other ops. */
+/** Extracts the op from `dry-run-<op>`, a call that runs the op and then rolls it back. Otherwise returns `null`. */
 export function dryRunOp(op: string): string | null {
   return op.startsWith(DRY_RUN) ? op.slice(DRY_RUN.length) : null;
 }

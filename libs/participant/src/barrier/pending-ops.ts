@@ -5,7 +5,7 @@ import { isRollback } from './ops.js';
 import { BarrierBusy, type BarrierRows, type BarrierStore } from './port.js';
 
 /**
- * The state of a forward operation:
+ * The state of a branch's forward operation (such as `try` or `action`):
  * - `completed`: the operation has succeeded, even if it was compensated afterwards.
  * - `rolled_back`: the branch was rolled back before the operation was completed.
  * - `rejected`: the operation was rejected, or an operator has blocked it from running.

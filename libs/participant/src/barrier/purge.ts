@@ -21,7 +21,10 @@ interface PurgeTimes {
 
 type Store = Pick<BarrierStore<unknown>, 'purgeBatch'>;
 
-/** Returns the number of purged branches. Calls `findRecent` only if a long-running transaction keeps `endedBeforeMs` from advancing. */
+/**
+ * Returns the number of purged branches. Calls `findRecent` only if a long-running transaction holds back the low watermark
+ * `endedBeforeMs`.
+ */
 export async function purgeRows(store: Store, { nowMs, retentionMs, endedBeforeMs }: PurgeTimes, findRecent?: FindRecent): Promise<number> {
   const expiredMs = nowMs - retentionMs;
   const certain = { begunMs: Math.min(expiredMs, endedBeforeMs), keptMs: Math.min(expiredMs, endedBeforeMs - CLOCK_DIFFERENCE_MS) };

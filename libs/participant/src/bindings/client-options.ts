@@ -15,7 +15,9 @@ import { checkTables } from './table-checks.js';
 export interface ClientOptions<Tx = unknown> extends ParticipantSetup {
   /** The adapter for the service's database client. Without it, the participant can only declare saga functions. */
   readonly database?: Database<Tx> | undefined;
-  /** The tables whose quantity columns this participant changes with `move`, each given as the value that `placesOf` returned. */
+  /**
+   * The tables whose balances (quantity columns) this participant changes with `move`. Pass the value that `placesOf` returned for each.
+   */
   readonly places?: readonly object[] | undefined;
 }
 

@@ -14,8 +14,8 @@ export interface BranchOptions<Schema extends StandardSchemaV1 = StandardSchemaV
 }
 
 /**
- * A function that computes, from an operation's payload, the quantity transfers (see `move`) that the operation makes
- * (docs/participants.md#declared-movements). It must be pure, because the rollback calls it again and needs the same result. It may throw a
+ * A function that receives an operation's payload and returns the quantity transfers (see `move`) to apply
+ * (docs/participants.md#declared-movements). It must be pure, because the library calls it again to compute the rollback. It may throw a
  * `BusinessRejection`.
  */
 export type Moves<Schema extends StandardSchemaV1 = StandardSchemaV1> = (
@@ -79,17 +79,17 @@ export function requireSchema(type: string, contract: string, payload: unknown):
 }
 
 /**
- * The operations that a branch can receive. `deliver` is sent for a message, and for a saga step after a pivot. `commit` and `rollback`
- * belong to XA, and need no handler.
+ * The operations that a branch can receive. `deliver` is sent to the receiver of a message transaction, and to a saga step after the pivot
+ * (the saga's point of no return). `commit` and `rollback` belong to XA, and need no handler.
  */
 export type BranchOp = 'try' | 'confirm' | 'cancel' | 'action' | 'deliver' | 'compensate' | 'prepare' | 'commit' | 'rollback';
 
 /**
  * The second argument of every branch handler. `Tx` is the transaction handle of your database client. `Result` is the type of the value
- * that the forward operation returned, after a round trip through JSON (so a `Date` becomes a string).
+ * that the forward operation (such as `try` or `action`) returned, after a round trip through JSON (so a `Date` becomes a string).
  */
 export interface Branch<Tx = unknown, Result = unknown> extends BranchDetails<Result> {
-  /** The local transaction that also writes the barrier row. Make all writes through it. */
+  /** The handler's local transaction. Make all writes through it, so that they commit atomically with the barrier (deduplication) row. */
   readonly tx: Tx;
 }
 
@@ -120,9 +120,9 @@ export interface BranchDetails<Result = unknown> {
   /** Returns the number of milliseconds until the coordinator's call times out, which is never negative. */
   remainingMs(): number;
   /**
-   * Responds with "pending" (202), which tells the coordinator that the operation continues asynchronously. In a forward operation, the
-   * local transaction commits, and the service later finishes the operation with `barrier.complete` or `barrier.reject`. In any other
-   * operation, the local transaction is rolled back, and the handler runs again on the next call.
+   * Responds with "pending" (202), which tells the coordinator that the operation continues asynchronously. In a forward operation (such as
+   * `try` or `action`), the local transaction commits, and the service later finishes the operation with `barrier.complete` or
+   * `barrier.reject`. In any other operation, the local transaction is rolled back, and the handler runs again on the next call.
    *
    * `retryAfterMs` tells the coordinator how long to wait before it polls again. This method is not allowed in an XA branch, because the
    * branch's rows would stay locked in the meantime.

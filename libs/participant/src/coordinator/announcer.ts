@@ -10,7 +10,7 @@ import { type CoordinatorAnswer, type CoordinatorLink, canonicalText, type Signe
 
 /** The `announce` option of `ParticipantModule`, with which an instance registers its address with the coordinator. */
 export interface AnnounceOptions {
-  /** The addresses at which the coordinator can reach this instance: HTTP base URLs, or `nats:`. */
+  /** The addresses at which the coordinator can reach this instance: HTTP base URLs, or the literal `nats:` for calls over NATS. */
   readonly endpoints: readonly string[];
   /** The name of the application, which is the same for all its instances. Defaults to the participant's name. */
   readonly service?: string;

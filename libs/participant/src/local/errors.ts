@@ -66,8 +66,8 @@ export class TransactionOverError extends Error {
 }
 
 /**
- * Thrown when the function that runs in a local transaction returns without awaiting all of its SQL statements, and therefore cannot know
- * whether they succeeded.
+ * Thrown when the function that runs in a local transaction returns without awaiting all of its SQL statements. Such a function cannot know
+ * whether the statements succeeded.
  */
 export class UnfinishedStatementsError extends Error {
   override readonly name = 'UnfinishedStatementsError';
@@ -81,7 +81,7 @@ export class UnfinishedStatementsError extends Error {
 
 /**
  * Thrown when code in a local transaction uses an SQL statement or query runner method that the library blocks, because it could end the
- * transaction or have effects that outlast it.
+ * transaction or have effects that persist after the transaction.
  */
 export class StatementForbiddenError extends Error {
   override readonly name = 'StatementForbiddenError';

@@ -31,7 +31,9 @@ export class Transactions<Tx = unknown, Connection = unknown> {
   /** @internal Lets the library run its own statements in the transaction to which a handle belongs. */
   readonly handles: Handles<Tx>;
 
-  /** `boundary` starts and finishes XA branches and snapshots. It is `null` for ordinary transactions. */
+  /**
+   * `boundary` customizes how a transaction begins and ends, for XA branches and snapshot reads. It is `null` for ordinary transactions.
+   */
   constructor(
     readonly dialect: Dialect<Tx, Connection>,
     private readonly limits: LocalTransactionLimits,
@@ -41,8 +43,8 @@ export class Transactions<Tx = unknown, Connection = unknown> {
   }
 
   /**
-   * Returns an instance for the same database whose transactions start and finish with the statements of `boundary`, for example as XA
-   * branches or snapshots.
+   * Returns an instance for the same database whose transactions use `boundary` in place of the usual BEGIN, COMMIT and ROLLBACK, for
+   * example to run as XA branches or snapshot reads.
    */
   within(boundary: TransactionBoundary<Connection>): Transactions<Tx, Connection> {
     return new Transactions(this.dialect, this.limits, boundary);
@@ -89,8 +91,8 @@ export class Transactions<Tx = unknown, Connection = unknown> {
   }
 
   /**
-   * Runs `work` without a transaction, for code that the caller will run repeatedly. `work` may therefore read data, but must not write or
-   * make requests that change other services.
+   * Runs `work` without a transaction, in read-only mode. Use it for code that is run repeatedly, such as a saga function. `work` may read
+   * data, but must not write or make requests that change other services.
    */
   withoutWrites<T>(work: () => Promise<T>): Promise<T> {
     const unwrapped = () =>
@@ -106,8 +108,8 @@ export class Transactions<Tx = unknown, Connection = unknown> {
   }
 
   /**
-   * Like `run`, but `body` receives the local transaction itself, so it can send its own statements as well as run the service's code. Its
-   * return value decides whether the transaction commits or rolls back.
+   * Like `run`, but `body` receives the `LocalTransaction` object instead of the database client's handle. With that object it can both
+   * send the library's SQL and call the service's code. The return value of `body` decides whether the transaction commits or rolls back.
    */
   async inTransaction<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>): Promise<T> {
     // This also applies to a different data source: if the outer transaction were retried, this one would already have committed.

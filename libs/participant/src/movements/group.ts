@@ -33,7 +33,7 @@ export interface GroupedCall {
   readonly moves: MovingCall;
 }
 
-/** Thrown when the rows cannot satisfy all of the group's calls together, or when a row is missing. */
+/** Thrown when the rows cannot satisfy all calls of a batch together, or when a row is missing. */
 export class UnfitError extends Error {}
 
 /** Thrown when one of the calls is a duplicate, because its barrier row already exists. */
@@ -45,7 +45,10 @@ export class HeldError extends Error {}
 /** Thrown when an `@OnMovement` method has timed out, either waiting for a lock or because it is slow. */
 export class RecordingError extends Error {}
 
-/** Thrown for calls that lack the quantity they need but must not be rejected, or that found a column without a valid number. */
+/**
+ * Thrown for calls that must not be rejected (commits and rollbacks) but find an insufficient balance, and for calls that find a column
+ * without a valid number.
+ */
 export class InconsistentError extends Error {
   constructor(readonly moves: ReadonlySet<MovingCall>) {
     super('the rows lack what an earlier op has moved');
@@ -57,7 +60,7 @@ export class NotBegunError extends Error {}
 
 export interface GroupMode {
   readonly limitMs: number;
-  /** With `judge`, the group first locks the rows and determines which calls can succeed. With `change`, it updates them directly. */
+  /** With `judge`, the batch first locks the rows and determines which calls can succeed. With `change`, it updates them directly. */
   readonly rows: 'judge' | 'change';
 }
 

@@ -16,15 +16,15 @@ import { readTable, shareRows, type Table, type TableModel } from './table.js';
 import { TableStatements } from './table-statements.js';
 
 /**
- * Identifies the operation for which quantities are moved. In a branch handler, pass the handler's second argument. In any other local
- * transaction, choose your own `gid`, `branch` and `op`, whose combination identifies the movement.
+ * Identifies the operation that causes a set of quantity transfers (see `move`). In a branch handler, pass the handler's second argument.
+ * In any other local transaction, choose your own `gid`, `branch` and `op`; the three values together identify the operation.
  */
 export interface Cause {
   readonly gid: string;
   readonly branch: string;
   readonly contract: string;
   readonly op: string;
-  /** The value to record as the movement's `begunAt`, normally the start of its global transaction. Defaults to the current time. */
+  /** The `begunAt` that `@OnMovement` handlers receive, normally the start time of the global transaction. Defaults to the current time. */
   readonly begunAt?: Date;
   readonly traceparent?: string | undefined;
   /** The payload that `@OnMovement` handlers receive. Defaults to `{}`. */
@@ -77,9 +77,11 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
   }
 
   /**
-   * Applies the transfers atomically in the local transaction that `cause` contains. If a quantity would become negative, it throws the
-   * rejection that is configured in `placesOf`, or the error that `refuse` returns if you pass that function. The caller may catch the
-   * rejection and continue. It throws `BarrierBusy` if another program keeps a row locked.
+   * Applies the transfers atomically in the local transaction that `cause` contains.
+   *
+   * If a balance would become negative, this method throws the `BusinessRejection` that is configured in `placesOf`, which the caller may
+   * catch and continue. To throw another error instead, pass a `refuse` callback that creates it. If another program keeps a row locked,
+   * the method throws `BarrierBusy`.
    */
   async make(
     cause: Cause & Readonly<Record<Handle, Tx>>,
@@ -116,9 +118,10 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
   }
 
   /**
-   * Applies several calls' transfers as one batch; call `record` afterwards. Returns false if the available quantities are insufficient
-   * for the whole batch. Some rows may then have changed, so the transaction must roll back. Pass `judged` if `judge` has already accepted
-   * these calls.
+   * Applies the transfers of several calls as one batch. Call `record` afterwards to run the `@OnMovement` handlers.
+   *
+   * Returns false if the balances are insufficient for the whole batch. Some rows may already have changed by then, so the transaction must
+   * roll back. Pass `judged` if the method `judge` has already checked that these calls can succeed.
    */
   async changeTogether(statements: Statements, calls: readonly MovingCall[], judged: 'judged' | 'not judged'): Promise<boolean> {
     const isJudged = judged === 'judged';
@@ -130,8 +133,9 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
   }
 
   /**
-   * Locks the rows that the calls would change, and returns an error for each call that would fail, for example because of an insufficient
-   * quantity. Calls that must not be rejected are allocated their quantities first, followed by the others in the given order.
+   * Checks which calls of a batch can succeed. It locks the rows that the calls would change, and returns an error for each call that would
+   * fail, for example because of an insufficient balance. The balances are allocated first to the calls that must not be rejected (commits
+   * and rollbacks), and then to the other calls in the given order.
    */
   async judge(statements: Statements, calls: readonly MovingCall[]): Promise<ReadonlyMap<MovingCall, Refusal>> {
     const left = new Map<Table, Contents>();

@@ -8,28 +8,28 @@ import { checkOptions, listOf, oneOf, required, textLike } from '@assent/protoco
 import { BusinessRejection } from '../barrier/index.js';
 
 /**
- * An amount to move. It is never negative, because `from` and `to` give the direction. Use a string for numbers with more than 15 digits,
- * such as `'12345678901234.56'`.
+ * An amount to transfer with `move`. It is never negative, because `from` and `to` give the direction. Use a string for numbers with more
+ * than 15 digits, such as `'12345678901234.56'`.
  */
 export type Quantity = number | bigint | string;
 
 /** The value of a row's primary key, or an object with all the key columns under their property names. */
 export type KeyOf<Entity> = string | number | bigint | Partial<Entity>;
 
-/** The names of the properties of an entity that can hold a quantity. */
+/** The names of the properties of an entity that can hold a balance, such as stock or money. */
 export type PlaceName<Entity> = {
   [Name in keyof Entity]-?: NonNullable<Entity[Name]> extends Quantity ? Name : never;
 }[keyof Entity] &
   string;
 
 /**
- * Describes a balance that is insufficient for a transfer (see `move`). Use its numbers only in error messages, because large DECIMAL
- * values are rounded.
+ * Describes a balance that is insufficient for a transfer (see `move`). Use `has` and `needed` only in error messages, because large
+ * DECIMAL values are rounded.
  */
 export interface Shortage {
   /** The primary key of the row. The parts of a composite key are separated by `/`. */
   readonly key: string;
-  /** The property that would become negative. */
+  /** The name of the balance (the entity property or column) that would become negative. */
   readonly place: string;
   /** The current value of the column, or `null` if the row does not exist. */
   readonly has: number | null;
@@ -76,7 +76,7 @@ export type Places<Entity> = { readonly [Name in PlaceName<Entity>]: (key: KeyOf
 /** A transfer of a quantity from one balance (a quantity column of a row) to another. Create it with `move`. */
 export interface Move {
   readonly quantity: Quantity;
-  /** The column from which the quantity is subtracted, or `null` if it has no source in the database. */
+  /** The balance from which the quantity is subtracted, or `null` if it has no source in the database. */
   readonly from: Place | null;
   readonly to: Place | null;
 }
@@ -85,11 +85,12 @@ export interface Move {
 export const countables = shared('movement-places.v1', () => new Set<Countable>());
 
 /**
- * Declares that an entity has quantity columns. Each property of the result is a function that takes a primary key and returns that column
- * of that row as a `Place`, for use with `move`.
+ * Declares that an entity has balances, which are columns that hold quantities such as stock or money. The result has one function per
+ * column. It takes a primary key and returns that row's balance (a `Place`), for use with `move`.
  *
  * @example
  * ```ts
+ * // A transfer that would make a balance negative is rejected with the code `OUT_OF_STOCK`.
  * const { available, reserved } = placesOf(StockItem, { refuse: 'OUT_OF_STOCK' });
  * const reserveTea = move(2, available('tea'), reserved('tea'));
  * ```
@@ -106,15 +107,15 @@ export function placesOf<Entity extends object>(entity: new () => Entity, option
   return new Proxy({}, { get: place }) as Places<Entity>;
 }
 
-/** The columns that `placesOf` names for a table, by their names in the database. */
+/** The columns of a table that is declared with `placesOf`, given by their names in the database. */
 export interface TableColumns<Column extends string = string> {
-  /** The columns that hold quantities. Each must be a whole number or a DECIMAL. */
+  /** The columns that hold quantities. Each must have an integer or DECIMAL type. */
   readonly columns: readonly Column[];
-  /** A version column that every movement increments, for optimistic locking. */
+  /** A version column that the library increments whenever it updates the row, for optimistic locking. */
   readonly version?: string;
-  /** A column that every movement sets to the current time. If the column has no time zone, the time is in UTC. */
+  /** A column that the library sets to the current time whenever it updates the row. If the column has no time zone, the time is in UTC. */
   readonly updatedAt?: string;
-  /** The soft-delete column. Forward operations treat rows in which it is set as missing. */
+  /** The soft-delete column. A `try` or `action` treats a soft-deleted row as missing. */
   readonly deletedAt?: string;
 }
 
@@ -133,7 +134,7 @@ const byPlaces = shared('table-places.v1', () => new WeakMap<object, Countable>(
 
 /**
  * Declares the columns of a table that hold quantities, such as stock or money. The result has one function per column, which takes a
- * primary key and returns a `Place` (that column of that row) for use with `move`. Add the result to the participant's `places` option.
+ * primary key and returns that row's balance (a `Place`) for use with `move`. Add the result to the participant's `places` option.
  *
  * Use the table and column names of the database, not those of your ORM. `table` may have the form `schema.table`.
  *
@@ -141,6 +142,7 @@ const byPlaces = shared('table-places.v1', () => new WeakMap<object, Countable>(
  * ```ts
  * import { placesOf } from 'assent/participant/standalone';
  *
+ * // A transfer that would make a balance negative is rejected with the code `OUT_OF_STOCK`.
  * const stock = placesOf('stock', { columns: ['available', 'sold'], refuse: 'OUT_OF_STOCK' });
  * const sellTea = move(2, stock.available('tea'), stock.sold('tea'));
  * ```

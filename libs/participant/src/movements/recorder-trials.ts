@@ -23,7 +23,10 @@ const SUSPICION_MS = 5_000;
 /** The limits on the number of traits (see `traitsOf`), per call and in total. */
 const MAX_TRAITS = { each: 100, all: 10_000 };
 
-/** A trial's result. `alone` means that the recorder is slow but not blocked, so the call runs individually to avoid delaying a group. */
+/**
+ * The result of a trial run of an `@OnMovement` handler. `alone` means that the handler is slow but not blocked, so the call runs
+ * individually to avoid delaying a batch.
+ */
 export type TrialEnd = 'free' | 'locked' | 'alone';
 
 interface Trial {

@@ -2,8 +2,8 @@
 import type { Countable, PlaceName, Quantity } from './places.js';
 
 /**
- * The effect of a movement on one row: the row's primary key, and the amount by which each quantity column changes. Each amount has the
- * same type as the corresponding entity property.
+ * How the transfers of one operation have changed one row: the row's primary key, and the amount by which each quantity column changes.
+ * Each amount has the same type as the corresponding entity property.
  */
 export type Change<Entity> = Partial<Entity> & { readonly [Name in PlaceName<Entity>]?: NonNullable<Entity[Name]> };
 

@@ -70,7 +70,7 @@ function clientParts(options: ClientOptions, discovery: DiscoveryService): Clien
 const participantStorage = { inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts) => storage };
 
 /**
- * Makes `Outbox` injectable in every module, and serves the operator routes under `/assent/outbox`. Import it once, together with
+ * Makes `Outbox` injectable in every module, and serves the outbox's admin endpoints under `/assent/outbox`. Import it once, together with
  * `ParticipantModule`, whose `database` and `coordinator` it uses.
  *
  * @example

@@ -39,9 +39,11 @@ export abstract class Transactions<Tx = unknown> {
  */
 export abstract class Mover<Tx = unknown> {
   /**
-   * Applies the transfers atomically in the local transaction `cause.tx`. If a quantity would become negative, it throws the rejection that
-   * is configured in `placesOf`, or the error that `refuse` returns if you pass that function. The caller may catch the rejection and
-   * continue. It throws `BarrierBusy` if another program keeps a row locked.
+   * Applies the transfers atomically in the local transaction `cause.tx`.
+   *
+   * If a balance would become negative, this method throws the `BusinessRejection` that is configured in `placesOf`, which the caller may
+   * catch and continue. To throw another error instead, pass a `refuse` callback that creates it. If another program keeps a row locked,
+   * the method throws `BarrierBusy`.
    */
   abstract make(cause: Cause & { readonly tx: Tx }, moves: Move | readonly Move[], refuse?: (shortage: Shortage) => Error): Promise<void>;
 }

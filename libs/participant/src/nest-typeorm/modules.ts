@@ -103,7 +103,7 @@ export type OutboxDataSource = ModuleDataSource;
 export type OutboxAsyncOptions = AsyncOptions<OutboxOptions>;
 
 /**
- * Makes `Outbox` injectable in every module, and serves the operator routes under `/assent/outbox`. Import it once, together with
+ * Makes `Outbox` injectable in every module, and serves the outbox's admin endpoints under `/assent/outbox`. Import it once, together with
  * `ParticipantModule`, whose `coordinator` option it uses.
  *
  * @example

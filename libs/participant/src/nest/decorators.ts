@@ -32,8 +32,8 @@ export interface SagaStepOptions<Schema extends StandardSchemaV1 = StandardSchem
    */
   readonly action?: Moves<Schema>;
   /**
-   * Marks the step as a pivot, which cannot be compensated. The class has no `@Compensate` method, and the participant rejects a
-   * compensation that arrives after the step has succeeded.
+   * Marks the step as a pivot (the saga's point of no return), which cannot be compensated. The class has no `@Compensate` method, and the
+   * participant rejects a compensation that arrives after the step has succeeded.
    */
   readonly pivot?: boolean;
   /** Set this to `none` if the step needs no compensation. The class then has no `@Compensate` method. */
@@ -71,7 +71,8 @@ export function TccBranch<Schema extends StandardSchemaV1>(name: string, options
 
 /**
  * Declares a saga step. The class either has `@Action` and `@Compensate` methods, or has no methods and declares quantity transfers (see
- * `move`) in the `action` option. Omit `@Compensate` for a pivot and for a step with `compensate: 'none'`.
+ * `move`) in the `action` option. Omit `@Compensate` for a pivot (a step that cannot be compensated) and for a step with
+ * `compensate: 'none'`.
  *
  * @example
  * ```ts
@@ -201,8 +202,8 @@ export const Confirm = (): MethodDecorator => assignRole('confirm');
 export const Cancel = (): MethodDecorator => assignRole('cancel');
 /**
  * Marks the method of a `@SagaStep` that performs the step. It normally handles the `action` operation, which it can reject by throwing a
- * `BusinessRejection`. When the step receives a message, or runs after a saga's pivot, the method handles the `deliver` operation instead,
- * which it must not reject.
+ * `BusinessRejection`. When the step is the receiver of a message transaction, or runs after a saga's pivot (its point of no return), the
+ * method handles the `deliver` operation instead, which it must not reject.
  *
  * @example
  * ```ts

@@ -41,9 +41,10 @@ export function Invariant(name: string): DecoratorOf<AnySnapshot, Difference> {
 
 /**
  * Declares totals that must agree between participants, such as the units sold according to the inventory service and according to the
- * order service. During reconciliation, the coordinator calls the method in every participant that declares this name, and compares the
- * results. The method must add up only the rows that match the SQL condition `counted`, which it receives in its argument. It may omit
- * totals of 0.
+ * order service. During reconciliation (a consistency check across services), the coordinator calls the method in every participant that
+ * declares this name, and compares the results.
+ *
+ * The method must add up only the rows that match the SQL condition `counted`, which it receives in its argument. It may omit totals of 0.
  *
  * @example
  * ```ts

@@ -9,8 +9,9 @@ import { boundMethod, declaredIn, findProviders } from './providers.js';
 const declarations = shared('outcome-declarations.v1', () => new WeakMap<object, OutcomeDeclaration[]>());
 
 /**
- * Subscribes a method to the events of transactions with this name, or of all transactions for `*`. The method runs in a local transaction,
- * and the event is acknowledged after the COMMIT. If the method throws, its writes are rolled back and the event is redelivered later.
+ * Subscribes a method to the status events of global transactions with this name, or of all transactions for `*`. The method runs in a
+ * local transaction, and the event is acknowledged after the COMMIT. If the method throws, its writes are rolled back and the event is
+ * redelivered later.
  *
  * @example
  * ```ts

@@ -26,8 +26,9 @@ const recorders = shared('movement-recorders.v1', () => new WeakMap<object, { en
 
 /**
  * Declares a method that records quantity changes (see `move`), for example in a ledger table. Before a local transaction commits, the
- * method is called with all of that transaction's movements that change rows of this entity. The method's writes through the manager are
- * part of the same transaction, which may be retried. If the method throws for a movement, that movement is not applied.
+ * method is called with one `Movement` for each operation in that transaction that has changed rows of this entity. The method's writes
+ * through the manager are part of the same transaction, which may be retried. If the method throws for a movement, that movement is not
+ * applied.
  *
  * @example
  * ```ts
@@ -40,7 +41,8 @@ const recorders = shared('movement-recorders.v1', () => new WeakMap<object, { en
  */
 export function OnMovement<Entity extends object>(entity: new () => Entity): RecorderDecorator<Entity>;
 /**
- * Calls the decorated method with the transfers in a table that `placesOf(table, options)` describes. Its second argument is `tx`.
+ * The overload for a table that is declared with `placesOf(table, options)` instead of an entity. The decorated method receives the
+ * movements (quantity changes) in that table, and the local transaction `tx` as its second argument.
  */
 export function OnMovement<Column extends string>(places: TablePlaces<Column>): RecorderDecorator<TableRow<Column>>;
 export function OnMovement(rows: object): (prototype: object, method: string) => void {

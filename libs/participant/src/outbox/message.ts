@@ -54,8 +54,7 @@ export interface RelayLog {
 }
 
 /**
- * An event that a service has published, as a consumer receives it. Among the events of one service, the combination of `topic` and `id`
- * identifies it.
+ * An event that a service has published, as a consumer receives it. The combination of `service`, `topic` and `id` identifies the event.
  */
 export interface ServiceEvent<Payload = unknown> {
   readonly topic: string;

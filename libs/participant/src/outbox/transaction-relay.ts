@@ -14,7 +14,7 @@ import { type DeliveredMessage, deliverInOrder, signalDelivery, signalIn, signal
 interface TransactionRelayOptions extends LoopOptions {
   /** The maximum number of requests in flight. */
   readonly maxOutstanding: number;
-  /** The age at which a waiting transaction is late, so that any instance sends it, in milliseconds. */
+  /** The age in milliseconds after which an unsent start request is overdue, so that any instance of the service may send it. */
   readonly lateAfterMs: number;
   /** The polling interval while the coordinator is temporarily rejecting some requests, in milliseconds. */
   readonly heldAgainAfterMs: number;

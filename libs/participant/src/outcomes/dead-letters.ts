@@ -7,7 +7,7 @@ import type { DeadLetter, DeadLetterKey, DeadLetterState, DeadLetters, Inbox } f
 import { causeOf, type Handling, type OutcomeProcessor } from './processor.js';
 import { readEvent } from './read-event.js';
 
-/** The result of a replay. `refused` means that the handler did not run. */
+/** The result of a replay. `refused` means that the dead letter could not be replayed, so its handler did not run. */
 export type Replay =
   | { readonly kind: Handling }
   | { readonly kind: 'failed'; readonly cause: string }

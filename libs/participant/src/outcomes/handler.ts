@@ -10,8 +10,10 @@ import { type AnyEvent, digestOf, isServiceEvent } from './read-event.js';
 export interface OnMessageOptions {
   /**
    * The name of the durable NATS consumer, which may contain letters, digits, `-` and `_`. The instances of a service share the consumer,
-   * so each event goes to only one of them. The default name combines the names of the service, the subscribed events and the method, as in
-   * `order-tx-checkout-follow`. If you rename a consumer, it starts again from the oldest event in the stream.
+   * so each event goes to only one of them.
+   *
+   * The default name combines the names of the service, the subscribed events and the method, as in `order-tx-checkout-follow`. If you
+   * rename a consumer, it starts again from the oldest event in the stream.
    */
   readonly consumer?: string;
   /**
@@ -25,13 +27,13 @@ export interface OnMessageOptions {
 }
 
 export interface OnOutcomeOptions extends OnMessageOptions {
-  /** Limits the handler to events with these statuses. By default, it receives all of them. */
+  /** Limits the handler to events that report one of these transaction statuses. By default, it receives all events. */
   readonly statuses?: readonly Status[];
 }
 
 /** The second argument of an event handler. */
 export interface EventContext<Tx = unknown> {
-  /** The local transaction that also writes the inbox row. Make all writes through it. */
+  /** The handler's local transaction. Make all writes through it, so that they commit atomically with the inbox (deduplication) row. */
   readonly tx: Tx;
   readonly consumer: string;
   /** The number of times the broker has delivered the event, or 0 if an operator is replaying it. */

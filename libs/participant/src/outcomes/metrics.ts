@@ -49,7 +49,10 @@ export class OutcomeMetrics {
   }
 }
 
-/** How a delivery ended. `repeated` is a duplicate, `stale` is outdated, `unwanted` has another status, and `failed` is redelivered. */
+/**
+ * The outcome of an event's delivery. `repeated` is a duplicate, `stale` is older than an event that was already handled, `unwanted` has a
+ * status that the handler does not subscribe to, and `failed` will be redelivered.
+ */
 export type DeliveryEnd = (typeof ENDS)[number];
 
 const ENDS = ['handled', 'repeated', 'stale', 'unwanted', 'failed', 'dead_letter'] as const;

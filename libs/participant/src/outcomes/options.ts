@@ -33,7 +33,7 @@ export const defaultRetryRule: RetryRule = { attempts: 6, initialIntervalMs: 500
 export interface OutcomesOptions {
   /** The service's name, which prefixes the names of its NATS consumers. It may contain letters, digits, `-` and `_`. */
   readonly name: string;
-  /** The service's previous names. Its consumers resume from the positions that they reached under these names. */
+  /** The service's previous names. Its consumers resume from the stream positions that they reached under these names. */
   readonly formerly?: readonly string[] | undefined;
   /** The NATS servers to consume from. With `null`, no events are consumed, but dead letters can still be listed and replayed. */
   readonly nats: NatsAddress | null;
@@ -44,7 +44,7 @@ export interface OutcomesOptions {
    */
   readonly operatorKey?: string | undefined;
   /**
-   * In `development` mode without an `operatorKey`, the operator routes accept requests from the local machine. Defaults to `production`.
+   * In `development` mode without an `operatorKey`, the admin endpoints accept requests from the local machine. Defaults to `production`.
    */
   readonly mode?: ServiceMode | undefined;
   /**

@@ -27,8 +27,8 @@ export interface Database<Tx> {
 }
 
 /**
- * The adapter for Prisma with `@prisma/adapter-pg` or `@prisma/adapter-mariadb`. The participant's `workMs` replaces Prisma's transaction
- * timeouts.
+ * The adapter for Prisma with `@prisma/adapter-pg` or `@prisma/adapter-mariadb`. The participant's `workMs` option (the time limit for a
+ * handler) replaces Prisma's transaction timeouts.
  *
  * @example
  * ```ts

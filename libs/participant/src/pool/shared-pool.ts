@@ -35,7 +35,10 @@ export function newGuard(driver: Driver, size: number, schema: string | undefine
   return { driver, size, schema, inside: new Scope(), opened: null };
 }
 
-/** Returns a gate that keeps `work.refusal` up to date. A ROLLBACK does not clear it, because clients send one after the error. */
+/**
+ * Wraps `gate` so that `work.refusal` holds the error that blocked the last statement. A ROLLBACK does not clear that error, because
+ * clients send one after it.
+ */
 export function notingRefusals(work: Work, gate: Gate): Gate {
   return (sql, parameters, send) => {
     if (work.refusal !== undefined && !/^\s*ROLLBACK\s+TO\b/i.test(sql) && !ROLLBACK.test(sql)) work.refusal = undefined;

@@ -30,7 +30,7 @@ const TRANSACTION_METHODS = { beginTransaction: 'BEGIN', commit: 'COMMIT', rollb
 /** These methods would bypass the gate, or change the session. */
 const FORBIDDEN_METHODS = ['prepare', 'queryStream', 'importFile', 'changeUser', 'reset'];
 
-/** Returns a stand-in whose statements pass through `gate`. Releasing or closing it only calls `released`. */
+/** Returns a connection proxy whose statements pass through `gate`. Releasing or closing it only calls `released`. */
 export function standIn(driver: Driver, connection: Connection, gate: Gate, released?: () => void): object {
   const send = senderOn(driver, connection, gate);
   const release = (callback?: unknown) => {

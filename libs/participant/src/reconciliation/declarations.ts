@@ -23,8 +23,8 @@ export interface Difference {
 }
 
 /**
- * The total for one key, such as an SKU, as returned by a `@SharedTotal` method. `total` is a number, or a numeric string as MySQL returns
- * it.
+ * The total for one `name`, such as an SKU, as returned by a `@SharedTotal` method. `total` is a number, or a numeric string as MySQL
+ * returns it.
  */
 export interface TotalOfName {
   readonly name: string;

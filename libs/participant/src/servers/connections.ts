@@ -2,7 +2,10 @@
 import { MAX_TIMER_MS } from '@assent/protocol';
 import { driverErrorOf, type LocalTransactionLimits } from '../local/index.js';
 
-/** The maximum number of connections to try for one transaction. A failure makes the pool replace all open ones, so the next is new. */
+/**
+ * The maximum number of connections to try for one transaction. After a failure the pool replaces all of its connections, so the next
+ * attempt gets a new one.
+ */
 export const MAX_CONNECTIONS_TRIED = 3;
 
 /** How long a statement outside of local transactions may take, in milliseconds. */
@@ -11,7 +14,10 @@ const MAX_STATEMENT_MS = 60_000;
 /** `workMs` raises the statement timeout if it is longer than the default of one minute. */
 export type SessionLimits = Pick<LocalTransactionLimits, 'lockWaitMs'> & Partial<Pick<LocalTransactionLimits, 'workMs'>>;
 
-/** Returns how long a statement may go without traffic before its connection is closed. It exceeds a transaction plus a lock wait. */
+/**
+ * Returns how long a statement may go without network traffic before its connection is closed. This is longer than the time limit of a
+ * transaction plus one lock wait.
+ */
 export function silenceMsOf({ lockWaitMs, workMs = 0 }: SessionLimits): number {
   return Math.min(MAX_TIMER_MS, Math.max(MAX_STATEMENT_MS, workMs) + lockWaitMs);
 }

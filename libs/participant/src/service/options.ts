@@ -23,8 +23,8 @@ export interface ParticipantOptions {
   /** The name under which the coordinator knows the participant. Its contract names start with this name and a dot. */
   readonly name: string;
   /**
-   * The participant's previous names, oldest first. It still serves its contracts under a previous name if `keys` includes the signing key
-   * for that name.
+   * The participant's previous names, oldest first. The participant still serves its contracts under a previous name if `keys` includes the
+   * signing key for that name.
    */
   readonly formerly?: readonly string[] | undefined;
   /**
@@ -37,13 +37,13 @@ export interface ParticipantOptions {
   /** Set this to `off` to stop serving branches over HTTP. Defaults to `served` if the application has an HTTP server. */
   readonly http?: 'served' | 'off';
   /**
-   * The coordinator to which the service sends start requests, instance registrations (see `announce`) and status queries for XA branches.
-   * If it is not set, registrations and status queries are sent over `nats`.
+   * How to reach the coordinator. The service uses it to start transactions, to register its instances (see `announce`), and to query the
+   * status of XA branches. If it is not set, registrations and status queries are sent over the `nats` connection.
    */
   readonly coordinator?: CoordinatorOptions | undefined;
   /**
-   * Registers this instance's address with the coordinator (service discovery). Use it if the coordinator is configured with the address
-   * `registry:` for this participant. Off by default.
+   * Registers this instance's address with the coordinator (service discovery). Use it if the coordinator's configuration lists this
+   * participant as `registry:` instead of with a fixed URL. Off by default.
    */
   readonly announce?: AnnounceOptions | undefined;
   /**
@@ -53,7 +53,7 @@ export interface ParticipantOptions {
   readonly retentionMs?: number;
   /**
    * The maximum size of a call's body, in bytes. Defaults to 1 MiB. The limit does not apply to the operations that finish a branch, such
-   * as `confirm` or `cancel`, because the branch's forward operation has already accepted the same payload.
+   * as `confirm` or `cancel`, because the branch's `try` or `action` has already accepted the same payload.
    */
   readonly maxBodyBytes?: number;
   /** The maximum number of concurrent calls. Additional calls receive 503. Defaults to 1,000. */
@@ -64,7 +64,7 @@ export interface ParticipantOptions {
   readonly workMs?: number;
   /** Returns the current time in milliseconds since the epoch. Defaults to `Date.now`. */
   readonly now?: () => number;
-  /** The failpoints to enable in tests. By default, none are enabled. */
+  /** The fault injection points (failpoints) to enable in tests. By default, none are enabled. */
   readonly failpoints?: Failpoints;
 }
 

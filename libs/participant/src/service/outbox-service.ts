@@ -36,7 +36,7 @@ export interface OutboxOptions {
    */
   readonly operatorKey?: string | undefined;
   /**
-   * In `development` mode without an `operatorKey`, the operator routes accept requests from the local machine. Defaults to `production`.
+   * In `development` mode without an `operatorKey`, the admin endpoints accept requests from the local machine. Defaults to `production`.
    */
   readonly mode?: ServiceMode | undefined;
 }

@@ -233,7 +233,7 @@ export class OutcomesService {
 export class OutcomeLags {
   constructor(private readonly service: Pick<OutcomesService, 'lags'>) {}
 
-  /** Returns one entry per consumer, or none while NATS is unavailable. The promise is rejected if NATS does not respond. */
+  /** Returns one entry per consumer, or none while NATS is unavailable. The promise rejects if a request to NATS gets no response. */
   now(): Promise<readonly ConsumerLag[]> {
     return this.service.lags();
   }

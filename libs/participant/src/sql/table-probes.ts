@@ -8,7 +8,10 @@ export type TableGroup = 'barrier' | 'outbox' | 'outcomes';
 
 const probesOf = (...tables: string[]) => tables.map((table) => `SELECT 1 FROM ${table} LIMIT 1`);
 
-/** The queries that verify each group of tables. `late` probes for a later release's additions, which TypeORM services add themselves. */
+/**
+ * The queries that verify that each group of tables exists. `late` checks for the schema changes of a later release, which the library
+ * applies automatically in services that use TypeORM.
+ */
 export const tableProbes = {
   barrier: {
     missing: 'The table branch_barrier is missing or outdated',

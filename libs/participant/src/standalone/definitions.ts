@@ -21,7 +21,9 @@ import type { ServiceEvent } from '../outbox/index.js';
 import type { DeclaredConsumer, EventContext, OnMessageOptions, OnOutcomeOptions, OutcomeDeclaration } from '../outcomes/index.js';
 import type { CountedSnapshot, DeclaredCheck, Difference, SharedTotalOptions, Snapshot, TotalOfName } from '../reconciliation/index.js';
 
-/** Handles one operation of a branch. Its result must be JSON. A forward operation rejects the branch by throwing a `BusinessRejection`. */
+/**
+ * Handles one operation of a branch. Its result must be JSON. A `try` or `action` can reject the branch by throwing a `BusinessRejection`.
+ */
 export type BranchHandler<Schema extends StandardSchemaV1, Tx> = (
   payload: StandardSchemaV1.InferOutput<Schema>,
   branch: Branch<Tx>,
@@ -37,8 +39,8 @@ export type TccDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<S
   );
 
 /**
- * Defines a saga step, either with an action and its compensation settings, or with quantity transfers (see `move`) that the library
- * reverses to compensate the step.
+ * Defines a saga step, either with an `action` handler and a compensation (a handler, `'none'`, or `pivot: true`), or with quantity
+ * transfers (see `move`) that the library reverses to compensate the step.
  */
 export type StepDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
   (
@@ -62,7 +64,7 @@ export class Definitions<Tx> {
   private isClosed = false;
 
   /**
-   * Declares a TCC (try, confirm, cancel) branch. A name without a dot stands for `<participant>.<name>`.
+   * Declares a TCC (try, confirm, cancel) branch. A contract name without a dot is expanded to `<participant>.<name>`.
    *
    * @example
    * ```ts
@@ -81,7 +83,8 @@ export class Definitions<Tx> {
   }
 
   /**
-   * Declares a saga step. A step with an `action` needs a `compensate` handler, `compensate: 'none'` or `pivot: true`.
+   * Declares a saga step. A step with an `action` needs a `compensate` handler, `compensate: 'none'` or `pivot: true` (the step cannot be
+   * compensated).
    *
    * @example
    * ```ts
@@ -127,8 +130,8 @@ export class Definitions<Tx> {
 
   /**
    * Declares a function that records quantity changes (see `move`), for example in a ledger table. Before a local transaction commits, the
-   * function is called with all of that transaction's movements that change rows of this table. The function's writes through `tx` are part
-   * of the same transaction, which may be retried.
+   * function is called with one `Movement` for each operation in that transaction that has changed rows of this table. The function's
+   * writes through `tx` are part of the same transaction, which may be retried.
    */
   onMovement<Column extends string, Payload = unknown>(
     places: TablePlaces<Column>,
@@ -153,8 +156,8 @@ export class Definitions<Tx> {
   }
 
   /**
-   * Subscribes to the events of transactions with this name, or of all transactions for `*`. The handler runs in a local transaction, and
-   * takes effect only once per event. If it throws, its writes are rolled back and the event is redelivered later.
+   * Subscribes to the status events of global transactions with this name, or of all transactions for `*`. The handler runs in a local
+   * transaction, and takes effect only once per event. If it throws, its writes are rolled back and the event is redelivered later.
    */
   onOutcome(
     transaction: string,
@@ -173,7 +176,7 @@ export class Definitions<Tx> {
     this.addConsumer('onMessage', { topic, options }, handle);
   }
 
-  /** Returns the declarations, and rejects further ones. */
+  /** Returns the declarations, and makes any later declaration throw. */
   protected close(): Declared {
     this.isClosed = true;
     return this.declared;

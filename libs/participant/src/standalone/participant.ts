@@ -66,10 +66,14 @@ export function createParticipant<Tx = never>(options: StandaloneOptions<Tx>): P
 
 /** The result of `createParticipant`. `Tx` is the transaction handle of the service's database client. */
 export class Participant<Tx = unknown> extends Definitions<Tx> {
-  /** The barrier, with which you complete or reject pending operations, and make two-phase messages depend on a local transaction. */
+  /**
+   * The barrier, which deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to tie
+   * a two-phase message to a local transaction.
+   */
   readonly barrier: Barrier<Tx>;
   /**
-   * The transactional outbox. It stores global transactions, signals and events in a local transaction, and sends them after the commit.
+   * The transactional outbox. It stores events, signals, and requests to start global transactions as part of a local transaction, and
+   * sends them after the commit.
    */
   readonly outbox: Outbox<Tx>;
   /** Lists, replays and discards the events that a handler has failed to process. */
@@ -181,8 +185,8 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   }
 
   /**
-   * Runs `work` in a local transaction, and returns its value after the commit. After a deadlock the work runs again, so it must write only
-   * through `tx`. The outbox, `barrier.vouch` and `move` accept this `tx`.
+   * Runs `work` in a local transaction, and returns its value after the commit. After a deadlock, `work` runs again, so it must write only
+   * through `tx`. You can pass this `tx` to the outbox, to `move`, and to `barrier.vouch` (for a two-phase message).
    *
    * @example
    * ```ts
@@ -197,9 +201,11 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   }
 
   /**
-   * Applies the transfers atomically in the local transaction `cause.tx`, which comes from a handler's `branch` or from `transaction()`. If
-   * a quantity would become negative, it throws the rejection that is configured in `placesOf`, or the error that `refuse` returns if you
-   * pass that function. The caller may catch the error and continue.
+   * Applies quantity transfers atomically in the local transaction `cause.tx`, which comes from a handler's second argument or from
+   * `transaction()`.
+   *
+   * If a balance would become negative, this method throws the `BusinessRejection` that is configured in `placesOf`, which the caller may
+   * catch and continue. To throw another error instead, pass a `refuse` callback that creates it.
    */
   move(cause: Cause & { readonly tx: Tx }, moves: Move | readonly Move[], refuse?: (shortage: Shortage) => Error): Promise<void> {
     return this.mover.make(cause, moves, refuse);
@@ -210,7 +216,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
     return this.outcomesService.lags();
   }
 
-  /** Adds the metrics of movements, the outbox and event consumers to a prom-client registry. Call it only once. */
+  /** Adds the metrics for quantity transfers, the outbox and event consumers to a prom-client registry. Call it only once. */
   async registerMetrics(registry: MetricRegistry): Promise<void> {
     (await withPromClient(this.service.movementMetrics)).registerIn(registry);
     if (this.hasOutbox) this.outboxService.metrics.registerIn(registry);

@@ -7,17 +7,23 @@ import type { EventContext } from '../outcomes/index.js';
 import type { CountedSnapshot } from '../reconciliation/index.js';
 
 /**
- * The second argument of every branch handler. `Result` is the type of the value that the forward operation returned, after a round trip
- * through JSON (so a `Date` becomes a string).
+ * The second argument of every branch handler. `Result` is the type of the value that the forward operation (such as `try` or `action`)
+ * returned, after a round trip through JSON (so a `Date` becomes a string).
  */
 export interface BranchContext<Result = unknown> extends BranchDetails<Result> {
-  /** The entity manager of the local transaction that also writes the barrier row. Make all writes through it. */
+  /**
+   * The entity manager of the handler's local transaction. Make all writes through it, so that they commit atomically with the barrier
+   * (deduplication) row.
+   */
   readonly manager: EntityManager;
 }
 
 /** The second argument of an event handler. */
 export interface OutcomeContext extends Omit<EventContext, 'tx'> {
-  /** The entity manager of the local transaction that also writes the inbox row. Make all writes through it. */
+  /**
+   * The entity manager of the handler's local transaction. Make all writes through it, so that they commit atomically with the inbox
+   * (deduplication) row.
+   */
   readonly manager: EntityManager;
 }
 
@@ -29,8 +35,8 @@ export interface InvariantContext {
 export interface TotalContext extends InvariantContext, Omit<CountedSnapshot, 'tx'> {}
 
 /**
- * Identifies the operation for which quantities are moved. In a branch handler, pass the handler's `BranchContext`. In any other local
- * transaction, choose your own `gid`, `branch` and `op`, whose combination identifies the movement.
+ * Identifies the operation that causes a set of quantity transfers (see `move`). In a branch handler, pass the handler's `BranchContext`.
+ * In any other local transaction, choose your own `gid`, `branch` and `op`; the three values together identify the operation.
  */
 export interface MovementCause extends Cause {
   readonly manager: EntityManager;

@@ -23,7 +23,10 @@ import {
 import { exemptHooks } from './query-runners.js';
 import type { RunnerBoundary, RunnerDialect } from './runner-session.js';
 
-/** Creates the dialect. Afterwards, all TypeORM access, including migrations, queues for the writer connection or reads from a second. */
+/**
+ * Creates the dialect. Afterwards, all TypeORM access, including migrations, either queues for the single writer connection or reads
+ * through a second connection.
+ */
 export function openSqlite(dataSource: DataSource, limits: LocalTransactionLimits): RunnerDialect {
   const gate = new SqliteGate(dataSource, limits);
   const { driver } = gate;

@@ -39,6 +39,7 @@ const TIMEOUT_MS = 120_000;
  * @example
  * ```ts
  * describe('hotel.room', () =>
+ *   // `refused` is a payload that the service must reject, and `observe` reads the data that the branch changes.
  *   conformance({ caller, contract: 'hotel.room', payload: { rooms: 1 }, refused: { rooms: 5_000 }, observe: () => hotel.countRooms() }));
  * ```
  */

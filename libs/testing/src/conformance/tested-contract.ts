@@ -11,8 +11,8 @@ export interface ContractOptions {
   readonly caller: Caller | (() => Caller);
   readonly contract: string;
   /**
-   * A valid payload for the contract. The checks use it for about twenty branches and commit up to five of them, so the service must be
-   * able to accept it that often. Pass a function if each branch needs its own payload.
+   * A valid payload for the contract. The checks use it for about twenty branches and commit up to five of them, so the service must have
+   * enough test data, such as stock, for that many calls. Pass a function if each branch needs its own payload.
    */
   readonly payload: object | (() => object);
   /** A payload that the service rejects for a business reason. Without it, rejections are not checked. */
@@ -53,7 +53,7 @@ export class TestedContract {
     return new TestedContract(options, options.compensate === 'none' ? { ...ops, rollback: null } : ops);
   }
 
-  /** The operations that can follow the forward operation: the commit, the rollback, or both. */
+  /** The operations that can finish a branch of this contract: the commit operation, the rollback operation, or both. */
   get ends(): readonly string[] {
     return [this.ops.commit, this.ops.rollback].filter((op) => op !== null);
   }
@@ -77,7 +77,7 @@ export class TestedContract {
     return branch;
   }
 
-  /** Returns true if `reply` is how the service responds to an operation that it does not serve. */
+  /** Returns true if `reply` is the response that the service gives to an operation that it does not support. */
   async meansUnserved(reply: Reply): Promise<boolean> {
     return isUnserved(reply, await newBranch(this.options).ask(INVENTED_OP));
   }

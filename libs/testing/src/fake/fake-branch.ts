@@ -21,10 +21,10 @@ interface ContractTypes {
 
 /**
  * A function that stands in for the forward operation of a contract (`try`, `action`, `prepare` or `deliver`) and returns its result. For a
- * saga that is written as code, it stands in for the whole saga. To reject the call, return `refuses(...)` or throw a `BusinessRejection`.
- * Any other error causes a retry, like a status 500 from a participant.
+ * saga that is written as code, it stands in for the whole saga. To reject the call, return the result of `refuses(code)` or throw a
+ * `BusinessRejection`. Any other error causes a retry, like a status 500 from a participant.
  *
- * The type is declared as a method so that its parameter may have a narrower type.
+ * The type is declared with method syntax so that TypeScript accepts functions with a narrower parameter type.
  */
 export type FakeWork<Payload extends object = object, Result = unknown> = {
   work(payload: Payload, call: FakeCall): Answer<Result> | Promise<Answer<Result>>;
@@ -64,7 +64,8 @@ class Refused extends Error {
 }
 
 /**
- * Returns a fake branch that rejects every call with the given code. To reject only one call, return this value from your own fake.
+ * Returns a fake branch that rejects every call with the given code. To reject only some calls, write your own fake function and return the
+ * result of `refuses` for those calls.
  *
  * @example
  * ```ts

@@ -8,7 +8,7 @@ import type { FakeCall } from '../fake/fake-branch.js';
  * - `response_lost`: the handler commits, and the call times out.
  * - `rolled_back`: the handler runs, its local transaction is rolled back, and the call fails with the status 500.
  * - `duplicate`: the call is delivered twice at once.
- * - `late`: the call times out, and is delivered at the end of `settle`.
+ * - `late`: the call times out, and is delivered after all transactions have finished (in `TestCoordinator.settle`).
  * - `crash`: the handler commits, and the coordinator crashes before it receives the response.
  */
 export type FaultKind = 'request_lost' | 'response_lost' | 'rolled_back' | 'duplicate' | 'late' | 'crash';
@@ -16,7 +16,7 @@ export type FaultKind = 'request_lost' | 'response_lost' | 'rolled_back' | 'dupl
 /** A fault to inject, and the calls to which it applies. */
 export interface Fault {
   readonly kind: FaultKind;
-  /** The contract of the call. For an inline step, this is the contract of its saga. */
+  /** The contract of the call. For an inline step (`saga.run`), this is the contract of its saga. */
   readonly contract: string;
   /** The operation, such as `compensate`. By default, every operation matches. */
   readonly op?: Op;
@@ -48,7 +48,10 @@ const OPS: readonly Op[] = [
 /** The operations that have no local transaction to roll back: those of saga functions, and the second phase of XA. */
 const WITHOUT_TRANSACTION: ReadonlySet<Op> = new Set(['next', 'run', 'undo', 'commit', 'rollback']);
 
-/** Returns the kinds of fault worth injecting into a call. Fakes and saga functions have no barrier, so faults that test it are omitted. */
+/**
+ * Returns the kinds of fault worth injecting into a call. Fakes and saga functions have no barrier, so faults that test deduplication are
+ * omitted.
+ */
 export function kindsFor(op: Op, handler: 'real' | 'fake'): readonly FaultKind[] {
   if (handler === 'fake' || op === 'next') return ['request_lost', 'crash'];
   return WITHOUT_TRANSACTION.has(op) ? KINDS.filter((kind) => kind !== 'rolled_back') : KINDS;

@@ -24,7 +24,7 @@ import { VirtualClock } from './virtual-clock.js';
 export interface TestCoordinatorOptions {
   /** The retry policies of your deployment, by name. For each policy, list only the fields that differ from the `standard` policy. */
   readonly policies?: Readonly<Record<string, Partial<Omit<Policy, 'name' | 'quickForward' | 'isRetired'>>>>;
-  /** The value of `ASSENT_MAX_PAYLOAD_BYTES` in your installation. The default is 65,536. */
+  /** The value of `ASSENT_MAX_PAYLOAD_BYTES` in your deployment. The default is 65,536. */
   readonly maxPayloadBytes?: number;
   /**
    * How much real time a handler may take before the test fails, in milliseconds. The default is 5,000; raise it when you use a debugger.
@@ -40,8 +40,9 @@ const KEY = `whsec_${Buffer.from('the signing key of all test runs').toString('b
 const FATAL: ReadonlySet<string> = new Set(['protocol_bug', 'poison_row', 'cannot_enter']);
 
 /**
- * A coordinator for tests that runs the real engine with virtual time. It calls the real branches of every application that uses it, and
- * the functions in `fakes` for the contracts of other services. It needs no port, key or database of its own.
+ * A coordinator for tests that runs the real transaction engine on a simulated clock (virtual time). It calls the real branch handlers of
+ * every application that is connected to it. For the contracts of other services, it calls the stub functions in `fakes`. It needs no port,
+ * key or database of its own.
  *
  * @example
  * ```ts
@@ -113,8 +114,8 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
 
   /**
    * Runs a scenario once without faults, and then once for each combination of a call and a kind of fault. Every run starts with an empty
-   * coordinator and consists of `before`, `run`, `settle` and `check`. If any run fails, this method throws an error that lists each failed
-   * run with the `inject` call that reproduces it.
+   * coordinator and calls the scenario's `before` and `run`, waits until all transactions have finished (`settle`), and calls the
+   * scenario's `check`. If any run fails, this method throws an error that lists each failed run with the `inject` call that reproduces it.
    *
    * @example
    * ```ts
@@ -176,8 +177,8 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
 
   /**
    * Advances virtual time until all transactions have finished, including those that are still in an outbox, and then delivers the calls
-   * that a `late` fault has delayed. It throws an error with the reasons if any transaction is parked (waiting for an operator), is waiting
-   * for a signal, or is still open after `withinMs`.
+   * that a `late` fault has delayed. It throws an error that explains the cause if any transaction is parked (waiting for an operator), is
+   * waiting for a signal, or is still open after `withinMs`.
    */
   async settle(withinMs = 30 * DAY_MS): Promise<void> {
     checkDuration('settle', withinMs);

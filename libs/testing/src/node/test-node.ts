@@ -6,9 +6,9 @@ import { type RouteParts, Routes } from './routes.js';
 
 export interface NodeParts extends Omit<RouteParts, 'engine'> {
   readonly clock: Clock;
-  /** Returns a number from 0 to less than 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
-  /** Creates the invoker with this node's clock, whose timers are cancelled when the node is killed. */
+  /** Creates the invoker that calls branches. It receives this node's clock, whose timers are cancelled when the node is killed. */
   readonly invokerOn: (clock: Clock) => BranchInvoker;
   readonly options: Partial<EngineOptions>;
   readonly alarm?: Monitor['alarm'];

@@ -23,7 +23,7 @@ import { VirtualCoordinator } from './virtual-coordinator.js';
 export interface PlayedStep {
   /** The id of the step. The ids of a child saga's steps are prefixed with the id of the child, as in `batch-1/stock.take`. */
   readonly id: string;
-  /** The contract of the step. It is empty for an inline step. */
+  /** The contract of the step. It is empty for an inline step (`saga.run`). */
   readonly contract: string;
   readonly payload: object;
   /** Set if the participant rejected the step. */
@@ -40,23 +40,23 @@ export interface PlayedSaga<Result> {
   readonly steps: readonly PlayedStep[];
   /** The ids of the compensated steps, in the order of compensation. Rejected steps need no compensation and are not listed. */
   readonly undone: readonly string[];
-  /** How long the saga would have slept, in milliseconds. Concurrent sleeps count once. */
+  /** How long the saga would have slept, in milliseconds. Time in which several sleeps overlap is counted only once. */
   readonly sleptMs: number;
   /** What the function last reported with `saga.progress`. */
   readonly progress?: unknown;
   /** The names of the signals that arrived but were never received by the function. */
   readonly unreadSignals: readonly string[];
-  /** The history in the format of `assent history`. Store it to test later versions of the function with `replaySaga`. */
+  /** The saga's history, as `assent history` prints it. Store it to test later versions of the function with `replaySaga`. */
   readonly history: string;
 }
 
 export interface PlayOptions<Signal extends string = string> {
-  /** The payload schema from the `@Saga` decorator. Its output for the payload is passed to the saga function. */
+  /** The payload schema from the `@Saga` decorator. The saga function receives the payload as this schema has parsed it. */
   readonly schema?: PayloadSchema;
-  /** The name of a built-in policy. Without this option and `deadlineMs`, the saga has no deadline. */
+  /** The name of a built-in retry policy. If neither this option nor `deadlineMs` is set, the saga has no deadline. */
   readonly policy?: string;
   readonly deadlineMs?: number;
-  /** How long steps take in milliseconds, by id or by contract. `Infinity` means that the participant is down. */
+  /** Simulated step durations in milliseconds, keyed by step id or by contract. `Infinity` means that the participant is down. */
   readonly takesMs?: Readonly<Record<string, number>>;
   /** The signals to send, each `afterMs` milliseconds after the start. */
   readonly signals?: readonly { readonly name: Signal; readonly payload?: object; readonly afterMs?: number }[];
@@ -77,6 +77,7 @@ const MUCH_LATER_MS = 400 * 86_400_000 + 3_661_001;
  *
  * @example
  * ```ts
+ * // The stub for `payment.charge` rejects the step.
  * const played = await playSaga(checkoutSaga, order, { 'payment.charge': refuses('INSUFFICIENT_FUNDS') });
  * expect(played.status).toBe('aborted');
  * ```

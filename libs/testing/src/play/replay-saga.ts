@@ -20,7 +20,7 @@ interface Exported {
 
 /**
  * Replays a saga function against the output of `assent history <gid>`, given as text or as a parsed object, and throws `SagaChangedError`
- * if the function no longer matches it. No step is called.
+ * if the function no longer matches it. It does not execute any steps.
  *
  * @example
  * ```ts

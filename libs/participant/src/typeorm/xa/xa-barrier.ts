@@ -20,14 +20,14 @@ import { XidInUseError } from '../../local/index.js';
 const nothing = async () => ({ kind: 'done', result: null }) as const;
 
 export class XaBarrier<Tx> {
-  /** The store behind `barrier` must run forward operations as XA branches, and must use separate connections for all other operations. */
+  /** The store of `barrier` must run each `prepare` operation in an XA branch, and all other operations on separate connections. */
   constructor(
     private readonly barrier: Barrier<Tx>,
     private readonly database: XaDatabase,
     private readonly failpoints: Failpoints = noFailpoints,
   ) {}
 
-  /** Like `Barrier.answer`, where `work` is the handler for `prepare`. */
+  /** Handles one call from the coordinator, like `Barrier.answer`. `work` is the handler for the `prepare` operation. */
   async answer(call: BarrierCall, work: BranchWork<Tx> = nothing): Promise<BarrierAnswer> {
     if (call.op === PREPARE) return this.prepare(call, work);
     if (call.op === 'commit' && (await this.commit(call))) return { kind: 'succeeded', result: null };
@@ -72,6 +72,6 @@ export interface XaDatabase {
   rollBack(branch: BranchKey): Promise<void>;
   /** Returns true if XA RECOVER lists the branch as prepared. */
   isPrepared(branch: BranchKey): Promise<boolean>;
-  /** Reads the barrier row of the branch's forward operation, whether or not it has been committed. */
+  /** Reads the barrier row of the branch's `prepare` operation, whether or not it has been committed. */
   readUncommitted(branch: BranchKey): Promise<HeldRow | null>;
 }
