@@ -76,16 +76,17 @@ function optionsOf(groups: readonly Command[]): readonly Documented[] {
 const introduction = `# The command assent
 
 \`assent\` runs a coordinator, inspects and repairs transactions, and administers the database.
-\`npx assent\` runs it in a project that has [installed](getting-started.md#1-install) Assent; in a clone of this repository, write \`npm run assent -- list\` for \`assent list\`.
+\`npx assent\` runs it in a project that has [installed](getting-started.md#1-install) Assent.
+In a clone of this repository, use \`npm run assent --\` instead, for example \`npm run assent -- list\`.
 \`assent COMMAND --help\` shows all options of a command.
 
 - Commands with the option \`--url\` talk to a running coordinator over its [REST API](api.md).
   They take its address from \`--url\` or \`ASSENT_URL\`, and an API key or token from \`ASSENT_KEY\` or the file \`.assent/key\`.
-- \`keys\`, \`rules\`, \`audit\` and \`restored\` work on the database in \`ASSENT_DATABASE_URL\`, without a coordinator.
+- \`keys\`, \`rules\`, \`audit\` and \`restored\` work directly on the database in \`ASSENT_DATABASE_URL\`, without a coordinator.
   Stop the coordinator first if it uses SQLite.
-- Results go to standard output, problems and hints to standard error.
+- Results go to standard output, and errors and hints go to standard error.
   \`--json\` prints the unchanged response of the REST API.
-- Exit codes: 0 done, 1 failed or rejected, 2 wrong usage.
+- The exit code is 0 on success, 1 if the command failed or was rejected, and 2 for a usage error.
 
 This page is generated from \`apps/coordinator/src/cli\`. To update it, run \`UPDATE_DOCS=1 npx jest test/documents\`.
 `;

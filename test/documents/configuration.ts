@@ -29,14 +29,20 @@ function shownDefault(value: unknown, shown: unknown): string {
 
 const introduction = `# Configuration of the coordinator
 
-The coordinator reads these environment variables at startup. An empty value counts as not set. With an invalid configuration, the coordinator lists
-every problem and exits.
+The coordinator reads these environment variables at startup. An empty value counts as not set.
+If the configuration is invalid, the coordinator lists every problem and exits.
+The coordinator removes a pair of quotes around a value, because \`docker run --env-file\` leaves such quotes in place.
 
-A pair of quotes around a value, as \`docker run --env-file\` keeps it, is removed. Other variables that start with \`ASSENT_\` are rejected if they
-are close to a known name, and are otherwise ignored with a warning. Those of the command line, the demo and the example services, and those that
-Kubernetes makes of the name of a Service, are accepted.
-A variable that only earlier versions have read is named in the log.
+The coordinator also checks variables that start with \`ASSENT_\` but are not listed on this page:
 
-This page is generated from \`apps/coordinator/src/configuration/variables.ts\`; a test compares them
-(\`UPDATE_DOCS=1 npx jest test/documents\` rewrites it).
+- A name that resembles a known one is treated as a typo, and prevents startup.
+- Variables that belong to the command line, the demo or the example services are accepted.
+  So are the variables that Kubernetes derives from the name of a Service.
+- A variable that only earlier versions used is ignored, and is reported in the log.
+- Any other variable is ignored with a warning.
+
+The [glossary](glossary.md) defines terms such as branch, contract, parked and principal.
+
+This page is generated from \`apps/coordinator/src/configuration/variables.ts\`, and a test checks that it is up to date.
+To update it, run \`UPDATE_DOCS=1 npx jest test/documents\`.
 `;

@@ -32,14 +32,16 @@ Every error response is \`application/problem+json\` (RFC 9457):
 \`\`\`
 
 - \`code\` is stable. \`title\` and \`detail\` may change: do not parse them.
-- \`type\` only identifies the error: this page describes it, and nothing is served at that address.
+- \`type\` is a URI that only identifies the error. Nothing is served at that address; this page describes the errors.
 - \`pointer\` is a JSON pointer into the request body.
 - \`problems\` lists all errors of a transaction definition if there are several.
-- \`gid\` is set if the request concerns a known transaction.
-- \`transaction\` shows the current state if a command came too late.
+- \`gid\`, the id of the transaction, is set if the request concerns a known transaction.
+- \`transaction\` shows the current state of the transaction if a request came too late, such as an abort after the decision to commit.
 - The header \`Retry-After\` is set on every 429 and 503.
 
-Participants define their own codes, such as \`OUT_OF_STOCK\`. These appear inside transactions only.
+Participants define their own error codes, such as \`OUT_OF_STOCK\`.
+Those codes appear only in the state of a transaction, and never as the \`code\` of an error response.
+The [glossary](glossary.md) defines terms such as branch, contract, pivot and saga as code.
 
 This page is generated from \`apps/coordinator/src\`. To update it, run \`UPDATE_DOCS=1 npx jest test/documents\`.
 `;

@@ -73,7 +73,7 @@ function paymentMetrics(dataSource: DataSource, { locked }: Movements, moving: M
   addLockedRowsGauge(metrics, locked);
   metrics.include(moving);
   metrics.include(xa);
-  metrics.gauge('shop_ledger_drift', 'Difference between the books in minor units; 0 unless there is a bug', ['book'], async () => {
+  metrics.gauge('shop_ledger_drift', 'Imbalance of the ledger, in minor units; 0 unless there is a bug', ['book'], async () => {
     const { wallets, frozen, earned, opened, ledger } = await readTotals(dataSource.manager);
     return [
       { labels: { book: 'accounts' }, value: wallets + frozen + earned - opened },

@@ -20,20 +20,23 @@ const introduction = `# Metrics
 Every coordinator, and every service of the demo shop, serves \`GET /metrics\` in the Prometheus text format. Scrape each node. Alert rules and dashboards
 are in [deploy](../deploy/README.md).
 
-Labels never hold ids, business keys or business codes, so the number of series does not grow with the number of transactions. After 2,000 combinations of
-label values, further ones are counted together as \`other\`.
+Labels never hold ids, business keys or business error codes, so the number of series does not grow with the number of transactions.
+After 2,000 combinations of label values, further combinations are counted together under the value \`other\`.
 
-This page is generated from \`libs/observability/src/metrics\`; a test compares them (\`UPDATE_DOCS=1 npx jest libs/observability\` rewrites it).
+This page is generated from \`libs/observability/src/metrics\`, and a test checks that it is up to date.
+To update it, run \`UPDATE_DOCS=1 npx jest libs/observability\`.
 `;
 
 const rest = `## Process
 
-The default metrics of \`prom-client\`, among them \`process_cpu_seconds_total\`, \`process_resident_memory_bytes\`, \`nodejs_gc_duration_seconds\` and
-\`nodejs_eventloop_lag_p99_seconds\`. A persistently high lag means that the node has more work than one core can handle.
+Each node also reports the default metrics of \`prom-client\`, including \`process_cpu_seconds_total\`,
+\`process_resident_memory_bytes\`, \`nodejs_gc_duration_seconds\` and \`nodejs_eventloop_lag_p99_seconds\`.
+A persistently high event loop lag means that the node has more work than one core can handle.
 
 ## Event consumers
 
-Services with \`OutcomesModule\` report these after \`OutcomeMetrics.registerIn(registry)\`. The services of the shop do.
+A service that consumes events with \`OutcomesModule\` reports these metrics once it calls \`OutcomeMetrics.registerIn(registry)\`.
+The services of the demo shop make this call.
 
 | metric | kind | labels | meaning |
 |---|---|---|---|
@@ -52,24 +55,27 @@ Services with \`OutcomesModule\` report these after \`OutcomeMetrics.registerIn(
 | \`failed\` | will be delivered again |
 | \`dead_letter\` | was stored as a dead letter |
 
-All instances of a service report the same dead letters. \`assent_consumer_lag_seconds\` is absent while NATS is unavailable. The delay is measured with the
-clocks of two machines.
+All instances of a service report the same value for \`assent_consumer_dead_letters\`.
+\`assent_consumer_lag_seconds\` is absent while NATS is unavailable.
+\`assent_consumer_delay_seconds\` compares the clocks of two machines, so clock skew affects it.
 
 ## Outbox of a service
 
-Services with \`OutboxModule\` report these after \`OutboxMetrics.registerIn(registry)\`. The order service does.
+A service that has a transactional outbox (\`OutboxModule\`) reports these metrics once it calls \`OutboxMetrics.registerIn(registry)\`.
+The order service of the demo shop makes this call.
 
 | metric | kind | labels | meaning |
 |---|---|---|---|
-| \`assent_service_outbox_rows\` | gauge | \`service\` \`state\` | Messages that are not sent: \`waiting\`, \`failed\`, or \`behind\` a failed one with the same key |
+| \`assent_service_outbox_rows\` | gauge | \`service\` \`state\` | Unsent messages: \`waiting\`, \`failed\`, or \`behind\` a failed one with the same key |
 | \`assent_service_outbox_oldest_age_seconds\` | gauge | \`service\` | Age of the oldest message that waits to be sent, 0 if there is none |
 | \`assent_service_outbox_publish_lag_seconds\` | histogram | \`service\` | Time from appending a message to its acknowledgement |
 
-All instances of a service report the same rows.
+All instances of a service share one outbox table, so they report the same value for \`assent_service_outbox_rows\`.
 
 ## XA branches
 
-Participants report these after \`XaMetrics.registerIn(registry)\`. All instances of a service read them from one database. The services of the shop do.
+A participant reports these metrics once it calls \`XaMetrics.registerIn(registry)\`, as the services of the demo shop do.
+All instances of a service read the values from the same database.
 
 | metric | kind | labels | meaning |
 |---|---|---|---|
@@ -79,24 +85,26 @@ Participants report these after \`XaMetrics.registerIn(registry)\`. All instance
 
 ## Declared movements
 
-Participants whose branches [declare what they move](participants.md#declared-movements) report these after \`MovementMetrics.registerIn(registry)\`.
+A [declared movement](participants.md#declared-movements) is a branch that is defined as a transfer of a quantity between database columns.
+The participant library runs concurrent calls to such branches in batches, which the metric names call groups.
+A participant reports these metrics once it calls \`MovementMetrics.registerIn(registry)\`.
 
 | metric | kind | labels | meaning |
 |---|---|---|---|
-| \`assent_service_group_calls\` | histogram | \`service\` | Branch calls that shared a local transaction |
-| \`assent_service_group_reruns_total\` | counter | \`service\` \`reason\` | Times that a group of calls ran again or was divided |
+| \`assent_service_group_calls\` | histogram | \`service\` | Branch calls per batch; a batch shares one local transaction |
+| \`assent_service_group_reruns_total\` | counter | \`service\` \`reason\` | Times that a batch of calls was retried or split |
 | \`assent_service_rows_locked\` | gauge | \`service\` | Rows for which calls wait, because another program has locked them |
 
-| \`reason\` | in the group |
+| \`reason\` | what happened in the batch |
 |---|---|
-| \`short\` | a row was missing, or had too little for all |
-| \`inconsistent\` | a row lacked what an earlier op had moved |
-| \`repeated\` | a call had already received a response, or may still be running at another instance |
+| \`short\` | a row was missing, or its balance was too low for all calls together |
+| \`inconsistent\` | a row no longer held the quantity that an earlier operation of the branch had transferred to it |
+| \`repeated\` | a call was a retry of one that had already completed, or that may still be running on another instance |
 | \`locked\` | a row was locked by another program |
-| \`slow\` | the database took long, although no row was locked |
-| \`halved\` | a statement or a recorder failed |
-| \`busy\` | other transactions were in the way four times, so the coordinator asks again |
-| \`alone\` | nothing helped, so each call ran alone |
+| \`slow\` | the database was slow to respond, although no row was locked |
+| \`halved\` | a statement or an \`@OnMovement\` method failed, so the batch was split in half to isolate the failing call |
+| \`busy\` | the batch conflicted with other database transactions four times, so the coordinator retries the calls later |
+| \`alone\` | the batch could not be completed, so each call ran in its own local transaction |
 
 ## Shop
 
@@ -105,12 +113,14 @@ Participants whose branches [declare what they move](participants.md#declared-mo
 | \`shop_reservations_open\` | gauge | \`service\` | Reservations neither confirmed nor cancelled |
 | \`shop_reservations_overdue\` | gauge | \`service\` | Open reservations of transactions that began more than two hours ago |
 | \`shop_rows_locked\` | gauge | \`service\` | Rows locked by another session for longer than the lock wait timeout |
-| \`shop_ledger_drift\` | gauge | \`service\` \`book\` | Difference between the books in minor units; 0 unless there is a bug |
-| \`shop_orders_refused_early\` | counter | \`service\` | Orders of sold-out SKUs that were rejected without a transaction |
+| \`shop_ledger_drift\` | gauge | \`service\` \`book\` | Imbalance of the ledger, in minor units; 0 unless there is a bug |
+| \`shop_orders_refused_early\` | counter | \`service\` | Orders for sold-out SKUs, rejected without starting a transaction |
 | \`shop_orders_shed_total\` | counter | \`service\` | Orders that were rejected with 503 because of an overload |
 
-Calls that need a locked row receive 425 until it is free.
+A branch call that needs one of the rows counted in \`shop_rows_locked\` receives status 425 until the lock is released.
 
-\`shop_reservations_*\` are read from the barrier table; \`countOpenReservations\` of \`assent/participant\` counts them in any participant. A scrape reads at
-most 20,000 tries, the newest first. Older reservations are then not counted, so \`ShopReservationsOverdue\` can end while some are still open.
+The \`shop_reservations_*\` gauges are read from the barrier table, in which a participant records each call from the coordinator.
+Any participant can count its open reservations in the same way, with \`countOpenReservations\` from \`assent/participant\`.
+A scrape reads only the newest 20,000 \`try\` records.
+Older reservations are not counted, so the alert \`ShopReservationsOverdue\` can resolve while some of them are still open.
 `;

@@ -9,38 +9,57 @@
  */
 export const failpoints = {
   'engine.before-flush':
-    'The rows of a group commit have left the queue, and nothing has been sent. Callers that wait for them must learn that the outcome is unknown or that nothing was done.',
+    'The rows of a group commit have been taken from the write queue, but nothing has been sent to the database. Callers that are ' +
+    'waiting for these writes must learn either that the outcome is unknown or that nothing was stored.',
   'writer.after-fence':
-    'The fence of a group commit has reached the database, but its rows and COMMIT have not. A process that is stopped here holds the lock on its own row. Others must be able to declare it dead once the server has ended its session, and its commit must never succeed afterwards. While this failpoint is enabled, a group commit on MySQL or MariaDB is sent in two packets.',
+    'The fencing statement of a group commit, which checks that the node may still write, has reached the database, but the rows and ' +
+    'COMMIT have not. A node that is stopped here holds the lock on its own row in `coordinator_node`. Once the database server has ' +
+    'ended the session of that node, other nodes must be able to declare it dead, and its commit must never succeed afterwards. While ' +
+    'this failpoint is enabled, a group commit on MySQL or MariaDB is sent in two packets.',
   'writer.after-commit':
-    'A group commit has succeeded, and no caller has received a response. The next node must continue the accepted transactions, and repeated requests must find them.',
+    'A group commit has succeeded, but no caller has received a response. The node that takes over must continue the accepted ' +
+    'transactions, and retried requests must find them.',
   'driver.after-persist':
-    'A transaction has been accepted durably, and none of its calls has been sent. The next node must find it and complete it.',
-  'driver.before-call': 'A call is about to be sent. The next node cannot know that it never was, and must treat it as possibly sent.',
+    'A transaction has been accepted and stored durably, but none of its calls has been sent. The node that takes over must find it and ' +
+    'complete it.',
+  'driver.before-call':
+    'A call to a participant is about to be sent. The node that takes over cannot know whether the call was sent, and must assume that ' +
+    'it may have been.',
   'driver.after-call':
-    'The response of a branch has arrived, and has not been processed. The next node calls the branch again, and the barrier returns the stored response.',
+    'The response to a branch call has arrived, but has not been processed. The node that takes over calls the branch again, and the ' +
+    'barrier of the participant returns the stored response.',
   'driver.before-decision-flush':
-    'The decision has been made in memory, and is not durable. No call may depend on it yet, and the next node may decide differently.',
+    'The decision to commit or abort has been made in memory, but is not durable. No call may depend on it yet, and the node that takes ' +
+    'over may decide differently.',
   'ownership.after-declare':
-    'Another node has been declared dead, and none of its transactions has been taken over. A third node, or this one after its restart, must take them over.',
+    'This node has declared another node dead, but has not taken over any of its transactions. A third node, or this one after its ' +
+    'restart, must take them over.',
   'ownership.between-chunks':
-    'Some transactions of a dead node have been claimed, and others have not. The others must not be orphaned, and the claimed ones must be taken over again.',
+    'This node has claimed only some of the transactions of a dead node. If this node dies too, both the claimed and the unclaimed ' +
+    'transactions must be taken over.',
   'drain.before-rest':
-    'A node that is shutting down has stopped sending calls, and has not released its transactions. If it is killed here, other nodes must take them over as after any crash.',
+    'A node that is shutting down has stopped sending calls, but has not released its transactions. If it is killed here, other nodes ' +
+    'must take them over as after any crash.',
   'barrier.after-insert':
-    'The first barrier row of a call has been inserted in a local transaction that is still open. It must be rolled back with the transaction. Otherwise a repeated call would get a response for work that never happened.',
+    'The first barrier row of a call has been inserted in a local transaction that is still open. The row must be rolled back with the ' +
+    'transaction. Otherwise a retried call would get a response for work that never happened.',
   'barrier.before-commit':
-    'The barrier rows and the work are complete, and COMMIT has not been sent. Both must be rolled back, and a repeated call must run the work.',
+    'The barrier rows have been written and the handler has finished, but COMMIT has not been sent. The writes of both must be rolled ' +
+    'back, and a retried call must run the handler again.',
   'barrier.after-commit':
-    'The local transaction has committed, and the response has not been sent. A repeated call must get the stored response, without a second effect.',
+    'The local transaction has committed, but the response has not been sent. A retried call must get the stored response, and must not ' +
+    'take effect a second time.',
   'outbox.after-append':
-    'A message has been appended to the outbox in a local transaction that is still open. It must be rolled back with the transaction.',
+    'A message has been appended to the outbox in a local transaction that is still open. The message must be rolled back with the ' +
+    'transaction.',
   'outbox.after-commit':
-    'A local transaction with a message has committed, and the message has not been sent. Another instance, or the next start, must send it.',
+    'A local transaction that appended a message to the outbox has committed, but the message has not been sent. Another instance, or ' +
+    'this one after its restart, must send it.',
   'xa.before-commit':
-    'XA COMMIT is about to be sent for a prepared branch. The branch must stay prepared, and a repeated call must commit it.',
+    'XA COMMIT is about to be sent for a prepared branch. The branch must stay prepared, and a retried call must commit it.',
   'xa.after-commit':
-    'XA COMMIT has succeeded, and the response has not been sent. A repeated call finds no such branch, and must learn from the barrier row that it committed.',
+    'XA COMMIT has succeeded, but the response has not been sent. A retried call no longer finds the prepared branch, and must learn ' +
+    'from the barrier row that the branch has committed.',
 } as const satisfies Readonly<Record<string, string>>;
 
 export type FailpointName = keyof typeof failpoints;

@@ -13,9 +13,11 @@ ${rows.join('\n')}
 
 const introduction = `# Failpoints
 
-Failpoints are points in the production code at which tests can kill, stop or delay a process, to check its recovery from a failure at exactly this
-moment. \`npm run faults\` uses them in real processes, and the simulator in simulated ones. They are off by default and then cost a call of an empty
-function. A process with \`ASSENT_FAILPOINT\` starts only with \`ASSENT_MODE=development\`.
+Failpoints are points in the production code at which tests can kill, stop or delay a process, to check recovery from a failure there.
+\`npm run faults\` uses them in real processes, and the simulator uses them in simulated ones.
+Failpoints are disabled by default, and a disabled failpoint costs only a call to an empty function.
+To enable them, set \`ASSENT_FAILPOINT\` to a list of \`failpoint:action\` entries.
+The process then refuses to start unless \`ASSENT_MODE=development\` is also set.
 
     ASSENT_FAILPOINT=driver.after-persist:crash@3,writer.after-fence:stop@2
 
@@ -25,8 +27,13 @@ function. A process with \`ASSENT_FAILPOINT\` starts only with \`ASSENT_MODE=dev
 | \`stop\` | The process stops itself with SIGSTOP. Its connections stay open, and SIGCONT resumes it. |
 | \`delay:MS\` | The whole process blocks for this time, in milliseconds. |
 
-An action runs once: when the failpoint is reached for the first time, or for the Nth time with \`@N\`. The coordinator has the failpoints of \`engine\`,
-\`writer\`, \`driver\`, \`ownership\` and \`drain\`, the participant library those of \`barrier\`, \`outbox\` and \`xa\`.
+An action runs once: when the failpoint is reached for the first time, or for the Nth time with \`@N\`.
 
-This page is generated from \`libs/protocol/src/failpoints.ts\`; a test compares them (\`UPDATE_DOCS=1 npx jest libs/runtime/src/failpoints\` rewrites it).
+Failpoints whose names start with \`engine\`, \`writer\`, \`driver\`, \`ownership\` or \`drain\` are in the coordinator.
+There, a group commit is one database transaction that writes the changes of many global transactions.
+Failpoints whose names start with \`barrier\`, \`outbox\` or \`xa\` are in the participant library.
+The barrier is the table in which a participant records each call, so that retries are idempotent.
+
+This page is generated from \`libs/protocol/src/failpoints.ts\`, and a test checks that it is up to date.
+To update it, run \`UPDATE_DOCS=1 npx jest libs/runtime/src/failpoints\`.
 `;

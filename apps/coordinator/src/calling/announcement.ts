@@ -12,21 +12,25 @@ export const announcementNotSigned: ErrorDefinition = {
   code: 'announcement_not_signed',
   status: 401,
   title: 'Invalid signature of the participant',
-  help: 'Sign the RFC 8785 form of the body with the key of the participant, as a Standard Webhook, and send it within five minutes. The participant must be configured on the coordinator.',
+  help:
+    'Sign the canonical JSON (RFC 8785) of the body with the key of the participant, as Standard Webhooks specifies, and send the ' +
+    'request within five minutes of signing. The participant must be configured on the coordinator.',
 };
 
 export const announcementRepeated: ErrorDefinition = {
   code: 'announcement_repeated',
   status: 409,
   title: 'The announcement was already received',
-  help: 'Sign every announcement with the current time and a new id. If the clock of an instance was set back, its announcements are rejected until the clock has caught up.',
+  help:
+    'Sign every registration request (`announcement`) with the current time and a new id. If the clock of an instance was set back, its ' +
+    'registrations are rejected until the clock has caught up.',
 };
 
 export const nameReserved: ErrorDefinition = {
   code: 'name_reserved',
   status: 422,
   title: 'Reserved participant name',
-  help: 'Choose another name. On NATS, the subjects `assent.tx.*` carry events.',
+  help: 'Choose another name. This name is reserved because the NATS subjects `assent.tx.*` carry events.',
 };
 
 export const notYourName: ErrorDefinition = {
@@ -40,7 +44,9 @@ export const endpointNotAllowed: ErrorDefinition = {
   code: 'endpoint_not_allowed',
   status: 422,
   title: 'Endpoint not allowed',
-  help: 'Announce `nats:` or a base URL on a host of ASSENT_REGISTRY_HOSTS. Loopback is allowed in development only; link-local, metadata and multicast addresses are always blocked.',
+  help:
+    'Register `nats:`, or a base URL whose host is listed in ASSENT_REGISTRY_HOSTS. Loopback addresses are allowed only in development ' +
+    'mode; link-local, metadata and multicast addresses are always blocked.',
 };
 
 /** The number of contracts is limited because the registry never deletes them, and each node reads all of them every second. */
@@ -48,14 +54,16 @@ export const tooManyContracts: ErrorDefinition = {
   code: 'too_many_contracts',
   status: 422,
   title: 'The participant has too many contracts',
-  help: 'The limit is 1,000 contracts per participant, including those that it no longer announces. Announce fewer, or use several participants.',
+  help:
+    'The limit is 1,000 contracts per participant, including those that it registered in the past. Register fewer contracts, or divide ' +
+    'them among several participants.',
 };
 
 export const tooManyInstances: ErrorDefinition = {
   code: 'too_many_instances',
   status: 422,
   title: 'The participant has too many instances',
-  help: 'Keep the name of an instance when it restarts, and announce when an instance leaves.',
+  help: 'Reuse the name of an instance when it restarts, and deregister an instance when it shuts down.',
 };
 
 /**

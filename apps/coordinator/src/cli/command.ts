@@ -58,7 +58,7 @@ export function newCommand(terminal: Terminal, name: string, examples: readonly 
 }
 
 /** The `--reason` option, which every command that makes an operator change requires. */
-export const REASON = ['--reason <text>', 'why, for the audit log; one line'] as const;
+export const REASON = ['--reason <text>', 'one-line reason for the audit log'] as const;
 
 /** Returns a parser for options that are whole numbers. */
 export function countFrom(min: number, max: number): (text: string) => number {

@@ -21,11 +21,11 @@ const httpUrl = z.url({ protocol: /^https?$/, error: 'must be a URL such as http
  */
 export const accessVariables = {
   ASSENT_AUTH: z.enum(['off', 'on'], { error: 'must be off or on' }).default('off').meta({
-    description: '`on` requires an API key or a token. `off` allows every request from loopback.',
+    description: '`on` requires an API key or a token. `off` allows every request from a loopback address.',
     details: 'See [security](security.md) for keys, tokens and the four roles.',
   }),
   ASSENT_API_KEYS: pairs(readApiKeyOwner, readApiKeyValue).default(new Map<string, string>()).meta({
-    description: 'API keys besides those in the table `api_key`, as `name:role=assent_<base64url>`, comma separated.',
+    description: 'API keys in addition to those in the database, as `name:role=assent_<base64url>`, comma separated.',
     details:
       'The roles are `service`, `viewer`, `operator` and `admin`. Set the first admin key here, or create it with `assent keys create`.',
     shownDefault: 'none',
@@ -37,14 +37,16 @@ export const accessVariables = {
   ASSENT_CONSOLE: z
     .enum(['off', 'on'], { error: 'must be off or on' })
     .default('on')
-    .meta({ description: '`off` serves no [console](console.md).' }),
+    .meta({ description: '`off` disables the web [console](console.md).' }),
   ASSENT_PLAIN_FIELDS: fieldNames.default(new Set<string>()).meta({
     description: 'Fields of payloads and results that are shown unmasked, comma separated, such as `orderId,sku`.',
-    details: 'Viewers see all other values as `***`. Operators can [read them](api.md#post-v1transactionsgidpayloads) with a reason.',
+    details:
+      'Users with the role `viewer` see the values of all other fields as `***`. Operators can [read the unmasked ' +
+      'values](api.md#post-v1transactionsgidpayloads) if they give a reason.',
     shownDefault: 'none',
   }),
   ASSENT_WEBHOOK_ORIGINS: origins.default([]).meta({
-    description: 'Allowed origins of escalation webhooks, comma separated, such as `https://hooks.pager.example`.',
+    description: 'Origins to which alert webhooks may be sent, comma separated, such as `https://hooks.pager.example`.',
     shownDefault: 'none',
   }),
   ASSENT_JWT_ISSUER: plainText.max(512).default('').meta({

@@ -9,29 +9,37 @@ import { httpHost, id, isLoopback, originPatterns, quoted } from './values.js';
 
 export const dtmVariables = {
   ASSENT_DTM_PORT: wholeNumber(0, 65_535).optional().meta({
-    description: 'Port for [clients of dtm](coming-from-dtm.md), whose own default is 36789; 0 selects a free port.',
-    shownDefault: 'none: they are not served',
+    description: 'Port of the API for [dtm clients](coming-from-dtm.md); dtm itself uses 36789. 0 selects a free port.',
+    shownDefault: 'none: the dtm API is disabled',
   }),
   ASSENT_DTM_HOST: httpHost.default('').meta({
-    description: 'Listen address of that port. Addresses other than loopback require `ASSENT_AUTH=on`.',
+    description: 'Listen address of the dtm API. Addresses other than loopback require `ASSENT_AUTH=on`.',
     shownDefault: '`ASSENT_HTTP_HOST`',
   }),
   ASSENT_DTM_ORIGINS: originPatterns.default([]).meta({
-    description: 'Origins that branches of these clients can call, comma separated, such as `http://*.shop.svc:8080`.',
-    details: 'A host can start with `*.`. Transactions that name another origin are rejected. Use the same value on all nodes.',
+    description: 'Allowed origins of branch URLs in dtm transactions, comma separated, such as `http://*.shop.svc:8080`.',
+    details:
+      'A host can start with the wildcard `*.`. A transaction with a URL on an unlisted origin is rejected. Use the same value on all ' +
+      'nodes.',
     shownDefault: 'none',
   }),
   ASSENT_DTM_ANONYMOUS: id.default('').meta({
-    description: 'Name of an API key as which clients of dtm act that send none. Its role must be `service`.',
-    details: 'Anyone who can reach the port can then start transactions and control those started with this key.',
-    shownDefault: 'none: they are rejected',
-  }),
-  ASSENT_DTM_LOOSE_ANSWERS: z.enum(['off', 'on'], { error: 'must be off or on' }).optional().meta({
-    description: 'How to read a 2xx response of a branch that has `FAILURE` or `ONGOING` outside `dtm_result`.',
+    description: 'Name of the API key that is used for dtm clients that send no key. Its role must be `service`.',
     details:
-      '`on`: the word counts anywhere in the body, as in dtm. `off`: the response is a success, even if it cannot be read to its end. See [responses](coming-from-dtm.md#answers).',
-    shownDefault: 'none: an ambiguous response is retried',
+      'If this variable is set, anyone who can reach the dtm port can start transactions, and can control all transactions that were ' +
+      'started with this key.',
+    shownDefault: 'none: clients without a key are rejected',
   }),
+  ASSENT_DTM_LOOSE_ANSWERS: z
+    .enum(['off', 'on'], { error: 'must be off or on' })
+    .optional()
+    .meta({
+      description: 'How to interpret a 2xx response from a dtm branch if it contains `FAILURE` or `ONGOING` outside `dtm_result`.',
+      details:
+        'With `on`, `FAILURE` or `ONGOING` anywhere in the body determines the result, as in dtm. With `off`, such a response counts as ' +
+        'a success, and so does a 2xx response whose body cannot be read completely. See [responses](coming-from-dtm.md#answers).',
+      shownDefault: 'none: the call is retried if its response is ambiguous',
+    }),
 };
 
 type DtmVariables = z.infer<z.ZodObject<typeof dtmVariables>>;

@@ -12,21 +12,25 @@ const DAY_MS = 86_400_000;
 
 export const eventVariables = {
   ASSENT_EVENTS: z.enum(['on', 'off'], { error: 'must be on or off' }).default('on').meta({
-    description: '`on` publishes status changes and parked branches to NATS JetStream, see [events](events.md).',
-    details: 'Requires `ASSENT_NATS_URL`. `off` saves one database row per event.',
+    description: '`on` publishes an [event](events.md) to NATS JetStream when a transaction changes status or a branch is parked.',
+    details: 'Requires `ASSENT_NATS_URL`. With `off`, the coordinator avoids writing one database row per event.',
   }),
   ASSENT_EVENTS_RETENTION_MS: wholeNumber(60_000, 3_650 * DAY_MS)
     .default(7 * DAY_MS)
     .meta({
       description: 'Retention of the event stream, in milliseconds.',
       details:
-        'Also applies to a stream that a consumer has created, but not to one whose retention was changed by hand. A shorter time applies once it deletes no event.',
+        'The coordinator also applies this value to an existing stream, such as one that a consumer has created, if that stream still ' +
+        'has the default retention. It shortens the retention only when doing so would delete no stored event.',
     }),
-  ASSENT_EVENTS_REPLICAS: wholeNumber(1, 5).default(1).meta({
-    description: 'Number of replicas of the event stream in a NATS cluster.',
-    details:
-      'Also applies to existing streams with one replica, including that of the events of services. Three replicas survive the loss of one server.',
-  }),
+  ASSENT_EVENTS_REPLICAS: wholeNumber(1, 5)
+    .default(1)
+    .meta({
+      description: 'Number of replicas of the event stream in a NATS cluster.',
+      details:
+        'The coordinator also applies this value to existing streams that have one replica, including the stream for the events that ' +
+        'services publish. Three replicas survive the loss of one server.',
+    }),
 };
 
 /** Settings of the event stream; without effect if there is no NATS. */
@@ -63,14 +67,15 @@ export const registryVariables = {
   ASSENT_REGISTRY_HOSTS: hostList
     .default(() => new HostList([]))
     .meta({
-      description: 'Hosts on which participants can announce endpoints, comma separated.',
+      description: 'Hosts on which instances of participants may register endpoints, comma separated.',
       details:
-        'Names, `*.suffix`, addresses or networks such as `10.0.0.0/8`. Applies to participants with the address `registry:`. In development, loopback is allowed too.',
+        'Each entry is a host name, a wildcard `*.suffix`, an IP address, or a network such as `10.0.0.0/8`. The list applies to ' +
+        'participants with the address `registry:`. In development mode, loopback addresses are allowed too.',
       shownDefault: 'none',
     }),
   ASSENT_REGISTRY_SILENT_MS: wholeNumber(1_000, 3_600_000).default(15_000).meta({
-    description: 'Time without an announcement after which an instance gets no more calls, in milliseconds.',
-    details: 'Instances are asked to announce themselves three times in this period.',
+    description: 'Time without a heartbeat after which a registered instance receives no more calls, in milliseconds.',
+    details: 'An instance repeats its registration as a heartbeat. The coordinator asks it to do so three times in this period.',
   }),
 };
 
@@ -84,7 +89,7 @@ export const reconciliationVariables = {
     .default('02:00')
     .meta({
       description: 'Time (UTC) of the nightly [reconciliation](operations.md#reconciliation), or `off`.',
-      details: 'A coordinator that was not running at this time reconciles after its start.',
+      details: 'If no coordinator was running at this time, the missed reconciliation runs after the next startup.',
     }),
   ASSENT_RECONCILE_REPAIR: z
     .enum(['ends', 'none'], { error: 'must be ends or none' })
@@ -92,7 +97,7 @@ export const reconciliationVariables = {
     .meta({ description: '`ends` resends lost confirmations and rollbacks after a nightly reconciliation. `none` repairs nothing.' }),
   ASSENT_RECONCILE_EXCEPT: participantNames.default([]).meta({
     description: 'Participants that reconciliation leaves out, comma separated.',
-    details: 'List participants without the participant library, and those that a second coordinator calls too.',
+    details: 'List the participants that do not use the participant library, and those that are also called by a second coordinator.',
     shownDefault: 'none',
   }),
 };
@@ -122,19 +127,23 @@ const MAX_DAYS = 36_500;
 export const retentionVariables = {
   ASSENT_KEEP_FINISHED_DAYS: wholeNumber(1, MAX_DAYS)
     .default(7)
-    .meta({ description: 'Retention of branches, payloads and failed attempts of finished transactions, in days.' }),
-  ASSENT_RETENTION_DAYS: wholeNumber(1, MAX_DAYS).default(30).meta({
-    description: 'Retention of finished transactions, in days from their start.',
-    details:
-      'A start request with an older gid (UUIDv7) is rejected with `gid_expired`. Undecided transactions are not deleted, but flagged for attention. Set `retentionMs` of participants to the same time.',
-  }),
+    .meta({ description: 'Number of days for which a finished transaction keeps its branches, payloads and failed attempts.' }),
+  ASSENT_RETENTION_DAYS: wholeNumber(1, MAX_DAYS)
+    .default(30)
+    .meta({
+      description: 'Retention of finished transactions, in days from their start.',
+      details:
+        'A start request is rejected with `gid_expired` if its gid (transaction id) is a UUIDv7 whose timestamp is older than this ' +
+        'period. Undecided transactions are not deleted, but flagged as needing attention. Set the option `retentionMs` of each ' +
+        'participant to the same period.',
+    }),
   ASSENT_KEEP_AUDIT_DAYS: wholeNumber(0, MAX_DAYS).default(0).meta({
     description: 'Retention of the audit log, in days; 0 keeps it forever.',
-    details: 'The hash chain of the remaining entries can still be verified.',
+    details: 'After old entries have been deleted, the hash chain of the remaining entries can still be verified.',
   }),
   ASSENT_KEEP_JOBS_DAYS: wholeNumber(1, MAX_DAYS)
     .default(30)
-    .meta({ description: 'Retention of finished and stopped jobs with their results, in days.' }),
+    .meta({ description: 'Retention of finished and stopped jobs (bulk actions) and their results, in days.' }),
 };
 
 /** Retention periods, in milliseconds. */
@@ -166,14 +175,14 @@ export function retentionOf(values: z.infer<z.ZodObject<typeof retentionVariable
 export const protectionVariables = {
   ASSENT_BREAKER_SILENCE_MS: wholeNumber(10, 3_600_000).default(defaultBreakerPolicy.silenceMs).meta({
     description: 'Time without any response after which the circuit breaker of a participant opens, in milliseconds.',
-    details: 'Responses of any status count. See [protection](protection.md).',
+    details: 'A response with any status, even an error, shows that the participant is reachable. See [protection](protection.md).',
   }),
   ASSENT_BREAKER_PROBE_MS: wholeNumber(10, 60_000)
     .default(defaultBreakerPolicy.probeEveryMs)
-    .meta({ description: 'Interval between the probe calls of a node while a circuit breaker is open, in milliseconds.' }),
+    .meta({ description: 'Interval at which each node probes a participant whose circuit breaker is open, in milliseconds.' }),
   ASSENT_THROTTLED_CALLS: wholeNumber(1, 1_000_000)
     .default(defaultEngineOptions.throttledCalls)
-    .meta({ description: 'Concurrent calls of a node to a contract whose calls all fail. 128 or more disables throttling.' }),
+    .meta({ description: 'Concurrency limit per node for a contract whose calls all fail. 128 or more disables throttling.' }),
 };
 
 /** The settings of the circuit breakers; each participant has one. */

@@ -13,12 +13,16 @@ import { entriesOf, pairs, quoted, type ReadResult, readName, visiblePartOf } fr
 const text = z.string();
 
 export const telemetryVariables = {
-  ASSENT_LINKS: pairs(readName, readTemplate).default(new Map<string, string>()).meta({
-    description: 'Links to other tools in `GET /v1/transactions/{gid}`, as `name=template`, comma separated.',
-    details:
-      'The placeholders are `{gid}`, `{traceId}`, `{fromMs}` (a minute before the start) and `{toMs}` (a minute after the end). Write a comma inside a URL as `%2C`. Example: `trace=https://jaeger.internal/trace/{traceId},logs=https://grafana.internal/explore?gid={gid}`.',
-    shownDefault: 'none',
-  }),
+  ASSENT_LINKS: pairs(readName, readTemplate)
+    .default(new Map<string, string>())
+    .meta({
+      description: 'Links to other tools that `GET /v1/transactions/{gid}` returns, as `name=template`, comma separated.',
+      details:
+        'The placeholders are `{gid}`, `{traceId}`, `{fromMs}` (a minute before the transaction started) and `{toMs}` (a minute after it ' +
+        'ended). Write a comma inside a URL as `%2C`. Example: ' +
+        '`trace=https://jaeger.internal/trace/{traceId},logs=https://grafana.internal/explore?gid={gid}`.',
+      shownDefault: 'none',
+    }),
   ASSENT_CONSOLE_URL: z
     .string()
     .refine(isPlainUrl, 'must be a URL such as https://assent.internal/console, without credentials, query and fragment')
@@ -52,11 +56,13 @@ export const telemetryVariables = {
     .optional()
     .meta({ description: 'OTLP protocol for traces.', shownDefault: '`OTEL_EXPORTER_OTLP_PROTOCOL`' }),
   OTEL_TRACES_SAMPLER: text.default('parentbased_always_on').meta({
-    description: 'Sampler of transactions.',
+    description: 'Sampler that decides which transactions are traced.',
     details:
-      'One of `always_on`, `always_off`, `traceidratio`, and the same with the prefix `parentbased_`. Samplers decide by the trace id, so all nodes trace the same transactions. `parentbased_*` samplers follow the decision of the caller, if there is one.',
+      'One of `always_on`, `always_off`, `traceidratio`, each of which can have the prefix `parentbased_`. Samplers decide by the trace ' +
+      'id, so all nodes trace the same transactions. `parentbased_*` samplers follow the sampling decision of the caller, if it has sent ' +
+      'one.',
   }),
-  OTEL_TRACES_SAMPLER_ARG: text.default('1').meta({ description: 'Ratio of the `traceidratio` samplers, from 0 to 1.' }),
+  OTEL_TRACES_SAMPLER_ARG: text.default('1').meta({ description: 'Sampling ratio of the `traceidratio` samplers, from 0 to 1.' }),
 };
 
 type TelemetryValues = z.infer<z.ZodObject<typeof telemetryVariables>>;

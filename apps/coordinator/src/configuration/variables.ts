@@ -40,7 +40,10 @@ export const variables = z.object({
   ASSENT_ALLOWED_HOSTS: hosts.default([]).meta({
     description: 'Accepted `Host` headers besides localhost and loopback addresses, without ports, comma separated.',
     details:
-      'Behind a proxy, list the host names that it sends in the `Host` header; anyone who can reach the proxy then has full access. A request for an unlisted host is accepted only if that host is a loopback name and the request was not forwarded by a proxy. Otherwise it is rejected with 421 `host_not_allowed`, which protects against DNS rebinding. Ignored with `ASSENT_AUTH=on`, where every request needs a credential.',
+      'Behind a proxy, list the host names that the proxy sends in the `Host` header. Anyone who can reach the proxy then has full ' +
+      'access. A request for an unlisted host is accepted only if that host is a loopback name and the request was not forwarded by a ' +
+      'proxy. Otherwise it is rejected with 421 `host_not_allowed`, which protects against DNS rebinding. The variable is ignored with ' +
+      '`ASSENT_AUTH=on`, because every request then needs a credential.',
     shownDefault: 'none',
   }),
   ...accessVariables,
@@ -54,23 +57,29 @@ export const variables = z.object({
     .default('auto')
     .meta({ description: 'SQLite driver. `auto` uses better-sqlite3 if it is installed, otherwise libsql.' }),
   ASSENT_NODE_NAME: id.default(defaultNodeName).meta({
-    description: 'Name of this node, unique among running nodes.',
+    description: 'Name of this coordinator node. It must be unique among the running nodes.',
     details:
-      'A restarted node takes over the transactions of its predecessor of the same name at once, without waiting for the lease to expire.',
+      'A node that restarts under the same name immediately takes over the transactions of its previous process, without waiting for the ' +
+      'lease to expire.',
     shownDefault: 'the host name',
   }),
-  ASSENT_PARTICIPANTS: pairs(readName, readAddress).default(new Map<string, string>()).meta({
-    description: 'Participants as `name=address`, comma separated. An address is a base URL, `nats:` or `registry:`.',
-    details:
-      'Example: `inventory=http://inventory:4102,payment=nats:`. The contract `inventory.reserve` is called at `{base URL}/assent/inventory.reserve/{op}`, or with `nats:` by a request to the subject `assent.inventory.reserve.{op}`. With `registry:`, instances announce their own endpoints.',
-    shownDefault: 'none',
-  }),
+  ASSENT_PARTICIPANTS: pairs(readName, readAddress)
+    .default(new Map<string, string>())
+    .meta({
+      description: 'Participants as `name=address`, comma separated. An address is a base URL, `nats:` or `registry:`.',
+      details:
+        'Example: `inventory=http://inventory:4102,payment=nats:`. With a base URL, the coordinator calls the contract (named interface) ' +
+        '`inventory.reserve` at `{base URL}/assent/inventory.reserve/{op}`, where `{op}` is an operation such as `try`. With `nats:`, it ' +
+        'sends a request to the subject `assent.inventory.reserve.{op}`. With `registry:`, the instances of the participant register ' +
+        'their own endpoints.',
+      shownDefault: 'none',
+    }),
   ASSENT_NATS_URL: natsUrl
     .nullable()
     .default(null as NatsAddress | null)
     .meta({
       description: 'NATS servers: `nats://user:password@host:4222` or `tls://...`, comma separated.',
-      details: 'The coordinator also runs while NATS is unavailable. Events and calls over NATS resume when it is back.',
+      details: 'The coordinator keeps running while NATS is unavailable. Events and calls over NATS resume when NATS is available again.',
       shownDefault: 'none',
     }),
   ASSENT_NATS_INBOX_PREFIX: z
@@ -82,36 +91,40 @@ export const variables = z.object({
         'Prefix of the subjects on which the coordinator receives responses over NATS, for [permissions](security.md#over-nats).',
       shownDefault: '`_INBOX`',
     }),
-  ASSENT_PARTICIPANT_KEYS: pairs(readName, readKey).default(new Map<string, string>()).meta({
-    description: 'Signing keys of participants, as `name=whsec_<base64>`, comma separated.',
-    details:
-      'For other participants the key comes from the table `participant`, then from `ASSENT_KEYS_FILE`. If neither has one, the coordinator generates a key.',
-    shownDefault: 'none',
-  }),
+  ASSENT_PARTICIPANT_KEYS: pairs(readName, readKey)
+    .default(new Map<string, string>())
+    .meta({
+      description: 'Signing keys of participants, as `name=whsec_<base64>`, comma separated.',
+      details:
+        'For a participant that is not listed here, the coordinator looks for a key in the table `participant`, and then in ' +
+        '`ASSENT_KEYS_FILE`. If neither has one, the coordinator generates a key.',
+      shownDefault: 'none',
+    }),
   ASSENT_KEYS_FILE: filePath.default('.assent/keys.json').meta({
-    description: 'JSON file to which the signing keys in use are written, for services on the same machine.',
+    description: 'JSON file to which the coordinator writes the signing keys, so that services on the same machine can read them.',
     details:
-      'The file has mode 0600. Example: `{ "inventory": "whsec_..." }`. If it cannot be written, a coordinator that has all keys starts with a warning.',
+      'The file has mode 0600. Example: `{ "inventory": "whsec_..." }`. If the file cannot be written but the coordinator already has ' +
+      'all signing keys, it logs a warning and starts anyway.',
   }),
   ASSENT_CONCURRENCY: wholeNumber(1, 10_000)
     .default(64)
     .meta({ description: 'Maximum number of concurrent calls to each participant and each allowed origin.' }),
   ASSENT_PARTICIPANT_CONCURRENCY: pairs(readName, readCount(1, 10_000))
     .default(new Map<string, number>())
-    .meta({ description: 'Exceptions from `ASSENT_CONCURRENCY`, as `name=count`, comma separated.', shownDefault: 'none' }),
+    .meta({ description: 'Per-participant overrides of `ASSENT_CONCURRENCY`, as `name=count`, comma separated.', shownDefault: 'none' }),
   ASSENT_ALLOWED_ORIGINS: origins.default([]).meta({
-    description: 'Origins that branches can call by URL instead of by contract, comma separated.',
-    details: 'Example: `https://mail.internal,https://files.internal:8443`. Branches with other URLs are rejected.',
+    description: 'Origins that the coordinator may call for branches that give URLs instead of a contract name, comma separated.',
+    details: 'Example: `https://mail.internal,https://files.internal:8443`. A branch with a URL on any other origin is rejected.',
     shownDefault: 'none',
   }),
   ASSENT_ORIGIN_KEYS: pairs(readOrigin, readKey).default(new Map<string, string>()).meta({
     description: 'Signing keys of allowed origins, as `origin=whsec_<base64>`, comma separated.',
-    details: 'Other origins get their keys as participants do.',
+    details: 'For an allowed origin that is not listed here, the key is looked up or generated as described for `ASSENT_PARTICIPANT_KEYS`.',
     shownDefault: 'none',
   }),
   ASSENT_LEASE_MS: wholeNumber(500, 300_000).default(defaultEngineOptions.leaseMs).meta({
     description: 'Time without a successful write to the database after which a node is declared dead, in milliseconds.',
-    details: 'The node itself stops sending calls after this time. Use the same value on all nodes.',
+    details: 'A node that has been unable to write for this long also stops calling participants. Use the same value on all nodes.',
   }),
   ASSENT_MAX_IN_MEMORY: wholeNumber(100, 1_000_000)
     .default(defaultEngineOptions.maxInMemory)
@@ -121,28 +134,37 @@ export const variables = z.object({
     .meta({
       description: 'Maximum bytes of payloads and results in memory. Further requests are rejected with 429 `overloaded`.',
       details:
-        'Large bodies and responses have a second budget of the same size. With `ASSENT_AUTH=on`, a single principal can use three quarters of it.',
+        'Large HTTP request and response bodies count towards a separate limit of the same size. With `ASSENT_AUTH=on`, a single ' +
+        'principal (authenticated caller) can use at most three quarters of that limit.',
       shownDefault: "an eighth of Node's heap limit (`--max-old-space-size`)",
     }),
   ASSENT_MAX_WAITERS: wholeNumber(10, 1_000_000).default(defaultEngineOptions.maxWaiters).meta({
     description: 'Maximum number of requests waiting for an outcome. Further ones are rejected with 429 `too_many_waiters`.',
-    details: 'With `ASSENT_AUTH=on`, a single principal can have three quarters of them.',
+    details: 'With `ASSENT_AUTH=on`, a single principal (authenticated caller) can use at most three quarters of this limit.',
   }),
   ASSENT_MAX_BODY_BYTES: wholeNumber(1_024, 16_777_216)
     .default(1_048_576)
     .meta({ description: 'Maximum size of a request body, in bytes. Larger ones are rejected with 413 `body_too_large`.' }),
-  ASSENT_MAX_PAYLOAD_BYTES: wholeNumber(256, 1_048_576).default(65_536).meta({
-    description: 'Maximum size of the payload of a branch, in bytes of JSON. A value above the default also raises the limit for results.',
-    details:
-      'A transaction with a larger payload is rejected with 422 `payload_too_large`. The limit applies to the steps of sagas as code only if the variable is set.',
-  }),
+  ASSENT_MAX_PAYLOAD_BYTES: wholeNumber(256, 1_048_576)
+    .default(65_536)
+    .meta({
+      description:
+        'Maximum size of the payload of a branch, in bytes of JSON. A value above the default also raises the limit for results.',
+      details:
+        'A transaction with a larger payload is rejected with 422 `payload_too_large`. For the steps of [sagas as code](code-sagas.md), ' +
+        'the limit applies only if you set the variable explicitly.',
+    }),
   ASSENT_MAX_BRANCHES: wholeNumber(1, 200).default(200).meta({
     description: 'Maximum number of branches per transaction, including those that are registered after its start.',
   }),
-  ASSENT_MAX_WAIT_MS: wholeNumber(1_000, 300_000).default(50_000).meta({
-    description: 'Maximum time that a request can wait for an outcome, in milliseconds.',
-    details: 'Keep it below the time after which a proxy in front responds with 504: 60 s for many, 30 s for some.',
-  }),
+  ASSENT_MAX_WAIT_MS: wholeNumber(1_000, 300_000)
+    .default(50_000)
+    .meta({
+      description: 'Maximum time that a request can wait for an outcome, in milliseconds.',
+      details:
+        'Keep it below the timeout of any proxy in front of the coordinator, or the proxy responds with 504 first. Many proxies time out ' +
+        'after 60 s, and some after 30 s.',
+    }),
   ASSENT_SHUTDOWN_DELAY_MS: wholeNumber(0, 300_000).default(5_000).meta({
     description: 'Time after SIGTERM during which the node still accepts requests, in milliseconds.',
     details:

@@ -21,7 +21,11 @@ const histogram = (name: string, help: string, ...labels: readonly string[]): Me
 export const transactionMetrics = {
   started: counter('assent_transactions_started_total', 'Accepted transactions', 'pattern'),
   finished: counter('assent_transactions_finished_total', 'Finished transactions', 'pattern', 'outcome'),
-  mixed: counter('assent_transactions_mixed_total', 'Transactions with a mixed outcome: a commit or rollback operation failed', 'pattern'),
+  mixed: counter(
+    'assent_transactions_mixed_total',
+    'Transactions with a heuristic (mixed) outcome: a commit or rollback operation failed',
+    'pattern',
+  ),
   duration: histogram(
     'assent_transaction_duration_seconds',
     'Time from acceptance to the end of a transaction, by the database clock',
@@ -30,20 +34,20 @@ export const transactionMetrics = {
   ),
   phase: histogram(
     'assent_transaction_phase_duration_seconds',
-    'Time from acceptance to the decision (`forward`), and from the decision to the end (`end`)',
+    'Time from acceptance to the commit or abort decision (`forward`), and from the decision to completion (`end`)',
     'pattern',
     'phase',
     'outcome',
   ),
   held: histogram(
     'assent_branch_held_seconds',
-    'Time that a branch held a reservation or row locks: from the success of its forward operation to that of its end',
+    'Time that a branch held a reservation or row locks, from acquiring them until its commit or rollback succeeded',
     'pattern',
     'participant',
   ),
   takenUp: counter(
     'assent_transactions_taken_up_total',
-    'Transactions loaded from the database: from rest, a dead_node (a takeover) or a stopped_node',
+    'Transactions loaded from the database: idle ones (`rest`), or taken over from a `dead_node` or a `stopped_node`',
     'from',
   ),
   refused: counter('assent_transactions_refused_total', 'New transactions rejected because this node or a participant was overloaded'),
@@ -52,14 +56,18 @@ export const transactionMetrics = {
     'New transactions rejected because this participant was overloaded',
     'participant',
   ),
-  ignored: counter('assent_events_ignored_total', 'Protocol events without effect, such as a reply after the timeout (late_reply)', 'mark'),
+  ignored: counter(
+    'assent_events_ignored_total',
+    'Protocol events that were ignored, such as a response that arrived after its timeout (`late_reply`)',
+    'mark',
+  ),
 } satisfies Catalogue;
 
 /** Metrics of calls to branches. Every attempt counts as a call, and the histogram's count is the number of calls. */
 export const callMetrics = {
   calls: histogram(
     'assent_branch_call_duration_seconds',
-    'Duration of branch calls, without the time in the queue',
+    'Duration of branch calls, excluding the time spent in the queue',
     'participant',
     'op',
     'outcome',
@@ -81,11 +89,15 @@ export const protectionMetrics = {
   state: gauge('assent_breaker_state', 'State of the circuit breaker: 1 for the current state, 0 for the others', 'participant', 'state'),
   idle: gauge(
     'assent_breaker_idle_seconds',
-    'Time an open circuit breaker has waited for a call to probe with, otherwise 0',
+    'Time that an open circuit breaker has been waiting for a call that it can send as a probe, otherwise 0',
     'participant',
   ),
   opened: counter('assent_breaker_opened_total', 'Times that the circuit breaker of the participant opened', 'participant'),
-  throttled: gauge('assent_throttled_contracts', 'Contracts throttled because most of their calls fail', 'participant'),
+  throttled: gauge(
+    'assent_throttled_contracts',
+    'Contracts (named interfaces) that are throttled because most of their calls fail',
+    'participant',
+  ),
   throttledCalls: counter('assent_throttled_calls_total', 'Calls delayed because their contract is throttled', 'participant'),
   paused: gauge('assent_participant_paused', '1 while an operator has paused calls to the participant, otherwise 0', 'participant'),
   held: gauge(
@@ -98,10 +110,17 @@ export const protectionMetrics = {
 
 /** Metrics of group commits, which write all changes of transactions, and of the connection pool for reads. */
 export const storeMetrics = {
-  flushSeconds: histogram('assent_flush_duration_seconds', 'Duration of group commits'),
-  flushRows: histogram('assent_flush_rows', 'Rows per group commit; 0 for a heartbeat'),
+  flushSeconds: histogram(
+    'assent_flush_duration_seconds',
+    'Duration of group commits, which write the changes of many transactions at once',
+  ),
+  flushRows: histogram('assent_flush_rows', 'Rows written per group commit; 0 for a commit that only renews the heartbeat'),
   queueRows: gauge('assent_flush_queue_rows', 'Rows waiting for a group commit'),
-  pool: gauge('assent_database_pool_connections', 'Read connections that are open or idle, and reads waiting for a connection', 'state'),
+  pool: gauge(
+    'assent_database_pool_connections',
+    'Open and idle connections in the read pool, and reads waiting for a connection',
+    'state',
+  ),
 } satisfies Catalogue;
 
 /** Metrics of the events that are published to NATS. All are 0 if no publisher is configured. */
@@ -113,30 +132,37 @@ export const eventMetrics = {
   ),
   rows: gauge('assent_outbox_rows', 'Events of this node waiting to be published, counted up to 100,000'),
   oldest: gauge('assent_outbox_oldest_age_seconds', 'Age of the oldest event waiting to be published, 0 if there is none'),
-  refused: gauge('assent_outbox_set_aside_rows', 'Events rejected by the broker, and later events of the same transactions'),
+  refused: gauge(
+    'assent_outbox_set_aside_rows',
+    'Events that the broker rejected, plus later events of the same transactions that are held back behind them',
+  ),
 } satisfies Catalogue;
 
 /** Metrics of the retention job, which deletes old data. */
 export const retentionMetrics = {
   purged: counter(
     'assent_purged_total',
-    'Old data purged by this node; `flagged` counts expired transactions kept because they are undecided',
+    'Old records purged by this node; `flagged` counts expired transactions that were kept because they are undecided',
     'what',
   ),
 } satisfies Catalogue;
 
 /** Metrics of reconciliation, which compares transactions with the records of participants. */
 export const reconciliationMetrics = {
-  compared: counter('assent_reconciliation_compared_total', 'Branches that this node has compared with their participant', 'participant'),
-  listed: counter(
-    'assent_reconciliation_listed_total',
-    'Branches that a participant had to list for this node, because a digest differed',
+  compared: counter(
+    'assent_reconciliation_compared_total',
+    'Branches that this node has compared with the records of their participant',
     'participant',
   ),
-  findings: gauge('assent_reconciliation_findings', 'Open findings of reconciliation', 'participant', 'class'),
+  listed: counter(
+    'assent_reconciliation_listed_total',
+    'Branches that this node fetched from a participant for a detailed comparison, because their checksums differed',
+    'participant',
+  ),
+  findings: gauge('assent_reconciliation_findings', 'Unresolved discrepancies that reconciliation has found', 'participant', 'class'),
   differing: gauge(
     'assent_reconciliation_differing_ratio',
-    'Highest share of differing branches in a reconciliation with more than five open findings',
+    'Highest fraction of branches that differ in any reconciliation run with more than five unresolved discrepancies',
     'participant',
   ),
   age: gauge(
@@ -149,7 +175,7 @@ export const reconciliationMetrics = {
 
 /** Metrics of this node's own state. */
 export const nodeMetrics = {
-  clockAhead: gauge('assent_clock_ahead_seconds', 'Time by which the clock of this machine is ahead of that of the database'),
+  clockAhead: gauge('assent_clock_ahead_seconds', 'Time by which the clock of this machine is ahead of the database clock'),
   ready: gauge('assent_ready', '1 if this node accepts transactions, otherwise 0'),
   state: gauge('assent_node_state', 'State of this node: 1 for the current state, 0 for the others', 'state'),
   inMemory: gauge('assent_transactions_in_memory', 'Transactions that this node has in memory'),
@@ -162,11 +188,11 @@ export const storeStatsMetrics = {
   atRest: gauge('assent_transactions_at_rest', 'Unfinished transactions that no node has in memory, counted up to 100,000'),
   oldest: gauge(
     'assent_oldest_unfinished_age_seconds',
-    'Age of the oldest unfinished transaction, counted from the end of its delay or last sleep; 0 if there is none',
+    'Age of the oldest unfinished transaction, or 0; if it was delayed or slept, counted from the end of that wait',
   ),
   attention: gauge(
     'assent_attention',
-    'Branches and transactions that are retrying, waiting, parked, paused or mixed',
+    'Branches and transactions that are not progressing normally: `retrying`, `waiting`, `parked`, `paused` or `mixed`',
     'kind',
     'participant',
   ),
@@ -200,22 +226,24 @@ export const metricSections: readonly (readonly [string, Catalogue, string?])[] 
   [
     'Transactions',
     transactionMetrics,
-    '`assent_transaction_phase_duration_seconds` omits commits that an older version of the coordinator decided, because it did not store the time of the decision.',
+    '`assent_transaction_phase_duration_seconds` omits commits that an older version of the coordinator decided, because that version ' +
+      'did not store the time of the decision.',
   ],
   ['Branch calls', callMetrics, 'The `_count` of `assent_branch_call_duration_seconds` is the number of calls, retries included.'],
   ['Protection of participants', protectionMetrics],
   ['Database', storeMetrics],
-  ['Events', eventMetrics, 'All nodes of a database report the same `assent_outbox_set_aside_rows`.'],
+  ['Events', eventMetrics, 'All nodes that share a database report the same `assent_outbox_set_aside_rows`.'],
   ['Retention', retentionMetrics],
   [
     'Reconciliation',
     reconciliationMetrics,
-    'All nodes report the same gauges, read from the database: aggregate them with `max`, not `sum`.',
+    'The gauges are read from the database, so all nodes report the same values. Aggregate them with `max`, not `sum`.',
   ],
   ['This node', nodeMetrics],
   [
     'All nodes',
     storeStatsMetrics,
-    'Read from the database, at most every five seconds. Every node reports the same values: aggregate them with `max`, not `sum`.',
+    'These gauges are read from the database, at most once every five seconds, so all nodes report the same values. Aggregate them with ' +
+      '`max`, not `sum`.',
   ],
 ];

@@ -32,8 +32,8 @@ export class MovementMetrics {
     const { service } = this;
     const { Counter, Histogram } = promClient();
     const registers = [registry as Registry];
-    const calls = 'Branch calls that shared a local transaction';
-    const reruns = 'Times that a group of calls ran again or was divided, by reason';
+    const calls = 'Branch calls per batch; a batch shares one local transaction';
+    const reruns = 'Times that a batch of calls was retried or split, by reason';
     this.calls = new Histogram({ name: 'assent_service_group_calls', help: calls, labelNames: ['service'], buckets: CALLS, registers });
     this.reruns = new Counter({ name: 'assent_service_group_reruns_total', help: reruns, labelNames: ['service', 'reason'], registers });
     this.calls.zero({ service });

@@ -20,12 +20,14 @@ export const requestErrors = {
   host_not_allowed: {
     status: 421,
     title: 'Host name not allowed',
-    help: 'Call the coordinator as localhost or 127.0.0.1. Behind a proxy, set ASSENT_AUTH=on. Or protect the proxy, let it keep the `host` header, and add that host to ASSENT_ALLOWED_HOSTS.',
+    help:
+      'Call the coordinator as localhost or 127.0.0.1. Behind a proxy, set ASSENT_AUTH=on. Alternatively, restrict access to the proxy, ' +
+      'have it forward the `host` header unchanged, and add that host to ASSENT_ALLOWED_HOSTS.',
   },
   invalid_gid: {
     status: 400,
     title: 'Invalid gid in the path',
-    help: 'A gid has 1 to 64 letters, digits, ".", "_" or "-", and is neither "." nor "..". UUIDv7 is recommended.',
+    help: 'A gid (transaction id) has 1 to 64 letters, digits, ".", "_" or "-", and is neither "." nor "..". UUIDv7 is recommended.',
   },
   invalid_query: {
     status: 400,
@@ -60,7 +62,9 @@ export const requestErrors = {
   unsupported_media_type: {
     status: 415,
     title: 'Unsupported content type or encoding',
-    help: 'Send the body uncompressed, with the header `content-type: application/json`. `curl -d` alone declares a form, which is rejected to prevent cross-site requests.',
+    help:
+      'Send the body uncompressed, with the header `content-type: application/json`. Without that header, `curl -d` sends a form content ' +
+      'type, which is rejected to prevent cross-site requests.',
   },
   headers_too_large: {
     status: 431,
@@ -109,7 +113,9 @@ export const accessErrors = {
   invalid_credentials: {
     status: 401,
     title: 'Invalid API key or token',
-    help: 'It is unknown, revoked, expired, or issued for another audience. Ask an admin for a new key, or your issuer for a new token.',
+    help:
+      'The key or token is unknown, revoked or expired, or was issued for another audience. ' +
+      'Ask an admin for a new key, or your issuer for a new token.',
   },
   issuer_unavailable: {
     status: 503,
@@ -119,12 +125,14 @@ export const accessErrors = {
   other_site: {
     status: 403,
     title: 'Request from another site',
-    help: 'A browser sent it for a page of another site. Behind a proxy, let it forward the `host` header, or send a key or token.',
+    help:
+      'A browser sent this request from a page on another site. Send an API key or token. If the coordinator is behind a proxy, have the ' +
+      'proxy forward the `host` header.',
   },
   forbidden: {
     status: 403,
     title: 'Your role does not allow this',
-    help: '`detail` names the roles that do. See the table of routes in docs/api.md.',
+    help: '`detail` names the roles that allow this request. See the table of routes in docs/api.md.',
   },
 } as const satisfies Record<string, ErrorEntry>;
 
@@ -133,7 +141,9 @@ export const serviceErrors = {
   overloaded: {
     status: 429,
     title: 'The coordinator has reached one of its limits',
-    help: 'Retry after `Retry-After` seconds, with the same gid. The transaction might have missed its deadline, or memory is full. If it lasts, see docs/operations.md#overload.',
+    help:
+      'Retry after `Retry-After` seconds, with the same gid. Either the transaction would risk missing its deadline under the current ' +
+      'load, or a memory limit has been reached. If the error persists, see docs/operations.md#overload.',
   },
   too_many_waiters: {
     status: 429,
@@ -148,7 +158,9 @@ export const serviceErrors = {
   outcome_unknown: {
     status: 503,
     title: 'It is unknown whether the request was stored',
-    help: 'The database connection broke during the write, the node that drives the transaction did not respond, or there was no memory for the response. Send the same request again, with the same gid.',
+    help:
+      'The database connection was lost during the write, the node that owns the transaction did not respond, or the response exceeded a ' +
+      'memory limit. Send the same request again, with the same gid.',
   },
   store_unavailable: {
     status: 503,
@@ -168,6 +180,8 @@ export const serviceErrors = {
   older_node_alive: {
     status: 503,
     title: 'Not available while an older coordinator is running',
-    help: 'Retry after `Retry-After` seconds. XA transactions, messages and sagas as code are accepted when every coordinator has been updated.',
+    help:
+      'Retry after `Retry-After` seconds. XA transactions, two-phase messages and sagas as code are accepted once every coordinator node ' +
+      'has been upgraded.',
   },
 } as const satisfies Record<string, ErrorEntry>;

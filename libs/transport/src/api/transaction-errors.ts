@@ -5,12 +5,16 @@ export const definitionErrors = {
   unknown_policy: {
     status: 422,
     title: 'Unknown policy',
-    help: 'Use a shipped policy (standard, flash-sale, patient, xa) or an existing version of your own. GET /v1/policies lists them.',
+    help:
+      'Use a built-in retry policy (standard, flash-sale, patient, xa) or an existing version of your own. ' +
+      'GET /v1/policies lists them.',
   },
   unknown_participant: {
     status: 422,
     title: 'Unknown participant in the contract',
-    help: 'The part of a contract before the first "." names its participant. Add that participant to ASSENT_PARTICIPANTS, or correct the contract.',
+    help:
+      'The part of a contract name before the first "." is the participant. Add that participant to ASSENT_PARTICIPANTS, or correct the ' +
+      'name.',
   },
   url_not_allowed: {
     status: 422,
@@ -20,7 +24,9 @@ export const definitionErrors = {
   endpoint_incomplete: {
     status: 422,
     title: 'The branch has no endpoint for some operations',
-    help: 'Give a contract, or one URL for each operation that the pattern calls on this branch.',
+    help:
+      'Specify a contract, or one URL for each operation that the pattern requires of this branch, such as try, confirm and cancel for ' +
+      'TCC.',
   },
   payload_too_large: {
     status: 422,
@@ -30,7 +36,7 @@ export const definitionErrors = {
   too_many_branches: {
     status: 422,
     title: 'Too many branches',
-    help: 'Split the transaction, or combine several items in one branch. ASSENT_MAX_BRANCHES sets the limit, at most 200.',
+    help: 'Split the transaction, or combine several items in one branch. ASSENT_MAX_BRANCHES sets the limit, which cannot exceed 200.',
   },
   no_branches: {
     status: 422,
@@ -55,7 +61,7 @@ export const definitionErrors = {
   bad_branch_id: {
     status: 422,
     title: 'Invalid or reserved branch id',
-    help: 'An id has 1 to 64 letters, digits, ".", "_" or "-". `detail` names a reserved id.',
+    help: 'An id has 1 to 64 letters, digits, ".", "_" or "-". If the id is reserved, `detail` says so.',
   },
   bad_contract: {
     status: 422,
@@ -80,7 +86,9 @@ export const definitionErrors = {
   pivot_not_alone: {
     status: 422,
     title: 'The pivot cannot run in parallel with another step',
-    help: 'Every other step must run before or after the pivot. Add the `after` that `detail` suggests.',
+    help:
+      'Every other step must run before or after the pivot, the step that cannot be undone. ' +
+      'Add the `after` entry that `detail` suggests.',
   },
   pivot_on_pattern: {
     status: 422,
@@ -100,7 +108,7 @@ export const definitionErrors = {
   code_not_allowed: {
     status: 422,
     title: '`code` is only available for sagas without `branches`',
-    help: 'Use `code` with the saga pattern, without `branches`, `stepwise` and `"driver": "initiator"`.',
+    help: 'Use `code` only with the saga pattern, and do not combine it with `branches`, `stepwise` or `"driver": "initiator"`.',
   },
   deadline_required: {
     status: 422,
@@ -115,17 +123,21 @@ export const definitionErrors = {
   check_back_missing: {
     status: 422,
     title: 'Missing `checkBack`',
-    help: 'Give the contract or URL where the coordinator can ask whether your local transaction has committed, or omit `"driver": "initiator"`.',
+    help:
+      'Set `checkBack` to the contract or URL at which the coordinator can ask whether your local transaction has committed, or omit ' +
+      '`"driver": "initiator"`.',
   },
   delay_on_pattern: {
     status: 422,
     title: 'Only messages can be delayed',
-    help: 'Remove `delayMs`, or use the message pattern. Other patterns hold resources until their commit.',
+    help: 'Remove `delayMs`, or use the message pattern. Other patterns cannot be delayed, because they hold resources until they commit.',
   },
   driver_not_allowed: {
     status: 422,
     title: 'This pattern does not support the given driver',
-    help: 'Only the coordinator can drive a saga; the other patterns allow both drivers. See docs/protocols.md.',
+    help:
+      'A saga must be driven by the coordinator. The other patterns can also be driven by the initiator, the service that starts the ' +
+      'transaction. See docs/protocols.md.',
   },
   run_not_allowed: {
     status: 422,
@@ -140,7 +152,9 @@ export const definitionErrors = {
   unstorable: {
     status: 422,
     title: 'The database cannot store this transaction',
-    help: 'A value exceeds a limit of the database. Pass references instead of data, or raise `max_allowed_packet` of the server. Nothing was stored.',
+    help:
+      'A value exceeds a limit of the database. Pass references instead of data, or raise `max_allowed_packet` on the database server. ' +
+      'Nothing was stored.',
   },
 } as const satisfies Record<string, ErrorEntry>;
 
@@ -154,42 +168,50 @@ export const commandErrors = {
   key_ambiguous: {
     status: 409,
     title: 'Several unfinished sagas have this key',
-    help: 'Send the signal to the gid of the saga instead, or give each saga its own key.',
+    help: 'Address the signal by the gid of the saga instead of its business key, or give each saga a unique business key.',
   },
   signal_refused: {
     status: 409,
     title: 'The transaction cannot receive this signal',
-    help: '`detail` says why: its function has ended, it has no room for more signals, or it is not a saga as code with a journal.',
+    help:
+      '`detail` says why: the saga function has ended, the saga has reached its limit for signals, or the transaction is not a saga as ' +
+      'code. A saga that started while an older coordinator was running has no journal (replay log), and cannot receive signals either.',
   },
   not_sleeping: {
     status: 409,
     title: 'The saga is not in this sleep',
-    help: '`waitsFor` of the transaction lists its sleeps. To end a wait for a signal, send the signal.',
+    help:
+      'The field `waitsFor` of the transaction lists the sleeps that can be ended. If the saga is waiting for a signal, send that signal ' +
+      'instead.',
   },
   force_required: {
     status: 409,
     title: 'The action needs `force`',
-    help: 'The coordinator cannot make this action safe for an inline step or a child saga. Check what `detail` names, then repeat it with `force`.',
+    help:
+      'The coordinator cannot guarantee that this action is safe for an inline step (a callback in a saga function) or a child saga. ' +
+      'Check the risk that `detail` describes, then repeat the action with `force`.',
   },
   coordinator_driven: {
     status: 409,
     title: 'The transaction is driven by the coordinator',
-    help: 'Register and submit are only available for transactions with `"driver": "initiator"`.',
+    help: 'You can register branches and request a commit (`submit`) only in transactions with `"driver": "initiator"`.',
   },
   already_decided: {
     status: 409,
     title: 'The transaction is already decided',
-    help: 'No more branches can join. See `transaction` for the outcome.',
+    help: 'No more branches can be registered. See `transaction` for the outcome.',
   },
   branches_differ: {
     status: 409,
     title: 'The submitted branches differ from the registered ones',
-    help: 'Register every branch before you submit, and list exactly those whose try succeeded.',
+    help: 'Register every branch before you request the commit (`submit`), and list exactly the branches whose try succeeded.',
   },
   past_pivot: {
     status: 409,
     title: 'The pivot may already have been sent',
-    help: 'The transaction can no longer be aborted; only the pivot itself can still fail it. Wait for the outcome.',
+    help:
+      'The pivot step cannot be undone, so you can no longer abort the transaction. It aborts only if the pivot itself fails. Wait for ' +
+      'the outcome.',
   },
   already_committing: {
     status: 409,
@@ -214,17 +236,24 @@ export const commandErrors = {
   holds_locks: {
     status: 409,
     title: 'Not possible while branches hold database locks',
-    help: 'An XA transaction cannot be paused, and only its participant can prepare a branch. Abort the transaction instead.',
+    help:
+      'An XA transaction cannot be paused, because it would keep its locks. Nor can an operator mark a branch as prepared, because only ' +
+      'the participant can prepare it. Abort the transaction instead.',
   },
   not_parked: {
     status: 409,
     title: 'The branch is not parked',
-    help: '`detail` says why, and the action list of the transaction shows the available actions. With attention `waiting`, it continues when the participant is back.',
+    help:
+      'A branch is parked when the coordinator has stopped retrying it. `detail` says why this one is not, and GET ' +
+      '/v1/transactions/{gid}/actions lists the available actions. A transaction whose `attention` is `waiting` continues by itself when ' +
+      'the participant is available again.',
   },
   gid_expired: {
     status: 409,
     title: 'The gid is older than the retention time',
-    help: 'The coordinator can no longer tell whether it was used before. Generate a new gid (UUIDv7) for a new transaction. If the gid is new, check the clock of the machine that generated it.',
+    help:
+      'The coordinator can no longer tell whether this gid was used before. Generate a new gid (UUIDv7) for a new transaction. If the ' +
+      'gid is new, check the clock of the machine that generated it.',
   },
 } as const satisfies Record<string, ErrorEntry>;
 
@@ -243,7 +272,9 @@ export const actionErrors = {
   not_mixed: {
     status: 409,
     title: 'The transaction is not mixed',
-    help: 'Only a transaction with a failed commit or rollback operation can be settled. GET /v1/transactions?attention=mixed lists them.',
+    help:
+      'Only a transaction with a heuristic (mixed) outcome, in which a commit or rollback operation failed, can be marked as corrected ' +
+      '(`settle`). GET /v1/transactions?attention=mixed lists these transactions.',
   },
   already_sent: {
     status: 409,
@@ -263,7 +294,9 @@ export const actionErrors = {
   version_differs: {
     status: 412,
     title: 'What the request concerns has changed since you read it',
-    help: 'Read it again. Send the new version of a transaction in `If-Match`; request an action again that waits for an approval.',
+    help:
+      'Read the current state again. For a transaction, send its new version in `If-Match`. If the action was waiting for approval, ' +
+      'request the action again.',
   },
   not_sealed: {
     status: 409,
@@ -273,7 +306,9 @@ export const actionErrors = {
   had_run: {
     status: 409,
     title: 'The participant reports a different result',
-    help: '`detail` gives the result that it recorded. Resolve the branch accordingly, or correct the data first and send `"force": true`.',
+    help:
+      '`detail` gives the result that the participant recorded. Resolve the branch accordingly, or correct the data first and send ' +
+      '`"force": true`.',
   },
   policy_retired: {
     status: 409,
@@ -303,6 +338,6 @@ export const actionErrors = {
   too_many_approvals: {
     status: 409,
     title: 'Too many pending approval requests',
-    help: 'Approve or reject some of GET /v1/approvals?state=pending first.',
+    help: 'Approve or reject some of the pending requests first. GET /v1/approvals?state=pending lists them.',
   },
 } as const satisfies Record<string, ErrorEntry>;

@@ -23,7 +23,7 @@ export const tooManyRules: ErrorDefinition = {
   code: 'too_many_rules',
   status: 409,
   title: 'Too many escalation rules',
-  help: 'Delete some with POST /v1/escalation-rules/{rule}/remove.',
+  help: 'Delete a rule with POST /v1/escalation-rules/{rule}/remove.',
 };
 
 export const alertNotFound: ErrorDefinition = {

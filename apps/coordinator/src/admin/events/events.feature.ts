@@ -59,7 +59,7 @@ const eventNotFound: ErrorDefinition = {
   code: 'event_not_found',
   status: 404,
   title: 'Rejected event not found',
-  help: 'GET /v1/events/refused lists the events that NATS rejects. Others are published or were discarded.',
+  help: 'GET /v1/events/refused lists the events that NATS rejects. An event that is not listed is published normally, or was discarded.',
 };
 
 @Controller()

@@ -29,7 +29,9 @@ export const selectionGone: ErrorDefinition = {
   code: 'selection_gone',
   status: 409,
   title: 'The dry run of this job is not known',
-  help: 'Make the dry run again. Its `selection` is valid for an hour, for one job with the same action, query and parameters.',
+  help:
+    'Repeat the dry run. The `selection` that it returns is valid for an hour, and for only one job, which must have the same action, ' +
+    'query and parameters.',
 };
 
 /** The transactions that a dry run has found. */

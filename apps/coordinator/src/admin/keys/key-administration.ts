@@ -12,14 +12,16 @@ export const keyNotFound: ErrorDefinition = {
   code: 'key_not_found',
   status: 404,
   title: 'API key not found',
-  help: 'GET /v1/keys lists the keys. Remove a key of ASSENT_API_KEYS from the configuration instead.',
+  help: 'GET /v1/keys lists the keys. To revoke a key that is set in ASSENT_API_KEYS, remove it from that variable.',
 };
 
 export const principalConflict: ErrorDefinition = {
   code: 'principal_conflict',
   status: 409,
   title: 'The key cannot be created for this principal',
-  help: 'A principal has one role, and its keys are either in ASSENT_API_KEYS or in the database. `detail` names the conflict.',
+  help:
+    'A principal (the identity of a caller) has only one role, and its keys must all be either in ASSENT_API_KEYS or in the database. ' +
+    '`detail` names the conflict.',
 };
 
 /** `key` is the secret. The database has only its hash, so it cannot be shown again. */

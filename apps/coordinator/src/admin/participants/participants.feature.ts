@@ -161,7 +161,9 @@ const participantNotFound: ErrorDefinition = {
   code: 'participant_not_found',
   status: 404,
   title: 'Participant not found',
-  help: 'GET /v1/participants lists configured participants and those with pending calls. A URL without a contract is listed by host and port.',
+  help:
+    'GET /v1/participants lists configured participants and those with pending calls. A service that is called by URL instead of by ' +
+    'contract is listed by its host and port.',
 };
 
 const OrderRoute = ({ path }: Order, name: string, summary: string, reason: string) =>

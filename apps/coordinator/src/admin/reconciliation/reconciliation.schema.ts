@@ -179,7 +179,7 @@ export const reconciliationNotFound: ErrorDefinition = {
   code: 'reconciliation_not_found',
   status: 404,
   title: 'Reconciliation not found',
-  help: 'GET /v1/reconciliations lists those of the last 90 days.',
+  help: 'GET /v1/reconciliations lists the reconciliations of the last 90 days.',
 };
 
 export const reconciliationRunning: ErrorDefinition = {
@@ -193,7 +193,9 @@ export const nothingToRepair: ErrorDefinition = {
   code: 'nothing_to_repair',
   status: 409,
   title: 'The reconciliation has no such open finding',
-  help: 'A later reconciliation may have seen them: repair the findings of the latest one. GET /v1/findings lists them.',
+  help:
+    'The discrepancies (`findings`) may now belong to a later reconciliation that detected them again, so request the repair for the ' +
+    'latest one. GET /v1/findings lists the discrepancies.',
 };
 
 /** Builds the response for a run. `open` counts the findings that are still open and that this run was the last to see. */

@@ -26,14 +26,14 @@ export function approvalsCommand(terminal: Terminal): Command {
         .argument('<id>', 'id of the request', bareId)
         .action(async (id: string, options: RestOptions) => (await load()).showApproval(terminal, id, options)),
       restCommand(terminal, 'approvals approve', [`assent approvals approve ${ID} --comment "confirmed by the bank"`])
-        .description('Approve a request of another person, and run its action')
+        .description('Approve a request that another person made, and run its action')
         .argument('<id>', 'id of the request', bareId)
-        .requiredOption('--comment <text>', 'why, for the audit log; one line')
+        .requiredOption('--comment <text>', 'one-line reason for the audit log')
         .action(async (id: string, options: DecisionOptions) => (await load()).decide(terminal, 'approve', id, options)),
       restCommand(terminal, 'approvals reject', [`assent approvals reject ${ID} --comment "not confirmed by the bank"`])
         .description('Reject a request, or withdraw your own')
         .argument('<id>', 'id of the request', bareId)
-        .requiredOption('--comment <text>', 'why, for the audit log; one line')
+        .requiredOption('--comment <text>', 'one-line reason for the audit log')
         .action(async (id: string, options: DecisionOptions) => (await load()).decide(terminal, 'reject', id, options)),
     ],
   ).description('Approve or reject actions that need a second person');

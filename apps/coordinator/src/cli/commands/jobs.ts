@@ -18,7 +18,7 @@ export function jobsCommand(terminal: Terminal): Command {
     ['assent jobs list', begin],
     [
       restCommand(terminal, 'jobs list', ['assent jobs list'])
-        .description('List jobs, newest first')
+        .description('List jobs (bulk actions on transactions), newest first')
         .option('--before <id>', 'only jobs older than this one')
         .action(async (options: RestOptions & { readonly before?: string }) => (await load()).listJobs(terminal, options)),
       withFilters(
@@ -28,9 +28,9 @@ export function jobsCommand(terminal: Terminal): Command {
       )
         .requiredOption(...REASON)
         .option('--parameters <json>', 'parameters of the action')
-        .option('--per-second <count>', 'transactions per second', countFrom(1, 1_000))
+        .option('--per-second <count>', 'maximum number of transactions to process per second', countFrom(1, 1_000))
         .option('--dry-run', 'show how many transactions match, and the effect on the first five')
-        .option('--selection <id>', 'run on exactly the transactions that this dry run has counted')
+        .option('--selection <id>', 'id from a dry run; the job runs on exactly the transactions that the dry run counted')
         .action(async (action: string, options: BeginJobOptions) => (await load()).beginJob(terminal, action, options)),
       restCommand(terminal, 'jobs show', [`assent jobs show ${ID}`])
         .description('Show the progress of a job, and the transactions that failed')
@@ -43,7 +43,7 @@ export function jobsCommand(terminal: Terminal): Command {
         .requiredOption(...REASON)
         .action(async (id: string, options: ChangeOptions) => (await load()).changeJob(terminal, 'stop', id, options)),
       restCommand(terminal, 'jobs retry', [`assent jobs retry ${ID} --reason "contract fixed"`])
-        .description('Continue a stopped or finished job, and retry what has failed')
+        .description('Continue a stopped or finished job, and retry the transactions on which it failed')
         .argument('<id>', 'id of the job', bareId)
         .requiredOption(...REASON)
         .action(async (id: string, options: ChangeOptions) => (await load()).changeJob(terminal, 'retry', id, options)),

@@ -18,7 +18,7 @@ export function startCommand(terminal: Terminal): Command {
 /** Defines `assent dev`, a coordinator for first steps and development. */
 export function devCommand(terminal: Terminal): Command {
   return newCommand(terminal, 'dev', ['npx assent dev shop=http://localhost:3000', 'npx assent dev --port 4200 shop=http://localhost:3000'])
-    .description('Run a coordinator for development, with its state in .assent/, and print what goes wrong in transactions')
+    .description('Run a coordinator for development, with its state in .assent/, and print transaction failures as they occur')
     .argument('<participants...>', 'services that take part in transactions, as NAME=URL')
     .option('-p, --port <port>', 'port of the REST API; 0 selects a free one', countFrom(0, 65_535), 4100)
     .option(
@@ -37,9 +37,9 @@ export function playgroundCommand(terminal: Terminal): Command {
     'ASSENT_PARTICIPANTS=playground=http://localhost:4105 assent start',
     'assent playground --port 4105',
   ])
-    .description('Run the participant of the playground in the console, on this machine only ("assent dev" does it by itself)')
-    .requiredOption('-p, --port <port>', 'port for the calls of the coordinator', countFrom(1, 65_535))
-    .option('-f, --folder <folder>', 'where the coordinator writes keys.json, and the playground its database', STATE_FOLDER)
+    .description('Run the demo participant for the web console playground, on loopback only ("assent dev" starts it automatically)')
+    .requiredOption('-p, --port <port>', 'port on which to receive calls from the coordinator', countFrom(1, 65_535))
+    .option('-f, --folder <folder>', 'folder with the keys.json of the coordinator; also holds the playground database', STATE_FOLDER)
     .action(async ({ port, folder }: { readonly port: number; readonly folder: string }) => {
       // `assent dev` runs this process as its child. The connection between them breaks when `assent dev` ends, maybe before this line:
       // then the event has passed. Without `assent dev` there is no connection, and `connected` is undefined.
@@ -56,15 +56,15 @@ export function checkCommand(terminal: Terminal): Command {
     `assent check http://localhost:4311 hotel.room --payload '{"rooms":1}' --refused '{"rooms":5000}'`,
     `assent check http://localhost:4311 hotel.room --payload '{"room":"{{n}}"}' --observe http://localhost:4311/rooms`,
   ])
-    .description('Call a service as the coordinator does, and report which rules of a participant it breaks. Changes its data')
-    .argument('<url>', 'base URL of the service, in any language')
-    .argument('<contract>', 'contract that it serves, such as hotel.room')
-    .requiredOption('--payload <json>', 'payload that the service accepts; {{n}} stands for another number in each branch')
+    .description('Test whether a service follows the participant protocol. The test calls are real, and change the data of the service')
+    .argument('<url>', 'base URL of the service, which can be written in any language')
+    .argument('<contract>', 'contract (named interface) to test, such as hotel.room')
+    .requiredOption('--payload <json>', 'payload that the service accepts; {{n}} is replaced by a different number in each branch')
     .option('--refused <json>', 'payload that the service rejects')
-    .option('--observe <url>', 'URL that returns the data that a branch changes as JSON, to detect duplicate effects')
+    .option('--observe <url>', 'URL that returns, as JSON, the data that a branch changes; used to detect duplicate effects')
     .option('--restart <command>', 'shell command that kills the service and restarts it, to detect state that is kept only in memory')
-    .option('--key <key>', 'key of the participant; default: HOTEL_KEY for "hotel", or the key in .assent/keys.json')
-    .addOption(new Option('--compensate <how>', 'for a saga step that has nothing to undo').choices(['none']))
+    .option('--key <key>', 'signing key of the participant; default: HOTEL_KEY for "hotel", or the key in .assent/keys.json')
+    .addOption(new Option('--compensate <how>', 'declares that the saga step has no compensation').choices(['none']))
     .option('--json', 'print the results as JSON')
     .action(async (url: string, contract: string, options: CheckOptions) =>
       (await import('../check.js')).checkParticipant(terminal, url, contract, options),
@@ -77,8 +77,8 @@ export function doctorCommand(terminal: Terminal): Command {
     'ASSENT_DATABASE_URL=mysql://assent:secret@db/assent assent doctor',
     'assent doctor --xa mysql://payment:secret@payment-db/payment',
   ])
-    .description('Check the database, NATS and this machine with the variables of a coordinator, and say how to repair what is wrong')
-    .option('--xa <url...>', 'databases of participants with XA branches, with the user of the participant')
+    .description('Check the database, NATS and this machine against the coordinator configuration, and suggest a fix for each problem')
+    .option('--xa <url...>', 'database URLs of XA participants to check, each with the user that the participant connects as')
     .option('--json', 'print the diagnoses as JSON')
     .action(async (options: DoctorOptions) => (await import('../doctor.js')).examine(terminal, options));
 }

@@ -17,7 +17,7 @@ export function schemaCommand(terminal: Terminal): Command {
     .addArgument(new Argument('<database>', 'database of the service; mysql includes MariaDB').choices(['postgres', 'mysql']))
     .option(
       '--from <version>',
-      'print only the changes since this schema version, which the header of the output states',
+      'print only the changes since this schema version; the header of each output states its version',
       countFrom(0, 9_999),
     )
     .option('--schema <name>', 'PostgreSQL schema of the tables')

@@ -12,7 +12,7 @@ export function listCommand(terminal: Terminal): Command {
     'assent list --find 0199c2a0-77f1 --json',
   ]).description('List transactions, newest first');
   return withFilters(command)
-    .option('--find <text>', 'a gid or its first 8 or more characters, a business key or its prefix in any case, or a trace id')
+    .option('--find <text>', 'a gid or its first 8 or more characters, a business key or its prefix (case-insensitive), or a trace id')
     .option('--order <order>', 'newest or oldest first')
     .option('--no-counts', 'do not count the matches, which is faster')
     .option('--limit <count>', 'transactions per page, at most 200', countFrom(1, 200), 20)
@@ -23,18 +23,18 @@ export function listCommand(terminal: Terminal): Command {
 /** Adds the options of `FilterOptions`. */
 export function withFilters(command: Command): Command {
   return command
-    .option('--status <list>', 'active, committing, committed, aborting or aborted; several with commas')
-    .option('--attention <kind>', 'only what needs attention: any, retrying, waiting, parked, paused or mixed')
-    .option('--participant <name>', 'the participant that causes the attention, or that has a branch')
-    .option('--code <code>', 'the code of the attention, of the decision or of a failed call')
-    .option('--op <op>', 'the operation that waits, such as compensate')
-    .option('--cause <code>', 'last response of the participant, such as http_500')
+    .option('--status <list>', 'active, committing, committed, aborting or aborted; separate several with commas')
+    .option('--attention <kind>', 'only transactions that are not progressing normally: any, retrying, waiting, parked, paused or mixed')
+    .option('--participant <name>', 'has a branch in this participant; with --attention, is held up by this participant')
+    .option('--code <code>', 'error code of the abort or of a failed call; with --attention, of the current problem')
+    .option('--op <op>', 'operation at which the transaction is held up, such as compensate')
+    .option('--cause <code>', 'last response to the call that holds up the transaction, such as http_500')
     .option('--recovery <kind>', 'manual (needs an operator) or automatic')
     .option('--pattern <pattern>', 'saga, tcc, xa or message')
-    .option('--name <name>', 'exact name')
+    .option('--name <name>', 'exact name of the transaction')
     .option('--key <key>', 'exact business key, such as an order number')
-    .option('--created-by <principal>', 'principal that started the transaction')
-    .option('--older-than <duration>', 'started before this time, such as 30s, 15m, 2h or 7d')
+    .option('--created-by <principal>', 'principal (authenticated caller) that started the transaction')
+    .option('--older-than <duration>', 'started longer ago than this, such as 30s, 15m, 2h or 7d')
     .option('--from <time>', 'started at or after this time (ISO 8601)')
     .option('--to <time>', 'started before this time (ISO 8601)')
     .option('--ended-from <time>', 'finished at or after this time (ISO 8601)')
@@ -52,7 +52,7 @@ export function showCommand(terminal: Terminal): Command {
 /** Defines `assent history`, which exports the history that a saga function has observed, for replay. */
 export function historyCommand(terminal: Terminal): Command {
   return restCommand(terminal, 'history', ['assent history order-77 > order-77.json'])
-    .description('Print the input and the recorded outcomes of a saga as code as JSON, for replaySaga')
+    .description('Export the input and recorded outcomes of a saga function as JSON, to replay it in a test with replaySaga')
     .argument('<gid>', 'id of the transaction', bareId)
     .option(...REASON, 'exported with "assent history"')
     .action(async (gid: string, options: RestOptions & { readonly reason: string }) =>
@@ -81,7 +81,7 @@ export const actionCommands: readonly ActionCommand[] = [
   {
     name: 'retry',
     reason: 'the bank is back',
-    description: 'Call parked and waiting operations again now',
+    description: 'Immediately retry operations that are waiting, or are parked (no longer retried automatically)',
     optional: [['--branch <id>', 'only this branch']],
   },
   {
@@ -92,39 +92,43 @@ export const actionCommands: readonly ActionCommand[] = [
     required: [branch, ['--outcome <outcome>', 'succeeded or failed']],
     optional: [
       ['--op <op>', 'the operation, if the branch has several'],
-      ['--force', 'even if the operation is not parked, or the participant is unreachable or reports another outcome'],
+      ['--force', 'resolve even if the operation is not parked, or the participant is unreachable or reports another outcome'],
     ],
   },
-  { name: 'settle', reason: 'refunded by bank transfer', description: 'Record that the data of a mixed transaction was corrected by hand' },
-  { name: 'pause', reason: 'checking for fraud', description: 'Send no more calls until "resume"' },
-  { name: 'resume', reason: 'the fraud check passed', description: 'Send calls again after "pause"' },
+  {
+    name: 'settle',
+    reason: 'refunded by bank transfer',
+    description: 'Record that a transaction with a heuristic (mixed) outcome was corrected manually',
+  },
+  { name: 'pause', reason: 'checking for fraud', description: 'Stop sending the calls of a transaction until "resume"' },
+  { name: 'resume', reason: 'the fraud check passed', description: 'Continue a transaction after "pause"' },
   {
     name: 'abort',
     reason: 'the customer cancelled',
     description: 'Abort a transaction, and roll back its branches',
     optional: [
-      ['--code <code>', 'your own code for the reason'],
-      ['--force', 'even if it is a child saga that is waiting for the decision of its parent'],
+      ['--code <code>', 'your own error code for the abort reason'],
+      ['--force', 'abort even a child saga that is waiting for the decision of its parent'],
     ],
   },
   {
     name: 'change-policy',
     reason: 'the bank is down tonight',
-    description: 'Give a transaction the deadline, intervals and limits of another policy',
+    description: 'Give a transaction the deadline, retry intervals and limits of another policy',
     example: ' --policy night',
     required: [['--policy <name>', 'name of the policy']],
   },
   {
     name: 'edit-payload',
     reason: 'the price was wrong',
-    description: 'Change the payload of a step that was not sent yet',
+    description: 'Change the payload of a step that has not been sent yet',
     example: ` --branch payment --payload '{ "amount": 1200 }'`,
     required: [branch, ['--payload <json>', 'the new payload']],
   },
   {
     name: 'signal',
     reason: 'approved by phone',
-    description: 'Send a signal to a saga as code',
+    description: 'Send a signal (a named message, such as an approval) to a running saga function',
     example: ` approved '{ "by": "ada" }'`,
     positional: [
       ['<name>', 'name of the signal'],
@@ -135,7 +139,7 @@ export const actionCommands: readonly ActionCommand[] = [
   {
     name: 'wake',
     reason: 'the customer wants it shipped today',
-    description: 'End the sleep of a saga as code now',
+    description: 'Wake a sleeping saga function now',
     optional: [['--sleep <id>', 'only this sleep']],
   },
 ];
