@@ -200,25 +200,25 @@ export type Branch = {
   readonly urls?: Readonly<Record<string, string>>;
   /** Ids of the branches that must succeed first. */
   readonly after: readonly string[];
-  /** The success of this step commits the transaction. */
+  /** Whether this step is the pivot of a saga: the step that cannot be compensated, and whose success commits the saga. */
   readonly pivot: boolean;
-  /** Who runs the forward operation: the coordinator, or (`self`) the service that registered the branch. */
+  /** Who runs the first operation of the branch, such as `try`. `coordinator`: the coordinator. `self`: the service that registered the branch. */
   readonly run: 'coordinator' | 'self';
-  /** Call of the forward operation: `action`, `try` or `prepare`. */
+  /** State of the first (forward) operation of the branch: `action`, `try` or `prepare`. */
   readonly forward: Call | null;
-  /** Call of the operation that commits or rolls back the branch. `null` before the decision. */
+  /** State of the operation that commits or rolls back the branch. `null` until the transaction is decided. */
   readonly end: Call | null;
-  /** `retrying`: a call failed and will be retried. `parked`: the coordinator has stopped retrying, and an operator must act. `failed`: the commit or rollback of the branch failed permanently. */
+  /** Why the branch is not making normal progress. `retrying`: a call failed and will be retried. `parked`: the coordinator has stopped retrying, and an operator must act. `failed`: the commit or rollback of the branch failed permanently. */
   readonly attention: 'none' | 'retrying' | 'parked' | 'failed';
   /** Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `child`: the step is a child saga. */
   readonly kind?: 'inline' | 'child';
   /** Gid of the child saga. */
   readonly childGid?: string;
-  /** Number of entries that `code.journal` had when the saga function requested this step or note. It ran in parallel with all steps and notes that had not ended by then. */
+  /** Only for sagas as code: the length of `code.journal` at the time when the saga function requested this item (a step or an entry of `code.notes`). The item ran in parallel with all items that had not finished by then. */
   readonly namedAfter?: number;
   /** The step has failed, or the saga function has called `saga.undo` for it, so it is compensated even if the saga commits. */
   readonly undone?: true;
-  /** Why the coordinator stopped calling the step: `timed_out`, `attempts_exhausted` or `undone`. */
+  /** Why the coordinator stopped calling the step: `timed_out`, `attempts_exhausted` or `undone` (the saga function called `saga.undo` for it). */
   readonly failure?: {
     readonly code: string;
     readonly message: string;
@@ -313,7 +313,7 @@ export type Decision = {
   readonly kind: 'commit' | 'abort';
   /** Time of the decision. `null` if the decision was made by an older coordinator version that did not store the time. */
   readonly at: string | null;
-  /** Only for a delayed message: when it is delivered. */
+  /** Only for a transactional message with `delayMs`: the earliest time of its delivery. */
   readonly notBefore?: string;
   /** Why the transaction aborted. `branch` names the branch that was rejected. If the function of a saga as code caused the abort, `branch` is `_initiator`, and `step` names the step whose rejection the function did not catch. */
   readonly reason?: Refusal;
@@ -404,7 +404,7 @@ export type Job = {
 export type JobItem = {
   readonly place: number;
   readonly gid: string;
-  /** State of the item. */
+  /** State of the action for one transaction of the job. `pending`: not run yet. `repeated`: there was nothing to change. `recorded`: stored for the coordinator node that owns the transaction to run. */
   readonly state: JobItemState;
   readonly code?: string;
   readonly detail?: string;
@@ -476,7 +476,7 @@ export type ListedTransaction = {
   readonly moreBranches?: number;
   /** When the next call is due, or `null` if none is scheduled. */
   readonly nextAt: string | null;
-  /** Only for sagas as code: the steps, sleeps and waits that have not ended. */
+  /** Only for sagas as code: the steps, sleeps and waits for signals that have not finished. */
   readonly waitsFor?: readonly Wait[];
   readonly attention: readonly Attention[];
   readonly links: {
@@ -510,7 +510,7 @@ export type Note = {
   readonly kind: 'value' | 'sleep' | 'signal' | 'undo';
   /** `timed_out`: no signal arrived in time. `dropped`: the function returned, or the saga aborted, while it was open. */
   readonly state: 'open' | 'ended' | 'timed_out' | 'dropped';
-  /** Number of entries that `code.journal` had when the saga function requested this step or note. It ran in parallel with all steps and notes that had not ended by then. */
+  /** Only for sagas as code: the length of `code.journal` at the time when the saga function requested this item (a step or an entry of `code.notes`). The item ran in parallel with all items that had not finished by then. */
   readonly namedAfter?: number;
   readonly namedAt?: string;
   readonly endedAt?: string;
@@ -658,29 +658,29 @@ export type Policy = {
   readonly name: string;
   readonly version: number;
   readonly retired: boolean;
-  /** Time from the start to the deadline, in milliseconds. `null`: no deadline (not allowed for TCC and XA). */
+  /** Time within which a transaction must be decided, in milliseconds from its start. `null`: no deadline (not allowed for TCC and XA). */
   readonly deadlineMs: number | null;
   /** Timeout of a forward call (`action`, `try` or `prepare`), in milliseconds. */
   readonly forwardTimeoutMs: number;
-  /** Timeout of the first commit or rollback call, in milliseconds. */
+  /** Timeout of the first attempt of a commit or rollback call, in milliseconds. */
   readonly endTimeoutMs: number;
-  /** Interval after the first failed attempt, in milliseconds. */
+  /** Retry interval after the first failed attempt, in milliseconds. */
   readonly initialIntervalMs: number;
-  /** Factor by which the interval grows after each attempt. */
+  /** Factor by which the retry interval grows after each attempt. */
   readonly multiplier: number;
-  /** Maximum interval, in milliseconds. */
+  /** Maximum retry interval, in milliseconds. */
   readonly maxIntervalMs: number;
-  /** Maximum random reduction of an interval, as a fraction. */
+  /** Maximum random reduction of a retry interval, as a fraction. */
   readonly jitter: number;
-  /** Maximum attempts of a forward call. */
+  /** Maximum attempts of a forward call (`action`, `try` or `prepare`). */
   readonly forwardAttempts: number;
   /** Maximum attempts of a commit or rollback call. After the last attempt, the operation is parked, which means that it waits for an operator. */
   readonly endAttempts: number;
-  /** Whether to abort the transaction or to park the operation for an operator when the last attempt of a forward call fails. */
+  /** Applies when the last attempt of an `action`, `try` or `prepare` fails. `abort`: the transaction aborts. `park`: the operation waits for an operator. */
   readonly onExhausted: 'abort' | 'park';
   /** Interval for polling a pending branch (one whose participant is still working), in milliseconds. */
   readonly pollIntervalMs: number;
-  /** Maximum time that a branch can stay pending before it is parked for an operator, in milliseconds. */
+  /** Maximum time that a branch can stay pending before polling stops and it waits for an operator, in milliseconds. */
   readonly maxPendingMs: number;
   /** Former name of `initialIntervalMs`, in milliseconds. */
   readonly firstIntervalMs: number;
@@ -901,6 +901,7 @@ export type SignalledTransaction = {
   /** Name given in the start request. Default: `unnamed`. */
   readonly name?: string;
   readonly pattern?: 'saga' | 'tcc' | 'xa' | 'message';
+  /** Who requests the commit: the coordinator itself, or the initiator (the service that started the transaction). */
   readonly driver?: 'coordinator' | 'initiator';
   /** Retry policy. */
   readonly policy?: {
@@ -913,18 +914,18 @@ export type SignalledTransaction = {
   readonly version?: number;
   /** Business key: your own identifier for the transaction, such as an order number. */
   readonly key?: string | null;
-  /** A commit or rollback operation failed permanently, so the branches have different outcomes. */
+  /** Heuristic (mixed) outcome: a commit or rollback operation failed permanently, so the branches have different outcomes. */
   readonly mixed?: boolean;
   /** An operator has paused the transaction, so the coordinator sends no calls for it. */
   readonly paused?: boolean;
   readonly createdAt?: string;
-  /** Time at which the transaction aborts if it is still undecided. For a message, the coordinator instead asks the initiator at this time whether its local transaction has committed. */
+  /** Time at which the transaction aborts if it is still undecided. A two-phase message does not abort at this time; instead, the coordinator asks the service that started it whether its local transaction has committed. */
   readonly deadlineAt?: string | null;
   /** When the last branch of the transaction finished. */
   readonly finishedAt?: string | null;
-  /** `null` while the transaction is undecided. */
+  /** The decision to commit or abort. `null` while the transaction is undecided. */
   readonly decision?: Decision | null;
-  /** Only for initiator-driven messages: the call with which the coordinator asks the initiator whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
+  /** Only for two-phase messages: the status query with which the coordinator asks the service that started the message whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
   readonly checkBack?: {
     readonly contract?: string;
     readonly call: Call | null;
@@ -933,11 +934,11 @@ export type SignalledTransaction = {
   readonly code?: {
     readonly contract?: string;
     readonly call: Call | null;
-    /** Ids of the steps and of the entries of `code.notes`, in the order in which they ended. */
+    /** Ids of the steps and of the entries of `code.notes`, in the order in which they finished. A replay of the saga function follows this order. */
     readonly journal?: readonly string[];
     /** Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`. */
     readonly notes?: readonly Note[];
-    /** All signals in the order of their arrival. */
+    /** All signals (named messages) that were sent to the saga, in the order of their arrival. */
     readonly signals?: readonly Signal[];
     /** Only for a child saga, which runs as a step of another saga. `held` is true if the child's function has returned and the child is waiting for its parent's decision. */
     readonly parent?: {
@@ -948,11 +949,11 @@ export type SignalledTransaction = {
   };
   /** Only for sagas as code: the value that the saga function last reported with `saga.progress`. */
   readonly progress?: unknown;
-  /** Only for sagas as code: the steps, sleeps and waits that have not ended. */
+  /** Only for sagas as code: the steps, sleeps and waits for signals that have not finished. */
   readonly waitsFor?: readonly Wait[];
   /** Only for sagas as code: the signals that have arrived, but that the saga function has not received yet. */
   readonly unreadSignals?: readonly Signal[];
-  /** Only for workflows that a dtm client runs. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
+  /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;
   };
@@ -1054,6 +1055,7 @@ export type Transaction = {
   /** Name given in the start request. Default: `unnamed`. */
   readonly name: string;
   readonly pattern: 'saga' | 'tcc' | 'xa' | 'message';
+  /** Who requests the commit: the coordinator itself, or the initiator (the service that started the transaction). */
   readonly driver: 'coordinator' | 'initiator';
   /** Retry policy. */
   readonly policy: {
@@ -1066,18 +1068,18 @@ export type Transaction = {
   readonly version: number;
   /** Business key: your own identifier for the transaction, such as an order number. */
   readonly key: string | null;
-  /** A commit or rollback operation failed permanently, so the branches have different outcomes. */
+  /** Heuristic (mixed) outcome: a commit or rollback operation failed permanently, so the branches have different outcomes. */
   readonly mixed: boolean;
   /** An operator has paused the transaction, so the coordinator sends no calls for it. */
   readonly paused: boolean;
   readonly createdAt: string;
-  /** Time at which the transaction aborts if it is still undecided. For a message, the coordinator instead asks the initiator at this time whether its local transaction has committed. */
+  /** Time at which the transaction aborts if it is still undecided. A two-phase message does not abort at this time; instead, the coordinator asks the service that started it whether its local transaction has committed. */
   readonly deadlineAt?: string | null;
   /** When the last branch of the transaction finished. */
   readonly finishedAt?: string | null;
-  /** `null` while the transaction is undecided. */
+  /** The decision to commit or abort. `null` while the transaction is undecided. */
   readonly decision: Decision | null;
-  /** Only for initiator-driven messages: the call with which the coordinator asks the initiator whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
+  /** Only for two-phase messages: the status query with which the coordinator asks the service that started the message whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
   readonly checkBack?: {
     readonly contract?: string;
     readonly call: Call | null;
@@ -1086,11 +1088,11 @@ export type Transaction = {
   readonly code?: {
     readonly contract?: string;
     readonly call: Call | null;
-    /** Ids of the steps and of the entries of `code.notes`, in the order in which they ended. */
+    /** Ids of the steps and of the entries of `code.notes`, in the order in which they finished. A replay of the saga function follows this order. */
     readonly journal?: readonly string[];
     /** Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`. */
     readonly notes?: readonly Note[];
-    /** All signals in the order of their arrival. */
+    /** All signals (named messages) that were sent to the saga, in the order of their arrival. */
     readonly signals?: readonly Signal[];
     /** Only for a child saga, which runs as a step of another saga. `held` is true if the child's function has returned and the child is waiting for its parent's decision. */
     readonly parent?: {
@@ -1101,11 +1103,11 @@ export type Transaction = {
   };
   /** Only for sagas as code: the value that the saga function last reported with `saga.progress`. */
   readonly progress?: unknown;
-  /** Only for sagas as code: the steps, sleeps and waits that have not ended. */
+  /** Only for sagas as code: the steps, sleeps and waits for signals that have not finished. */
   readonly waitsFor?: readonly Wait[];
   /** Only for sagas as code: the signals that have arrived, but that the saga function has not received yet. */
   readonly unreadSignals?: readonly Signal[];
-  /** Only for workflows that a dtm client runs. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
+  /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;
   };

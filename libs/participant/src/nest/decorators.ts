@@ -202,7 +202,7 @@ export const Confirm = (): MethodDecorator => assignRole('confirm');
 export const Cancel = (): MethodDecorator => assignRole('cancel');
 /**
  * Marks the method of a `@SagaStep` that performs the step. It normally handles the `action` operation, which it can reject by throwing a
- * `BusinessRejection`. When the step is the receiver of a message transaction, or runs after a saga's pivot (its point of no return), the
+ * `BusinessRejection`. When the step is the receiver of a transactional message, or runs after a saga's pivot (its point of no return), the
  * method handles the `deliver` operation instead, which it must not reject.
  *
  * @example

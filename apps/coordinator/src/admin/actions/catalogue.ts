@@ -30,7 +30,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       'Parked and waiting operations are called immediately, and their retry limits start over. For an undecided two-phase message, the ' +
       'coordinator asks the sender whether its local transaction has committed.',
     notes:
-      '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed message transaction immediately, ' +
+      '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed transactional message immediately, ' +
       'unless the action runs as part of a bulk job.',
     undo: "Not possible. The participant's barrier (its deduplication table) ensures that a retried call takes effect only once.",
     safety: 'harmless',
@@ -104,7 +104,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       'The outcome `failed` declares that the operation did not take effect and never will. ' +
       'If a commit or rollback operation is resolved as `failed`, the transaction ends with a heuristic outcome (`mixed`), ' +
       'which means that its branches have different outcomes. ' +
-      'To cancel a delayed message transaction, resolve its delivery as `failed`. ' +
+      'To cancel a delayed transactional message, resolve its delivery as `failed`. ' +
       'If you resolve a `try` as `succeeded`, the participant has nothing to confirm, so you must resolve the `confirm` too.',
     undo: 'Not possible: the participant never runs the operation again.',
     safety: 'final',

@@ -106,7 +106,7 @@ const decision = {
       ...orNull(time),
       description: 'Time of the decision. `null` if the decision was made by an older coordinator version that did not store the time.',
     },
-    notBefore: { ...time, description: 'Only for a message transaction with `delayMs`: the earliest time of its delivery.' },
+    notBefore: { ...time, description: 'Only for a transactional message with `delayMs`: the earliest time of its delivery.' },
     reason: {
       ...refusalSchema,
       description:
