@@ -10,7 +10,10 @@ import { AssentClient } from './assent-client.js';
 import type { GlobalTransactionOptions, GlobalTransaction as RunningTransaction } from './global-transaction.js';
 import { checkWaiting } from './requests.js';
 
-/** The type of the object that `client.globalTransaction` passes to its function. It has the same name as the decorator. */
+/**
+ * The type of the object that `client.globalTransaction` passes to its function. It has the same name as the `@GlobalTransaction()`
+ * decorator.
+ */
 export type GlobalTransaction<C extends ContractMap<C>> = RunningTransaction<C>;
 
 export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOptions, 'gid' | 'key'> {

@@ -147,8 +147,8 @@ export { XaMetrics } from './typeorm/xa/in-doubt-resolver.js';
 export { XaBarrier, type XaDatabase } from './typeorm/xa/xa-barrier.js';
 
 /**
- * The migrations that create the barrier table. Add them to the `migrations` of the data source that holds the participant's business
- * tables. If a migration is interrupted, it resumes the next time that it runs.
+ * The migrations that create the barrier (deduplication) table. Add them to the `migrations` of the data source that holds the
+ * participant's business tables. If a migration is interrupted, it resumes the next time that it runs.
  */
 export const participantMigrations = resumable([CreateBranchBarrier1764000000000, AddBarrierKeptAt1766100000000]);
 
@@ -180,8 +180,8 @@ export const Outbox: typeof AnyOutbox<EntityManager> = AnyOutbox<EntityManager>;
 export type Outbox = AnyOutbox<EntityManager>;
 
 /**
- * Stores the barrier's rows in the table `branch_barrier` of the service's own database. `ParticipantModule` creates it, so you need it
- * only to build a `Barrier` yourself.
+ * Stores the barrier's deduplication records in the table `branch_barrier` of the service's own database. `ParticipantModule` creates it,
+ * so you need it only to build a `Barrier` yourself.
  *
  * @example
  * const store = new SqlBarrierStore(transactions);

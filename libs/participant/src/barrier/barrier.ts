@@ -34,9 +34,9 @@ import { CLOCK_DIFFERENCE_MS, type FindRecent, purgeRows } from './purge.js';
 type Ended = Ending<BarrierAnswer>;
 
 export interface BarrierOptions {
-  /** How long barrier rows are kept after their global transaction started, in milliseconds. */
+  /** How long barrier (deduplication) rows are kept after their global transaction started, in milliseconds. */
   readonly retentionMs: number;
-  /** Returns the current time in milliseconds since the epoch. The barrier uses it to compute the age of its rows. */
+  /** Returns the current time in milliseconds since the epoch. It is used to compute the age of deduplication rows. */
   readonly now: () => number;
   /** Fault injection points (failpoints) at which tests interrupt the process. By default, none are enabled. */
   readonly failpoints?: Failpoints;
@@ -78,8 +78,8 @@ export class Barrier<Tx = unknown> {
 
   /**
    * Handles one call from the coordinator and returns the response. The handler `work` takes effect at most once: it is skipped if the
-   * barrier rows show, for example, that the call is a duplicate. The optional callback `together` is tried first. It either handles the
-   * call in a batch with other calls, or returns `null` so that the call gets its own local transaction.
+   * barrier (deduplication) rows show, for example, that the call is a duplicate. The optional callback `together` is tried first. It
+   * either handles the call in a batch with other calls, or returns `null` so that the call gets its own local transaction.
    *
    * Errors from the store, and errors from `work` other than `BusinessRejection`, are rethrown; nothing is then stored, and the outcome is
    * unknown. An unrecognized operation name throws `RangeError`.
@@ -117,7 +117,7 @@ export class Barrier<Tx = unknown> {
    * finished or been rolled back, it returns `already_ended` without running `work`.
    *
    * This method first waits for the operation's handler to commit, so that handler must not await it. If the wait times out, or the handler
-   * failed and left no barrier row, it throws `BarrierBusy`, and you should retry later.
+   * failed and left no deduplication row, it throws `BarrierBusy`, and you should retry later.
    */
   complete(gid: string, branch: string, work: (tx: Tx) => Promise<unknown> = async () => undefined): Promise<'ended' | 'already_ended'> {
     return this.pending.end({ gid, branch }, async (tx) => ({ outcome: 'succeeded', result: resultText(await work(tx)) }));
@@ -153,7 +153,7 @@ export class Barrier<Tx = unknown> {
 
   /**
    * Ties the two-phase message `gid` to the local transaction `tx`, so that the message is delivered if and only if `tx` commits. It writes
-   * a barrier row through `tx`, which the coordinator's status query (docs/design.md#check-back) later looks for. Throws
+   * a barrier (deduplication) row through `tx`, which the coordinator's status query (docs/design.md#check-back) later looks for. Throws
    * `BusinessRejection` if an earlier status query has already aborted the message; `tx` must then roll back.
    *
    * @example
@@ -166,9 +166,9 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Deletes old barrier rows, and returns the number of branches whose rows were deleted. A row is deleted only if the coordinator has
-   * reported its transaction as finished, and if the retention period has elapsed both since the transaction started and since the row was
-   * written.
+   * Deletes old barrier (deduplication) rows, and returns the number of branches whose rows were deleted. A row is deleted only if the
+   * coordinator has reported its transaction as finished, and if the retention period has elapsed both since the transaction started and
+   * since the row was written.
    *
    * The optional `findRecent` asks the coordinator for the status of individual transactions. Without it, one long-running transaction
    * delays the cleanup of all transactions that started after it.
@@ -329,7 +329,7 @@ export class Barrier<Tx = unknown> {
     for (const [call, answered] of this.running) if (call.startsWith(`${gid}/${branch}/`)) await answered.catch(() => undefined);
   }
 
-  /** Builds the barrier row that is inserted for an operation before its handler runs. */
+  /** Builds the barrier (deduplication) row that is inserted for an operation before its handler runs. */
   rowOf(
     { gid, branch, begunAtMs }: Pick<BarrierCall, 'gid' | 'branch' | 'begunAtMs'>,
     phase: Phase,
@@ -357,7 +357,7 @@ export class Barrier<Tx = unknown> {
 
   /**
    * Reads the row of a forward op that is about to be rolled back. If the op is pending, `complete` may be finishing it on another node of
-   * a database cluster, and locks do not span nodes. Both paths therefore update this row, so that the cluster commits only one of them.
+   * a multi-primary cluster, and locks do not span nodes. Both paths therefore update this row, so that only one of them can commit.
    * The update sets the result to a JSON `null`, which has no meaning; writing the same value again would not count as a change.
    */
   private async forwardToEnd(rows: BarrierRows<Tx>, call: BarrierCall): Promise<HeldRow> {

@@ -12,8 +12,8 @@ export interface BranchKey {
 }
 
 /**
- * The columns of a stored barrier row from which the barrier decides how to handle a call. `result` is the JSON text of the operation's
- * result, or of its rejection `{ code, message }`.
+ * The columns of a stored barrier (deduplication) row from which the barrier decides how to handle a call. `result` is the JSON text of the
+ * operation's result, or of its rejection `{ code, message }`.
  */
 export interface HeldRow {
   readonly op: string;
@@ -99,5 +99,5 @@ export interface ForwardEnd {
   readonly result: string | null;
 }
 
-/** The business logic of one operation, which runs in the local transaction that writes the barrier row. */
+/** The business logic of one operation, which runs in the local transaction that writes the barrier (deduplication) row. */
 export type BranchWork<Tx> = (tx: Tx, forward: ForwardEnd) => Promise<WorkEnd>;

@@ -18,7 +18,10 @@ export class SessionEndedError extends Error {
   }
 }
 
-/** Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked barrier row. It has had no effect. */
+/**
+ * Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked barrier (deduplication) row. It has
+ * had no effect.
+ */
 export class LockWaitError extends Error {
   override readonly name = 'LockWaitError';
 

@@ -15,7 +15,10 @@ import { inCallersStyle, overlay } from './stand-in.js';
 export interface GuardPoolOptions {
   /** The maximum number of connections. Defaults to the configured size of a `pg` or `mysql2` pool, and otherwise to 10. */
   readonly size?: number | undefined;
-  /** The PostgreSQL schema of the library's tables. Defaults to the schema on the search path that contains `branch_barrier` at startup. */
+  /**
+   * The PostgreSQL schema of the library's tables. Defaults to the schema on the search path that contains the deduplication table
+   * `branch_barrier` at startup.
+   */
   readonly schema?: string | undefined;
 }
 

@@ -139,7 +139,7 @@ interface RecordedBranch extends ListPosition {
   readonly state: ParticipantState;
 }
 
-/** Groups barrier rows by branch. The rows of each branch must be adjacent in `rows`. */
+/** Groups barrier (deduplication) rows by branch. The rows of each branch must be adjacent in `rows`. */
 export function branchesOf(rows: readonly BarrierRow[]): RecordedBranch[] {
   const branches: [BarrierRow, ...BarrierRow[]][] = [];
   for (const row of rows) {
@@ -154,9 +154,9 @@ export function branchesOf(rows: readonly BarrierRow[]): RecordedBranch[] {
 }
 
 /**
- * Derives the state of a branch from its barrier rows, which must be ordered by phase (the forward operation first). `held` means that the
- * branch holds a reservation that has been neither confirmed nor cancelled yet. The result is `null` if there are no rows, or if they
- * belong to the status query (check-back) of a two-phase message.
+ * Derives the state of a branch from its barrier (deduplication) rows, which must be ordered by phase (the forward operation first). `held`
+ * means that the branch holds a reservation that has been neither confirmed nor cancelled yet. The result is `null` if there are no rows,
+ * or if they belong to the status query (check-back) of a two-phase message.
  */
 export function stateOf(rows: readonly BarrierRow[]): ParticipantState {
   const last = rows.at(-1);

@@ -47,8 +47,8 @@ export interface ParticipantOptions {
    */
   readonly announce?: AnnounceOptions | undefined;
   /**
-   * The minimum age at which barrier rows are deleted, in milliseconds. Defaults to 30 days, and should be at least the coordinator's
-   * retention period.
+   * The minimum age at which barrier (deduplication) rows are deleted, in milliseconds. Defaults to 30 days, and should be at least the
+   * coordinator's retention period.
    */
   readonly retentionMs?: number;
   /**

@@ -65,13 +65,13 @@ export class XaBarrier<Tx> {
 export interface XaDatabase {
   /**
    * Runs XA COMMIT. Returns false if the branch is not prepared, either because it never was or because it has already finished. Only its
-   * barrier row can tell these cases apart.
+   * barrier (deduplication) row can tell these cases apart.
    */
   commit(branch: BranchKey): Promise<boolean>;
   /** Runs XA ROLLBACK. Does nothing if no such branch is prepared. */
   rollBack(branch: BranchKey): Promise<void>;
   /** Returns true if XA RECOVER lists the branch as prepared. */
   isPrepared(branch: BranchKey): Promise<boolean>;
-  /** Reads the barrier row of the branch's `prepare` operation, whether or not it has been committed. */
+  /** Reads the barrier (deduplication) row of the branch's `prepare` operation, whether or not it has been committed. */
   readUncommitted(branch: BranchKey): Promise<HeldRow | null>;
 }
