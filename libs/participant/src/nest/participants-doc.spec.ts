@@ -7,7 +7,7 @@ import { problems } from '../endpoint/problems.js';
 
 describe('docs/participant-protocol.md', () => {
   const text = readFileSync(join(process.cwd(), 'docs/participant-protocol.md'), 'utf8');
-  const codes = text.slice(text.indexOf('| code | status |'), text.indexOf('## Further ops'));
+  const codes = text.slice(text.indexOf('| code | status |'), text.indexOf('## Other operations'));
 
   it.each(Object.entries(problems).map(([code, { status }]) => [code, status] as const))('lists %s with its status %i', (code, status) => {
     expect(codes).toMatch(new RegExp(`^\\|.*\`${code}\`.*\\| ${status} \\|`, 'm'));
