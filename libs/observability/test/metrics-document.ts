@@ -119,7 +119,7 @@ A participant reports these metrics once it calls \`MovementMetrics.registerIn(r
 
 A branch call that needs one of the rows counted in \`shop_rows_locked\` receives status 425 until the lock is released.
 
-The \`shop_reservations_*\` gauges are read from the barrier table, in which a participant records each call from the coordinator.
+The \`shop_reservations_*\` gauges are read from the deduplication table (\`branch_barrier\`), in which a participant records each call from the coordinator.
 Any participant can count its open reservations in the same way, with \`countOpenReservations\` from \`assent/participant\`.
 A scrape reads only the newest 20,000 \`try\` records.
 Older reservations are not counted, so the alert \`ShopReservationsOverdue\` can resolve while some of them are still open.

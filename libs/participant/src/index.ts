@@ -1,7 +1,7 @@
 /**
  * `assent/participant` lets a NestJS service take part in global transactions (`docs/participants.md`). Classes declare branches with
- * `@TccBranch`, `@SagaStep` or `@XaBranch`. `ParticipantModule` routes the coordinator's calls to these classes, and the `Barrier` makes
- * the calls idempotent. `LocalTransactions` runs the service's other database writes, and `OutboxModule` provides a transactional outbox.
+ * `@TccBranch`, `@SagaStep` or `@XaBranch`. `ParticipantModule` routes the coordinator's calls to these classes, and the `Barrier`
+ * deduplicates them. `LocalTransactions` runs the service's other database writes, and `OutboxModule` provides a transactional outbox.
  * `@Invariant` and `@SharedTotal` declare consistency checks that the coordinator runs.
  */
 import type { EntityManager } from 'typeorm';
@@ -147,7 +147,7 @@ export { XaMetrics } from './typeorm/xa/in-doubt-resolver.js';
 export { XaBarrier, type XaDatabase } from './typeorm/xa/xa-barrier.js';
 
 /**
- * The migrations that create the barrier (deduplication) table. Add them to the `migrations` of the data source that holds the
+ * The migrations that create the deduplication table. Add them to the `migrations` of the data source that holds the
  * participant's business tables. If a migration is interrupted, it resumes the next time that it runs.
  */
 export const participantMigrations = resumable([CreateBranchBarrier1764000000000, AddBarrierKeptAt1766100000000]);
@@ -156,8 +156,8 @@ export const participantMigrations = resumable([CreateBranchBarrier1764000000000
 export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxUsedIds1767000000300]);
 
 /**
- * Deduplicates calls from the coordinator, so that each branch operation takes effect at most once. It records each operation as a row in
- * the same local transaction as the handler's writes. Inject it to complete pending operations or to send a two-phase message.
+ * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
+ * complete pending operations, or to send a two-phase message (a transactional message delivered only if your local transaction commits).
  *
  * @example
  * // Deliver the two-phase message `gid` only if this local transaction commits.
@@ -180,7 +180,7 @@ export const Outbox: typeof AnyOutbox<EntityManager> = AnyOutbox<EntityManager>;
 export type Outbox = AnyOutbox<EntityManager>;
 
 /**
- * Stores the barrier's deduplication records in the table `branch_barrier` of the service's own database. `ParticipantModule` creates it,
+ * Stores the deduplication records in the table `branch_barrier` of the service's own database. `ParticipantModule` creates it,
  * so you need it only to build a `Barrier` yourself.
  *
  * @example

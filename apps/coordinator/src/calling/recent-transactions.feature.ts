@@ -21,7 +21,7 @@ const requestSchema = requestOf(['participant', 'gids', 'cutoffMs'], {
     minItems: 1,
     maxItems: MAX_RECENT_GIDS,
     items: idSchema,
-    description: 'Gids of the transactions whose barrier rows the participant wants to delete.',
+    description: 'Gids of the transactions whose deduplication records the participant wants to delete.',
   },
   cutoffMs: {
     type: 'integer',
@@ -54,16 +54,16 @@ class RecentTransactionsController {
 
   @Route('POST /v1/recent-transactions', {
     name: 'recentTransactions',
-    summary: 'Returns the transactions whose deduplication (barrier) rows a participant must keep',
+    summary: 'Returns the transactions whose deduplication records a participant must keep',
     notes:
-      'A participant sends this request before it deletes old rows from its barrier, the table in which it records calls to make them idempotent. It authenticates by signing the request, as it does when it [registers an instance](participant-protocol.md#announcing-an-instance).',
+      'A participant sends this request before it deletes old records from its deduplication table, in which it records the calls that it has handled. It authenticates by signing the request, as it does when it [registers an instance](participant-protocol.md#announcing-an-instance).',
     access: openTo.public,
     body: requestSchema,
     headers: signatureHeaderSchemas,
     answers: [
       {
         status: 200,
-        meaning: 'The gids whose barrier rows must be kept. Rows of the other requested gids may be deleted.',
+        meaning: 'The gids whose deduplication records must be kept. Records of the other requested gids may be deleted.',
         schema: responseSchema,
       },
     ],

@@ -1,6 +1,6 @@
 /**
  * The barrier (docs/design.md#barrier) makes the coordinator's branch calls idempotent: each op of a branch takes effect at most once, even
- * if calls are duplicated or reordered. The barrier row and the business change are written in the same local transaction. Phase 1 is the
+ * if calls are duplicated or reordered. The deduplication record and the business change share one local transaction. Phase 1 is the
  * row of the forward op, and phase 2 is the row of the commit or rollback op. Safety depends on the order of statements: the row is
  * inserted before the work runs, phase 1 is accessed before phase 2, and no response is sent before COMMIT has returned.
  */
@@ -34,9 +34,9 @@ import { CLOCK_DIFFERENCE_MS, type FindRecent, purgeRows } from './purge.js';
 type Ended = Ending<BarrierAnswer>;
 
 export interface BarrierOptions {
-  /** How long barrier (deduplication) rows are kept after their global transaction started, in milliseconds. */
+  /** How long deduplication records are kept after their global transaction started, in milliseconds. */
   readonly retentionMs: number;
-  /** Returns the current time in milliseconds since the epoch. It is used to compute the age of deduplication rows. */
+  /** Returns the current time in milliseconds since the epoch. It is used to compute the age of deduplication records. */
   readonly now: () => number;
   /** Fault injection points (failpoints) at which tests interrupt the process. By default, none are enabled. */
   readonly failpoints?: Failpoints;
@@ -50,8 +50,8 @@ export const retentionRule = wholeNumberFrom(1_000, 36_500 * 86_400_000);
 const MAX_LATE_SUCCESSES = 1_000;
 
 /**
- * Deduplicates calls from the coordinator, so that each branch operation takes effect at most once. It records each operation as a row in
- * the same local transaction as the handler's writes. Inject it to complete pending operations or to send a two-phase message.
+ * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
+ * complete pending operations, or to send a two-phase message (a transactional message delivered only if your local transaction commits).
  *
  * @example
  * // Deliver the two-phase message `gid` only if this local transaction commits.
@@ -78,7 +78,7 @@ export class Barrier<Tx = unknown> {
 
   /**
    * Handles one call from the coordinator and returns the response. The handler `work` takes effect at most once: it is skipped if the
-   * barrier (deduplication) rows show, for example, that the call is a duplicate. The optional callback `together` is tried first. It
+   * deduplication records show, for example, that the call is a duplicate. The optional callback `together` is tried first. It
    * either handles the call in a batch with other calls, or returns `null` so that the call gets its own local transaction.
    *
    * Errors from the store, and errors from `work` other than `BusinessRejection`, are rethrown; nothing is then stored, and the outcome is
@@ -117,7 +117,7 @@ export class Barrier<Tx = unknown> {
    * finished or been rolled back, it returns `already_ended` without running `work`.
    *
    * This method first waits for the operation's handler to commit, so that handler must not await it. If the wait times out, or the handler
-   * failed and left no deduplication row, it throws `BarrierBusy`, and you should retry later.
+   * failed and left no deduplication record, it throws `BarrierBusy`, and you should retry later.
    */
   complete(gid: string, branch: string, work: (tx: Tx) => Promise<unknown> = async () => undefined): Promise<'ended' | 'already_ended'> {
     return this.pending.end({ gid, branch }, async (tx) => ({ outcome: 'succeeded', result: resultText(await work(tx)) }));
@@ -152,8 +152,8 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Ties the two-phase message `gid` to the local transaction `tx`, so that the message is delivered if and only if `tx` commits. It writes
-   * a barrier (deduplication) row through `tx`, which the coordinator's status query (docs/design.md#check-back) later looks for. Throws
+   * Ties the two-phase (transactional) message `gid` to the local transaction `tx`, so that it is delivered if and only if `tx` commits. It
+   * writes a deduplication record through `tx`, which the coordinator's status query (docs/design.md#check-back) later looks for. Throws
    * `BusinessRejection` if an earlier status query has already aborted the message; `tx` must then roll back.
    *
    * @example
@@ -166,9 +166,9 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Deletes old barrier (deduplication) rows, and returns the number of branches whose rows were deleted. A row is deleted only if the
+   * Deletes old deduplication records, and returns the number of branches whose records were deleted. A record is deleted only if the
    * coordinator has reported its transaction as finished, and if the retention period has elapsed both since the transaction started and
-   * since the row was written.
+   * since the record was written.
    *
    * The optional `findRecent` asks the coordinator for the status of individual transactions. Without it, one long-running transaction
    * delays the cleanup of all transactions that started after it.
@@ -329,7 +329,7 @@ export class Barrier<Tx = unknown> {
     for (const [call, answered] of this.running) if (call.startsWith(`${gid}/${branch}/`)) await answered.catch(() => undefined);
   }
 
-  /** Builds the barrier (deduplication) row that is inserted for an operation before its handler runs. */
+  /** Builds the deduplication record that is inserted for an operation before its handler runs. */
   rowOf(
     { gid, branch, begunAtMs }: Pick<BarrierCall, 'gid' | 'branch' | 'begunAtMs'>,
     phase: Phase,
@@ -366,7 +366,7 @@ export class Barrier<Tx = unknown> {
     return row;
   }
 
-  /** True if a call that has no barrier row may have had one that was purged. Rows of unfinished transactions are never purged. */
+  /** True if the call's missing deduplication record may have been purged. Records of unfinished transactions are never purged. */
   private async isExpired(rows: BarrierRows<Tx>, { begunAtMs, isRepair }: BarrierCall): Promise<boolean> {
     if (begunAtMs >= this.options.now() - this.options.retentionMs) return false;
     // A repair belongs to a finished transaction, whose rows may be gone even if `endedBeforeMs` has not reached it.

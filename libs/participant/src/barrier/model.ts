@@ -3,7 +3,7 @@
 /** Phase 1 is the forward op, and phase 2 is the commit or rollback op. */
 export type Phase = 1 | 2;
 
-/** The outcome stored in a barrier row. `by_hand` means that an operator has resolved the op manually, so that it never runs. */
+/** The outcome stored in a deduplication record. `by_hand` means that an operator has resolved the op manually, so that it never runs. */
 export type StoredOutcome = 'succeeded' | 'rejected' | 'pending' | 'by_hand';
 
 export interface BranchKey {
@@ -12,7 +12,7 @@ export interface BranchKey {
 }
 
 /**
- * The columns of a stored barrier (deduplication) row from which the barrier decides how to handle a call. `result` is the JSON text of the
+ * The columns of a stored deduplication record from which `Barrier` decides how to handle a call. `result` is the JSON text of the
  * operation's result, or of its rejection `{ code, message }`.
  */
 export interface HeldRow {
@@ -99,5 +99,5 @@ export interface ForwardEnd {
   readonly result: string | null;
 }
 
-/** The business logic of one operation, which runs in the local transaction that writes the barrier (deduplication) row. */
+/** The business logic of one operation, which runs in the local transaction that writes the deduplication record. */
 export type BranchWork<Tx> = (tx: Tx, forward: ForwardEnd) => Promise<WorkEnd>;

@@ -89,7 +89,7 @@ export type BranchOp = 'try' | 'confirm' | 'cancel' | 'action' | 'deliver' | 'co
  * that the forward operation (such as `try` or `action`) returned, after a round trip through JSON (so a `Date` becomes a string).
  */
 export interface Branch<Tx = unknown, Result = unknown> extends BranchDetails<Result> {
-  /** The handler's local transaction. Make all writes through it, so that they commit atomically with the barrier (deduplication) row. */
+  /** The handler's local transaction. Make all writes through it, so that they commit atomically with the deduplication record. */
   readonly tx: Tx;
 }
 

@@ -19,7 +19,7 @@ export class SessionEndedError extends Error {
 }
 
 /**
- * Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked barrier (deduplication) row. It has
+ * Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked deduplication record. It has
  * had no effect.
  */
 export class LockWaitError extends Error {

@@ -26,7 +26,7 @@ import { XaMetrics } from '../typeorm/xa/in-doubt-resolver.js';
 import { XaBranches } from '../typeorm/xa/xa-branches.js';
 import { Movements } from './movements.js';
 
-/** Selects the TypeORM data source that contains the barrier (deduplication) table. */
+/** Selects the TypeORM data source that contains the deduplication table. */
 export type ParticipantDataSource = ModuleDataSource;
 export type ParticipantAsyncOptions = AsyncOptions<ParticipantOptions>;
 

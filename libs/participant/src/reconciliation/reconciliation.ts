@@ -1,6 +1,6 @@
 /**
- * Serves the contract `<participant>.reconcile`, through which the coordinator compares this participant's barrier rows with its own
- * records, and checks invariants and shared totals (docs/design.md#reconciliation). All of its ops are read-only.
+ * Serves the contract `<participant>.reconcile`, through which the coordinator compares this participant's deduplication records with its
+ * own records, and checks invariants and shared totals (docs/design.md#reconciliation). All of its ops are read-only.
  */
 
 import { createHash } from 'node:crypto';
@@ -40,7 +40,7 @@ import type { DeclaredRead, DeclaredReads } from './declarations.js';
 interface ReconciliationParts {
   readonly transactions: Transactions;
   readonly declared: DeclaredReads;
-  /** The retention of barrier rows, in milliseconds. */
+  /** The retention of deduplication records, in milliseconds. */
   readonly retentionMs: number;
   readonly now: () => number;
   /** The participant's current and former names, if it has been renamed. */
@@ -134,12 +134,14 @@ function positionOf(branch: ListPosition | undefined): ListPosition | null {
   return branch === undefined ? null : { begunAtMs: branch.begunAtMs, gid: branch.gid, branch: branch.branch };
 }
 
-/** The effect of a branch, derived from its barrier rows, for the comparison with the coordinator (docs/design.md#reconciliation). */
+/**
+ * The effect of a branch, derived from its deduplication records, for the comparison with the coordinator (docs/design.md#reconciliation).
+ */
 interface RecordedBranch extends ListPosition {
   readonly state: ParticipantState;
 }
 
-/** Groups barrier (deduplication) rows by branch. The rows of each branch must be adjacent in `rows`. */
+/** Groups deduplication records by branch. The records of each branch must be adjacent in `rows`. */
 export function branchesOf(rows: readonly BarrierRow[]): RecordedBranch[] {
   const branches: [BarrierRow, ...BarrierRow[]][] = [];
   for (const row of rows) {
@@ -154,9 +156,10 @@ export function branchesOf(rows: readonly BarrierRow[]): RecordedBranch[] {
 }
 
 /**
- * Derives the state of a branch from its barrier (deduplication) rows, which must be ordered by phase (the forward operation first). `held`
+ * Derives the state of a branch from its deduplication records, which must be ordered by phase (the forward operation first). `held`
  * means that the branch holds a reservation that has been neither confirmed nor cancelled yet. The result is `null` if there are no rows,
- * or if they belong to the status query (check-back) of a two-phase message.
+ * or if they belong to the status query (check-back) of a two-phase message (a transactional message that is delivered only if the sender's
+ * local transaction commits).
  */
 export function stateOf(rows: readonly BarrierRow[]): ParticipantState {
   const last = rows.at(-1);

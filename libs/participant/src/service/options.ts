@@ -47,7 +47,7 @@ export interface ParticipantOptions {
    */
   readonly announce?: AnnounceOptions | undefined;
   /**
-   * The minimum age at which barrier (deduplication) rows are deleted, in milliseconds. Defaults to 30 days, and should be at least the
+   * The minimum age at which deduplication records are deleted, in milliseconds. Defaults to 30 days, and should be at least the
    * coordinator's retention period.
    */
   readonly retentionMs?: number;

@@ -67,8 +67,8 @@ export function createParticipant<Tx = never>(options: StandaloneOptions<Tx>): P
 /** The result of `createParticipant`. `Tx` is the transaction handle of the service's database client. */
 export class Participant<Tx = unknown> extends Definitions<Tx> {
   /**
-   * The barrier, which deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to tie
-   * a two-phase message to a local transaction.
+   * Deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to send a two-phase
+   * message, which is a transactional message that is delivered only if your local transaction commits.
    */
   readonly barrier: Barrier<Tx>;
   /**
@@ -186,7 +186,8 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
 
   /**
    * Runs `work` in a local transaction, and returns its value after the commit. After a deadlock, `work` runs again, so it must write only
-   * through `tx`. You can pass this `tx` to the outbox, to `move`, and to `barrier.vouch` (for a two-phase message).
+   * through `tx`. You can pass this `tx` to the outbox, to `move`, and to `barrier.vouch` (for a transactional message that is delivered
+   * only if `tx` commits).
    *
    * @example
    * ```ts

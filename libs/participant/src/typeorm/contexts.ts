@@ -12,8 +12,8 @@ import type { CountedSnapshot } from '../reconciliation/index.js';
  */
 export interface BranchContext<Result = unknown> extends BranchDetails<Result> {
   /**
-   * The entity manager of the handler's local transaction. Make all writes through it, so that they commit atomically with the barrier
-   * (deduplication) row.
+   * The entity manager of the handler's local transaction. Make all writes through it, so that they commit atomically with the call's
+   * deduplication record.
    */
   readonly manager: EntityManager;
 }

@@ -32,7 +32,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     notes:
       '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed transactional message immediately, ' +
       'unless the action runs as part of a bulk job.',
-    undo: "Not possible. The participant's barrier (its deduplication table) ensures that a retried call takes effect only once.",
+    undo: 'Not possible. The participant deduplicates a retried call, so it takes effect only once.',
     safety: 'harmless',
     mayAbort: false,
     parameters: { branch: { ...branch, description: `Only retry this branch: ${LEGAL_ID}.` } },

@@ -58,7 +58,7 @@ const orders = {
     path: 'wake',
     title: 'Retry all now',
     consequence: 'Every call that waits for its next attempt or poll is sent now, but parked operations stay parked.',
-    undo: 'Not possible. The barrier ensures that a retried call takes effect only once.',
+    undo: 'Not possible. The participant deduplicates a retried call, so it takes effect only once.',
     safety: 'harmless',
     refusal: ({ name, pause }) =>
       pause === null ? null : { code: 'dispatch_paused', detail: `${name} is paused. Resume it to send calls.` },

@@ -1,6 +1,7 @@
 /**
- * Handles the coordinator's calls to XA branches (docs/design.md#xa). The barrier row for `prepare` is part of the prepared branch, so it
- * becomes visible exactly when the branch commits. This reveals the outcome when `XA COMMIT` reports only that there is no such branch.
+ * Handles the coordinator's calls to XA branches (docs/design.md#xa). The deduplication record for `prepare` is part of the prepared
+ * branch, so it becomes visible exactly when the branch commits. This reveals the outcome when `XA COMMIT` reports only that there is no
+ * such branch.
  */
 import { type Failpoints, noFailpoints } from '@assent/protocol';
 import {
@@ -65,13 +66,13 @@ export class XaBarrier<Tx> {
 export interface XaDatabase {
   /**
    * Runs XA COMMIT. Returns false if the branch is not prepared, either because it never was or because it has already finished. Only its
-   * barrier (deduplication) row can tell these cases apart.
+   * deduplication record can tell these cases apart.
    */
   commit(branch: BranchKey): Promise<boolean>;
   /** Runs XA ROLLBACK. Does nothing if no such branch is prepared. */
   rollBack(branch: BranchKey): Promise<void>;
   /** Returns true if XA RECOVER lists the branch as prepared. */
   isPrepared(branch: BranchKey): Promise<boolean>;
-  /** Reads the barrier (deduplication) row of the branch's `prepare` operation, whether or not it has been committed. */
+  /** Reads the deduplication record of the branch's `prepare` operation, whether or not it has been committed. */
   readUncommitted(branch: BranchKey): Promise<HeldRow | null>;
 }
