@@ -41,10 +41,10 @@ export const failpoints = {
     'A node that is shutting down has stopped sending calls, but has not released its transactions. If it is killed here, other nodes ' +
     'must take them over as after any crash.',
   'barrier.after-insert':
-    'The first barrier row of a call has been inserted in a local transaction that is still open. The row must be rolled back with the ' +
+    'The first deduplication record of a call has been inserted in a local transaction that is still open. The row must be rolled back with the ' +
     'transaction. Otherwise a retried call would get a response for work that never happened.',
   'barrier.before-commit':
-    'The barrier rows have been written and the handler has finished, but COMMIT has not been sent. The writes of both must be rolled ' +
+    'The deduplication records have been written and the handler has finished, but COMMIT has not been sent. The writes of both must be rolled ' +
     'back, and a retried call must run the handler again.',
   'barrier.after-commit':
     'The local transaction has committed, but the response has not been sent. A retried call must get the stored response, and must not ' +
@@ -59,7 +59,7 @@ export const failpoints = {
     'XA COMMIT is about to be sent for a prepared branch. The branch must stay prepared, and a retried call must commit it.',
   'xa.after-commit':
     'XA COMMIT has succeeded, but the response has not been sent. A retried call no longer finds the prepared branch, and must learn ' +
-    'from the barrier row that the branch has committed.',
+    'from the deduplication record that the branch has committed.',
 } as const satisfies Readonly<Record<string, string>>;
 
 export type FailpointName = keyof typeof failpoints;
