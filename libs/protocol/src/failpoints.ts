@@ -41,11 +41,11 @@ export const failpoints = {
     'A node that is shutting down has stopped sending calls, but has not released its transactions. If it is killed here, other nodes ' +
     'must take them over as after any crash.',
   'barrier.after-insert':
-    'The first deduplication record of a call has been inserted in a local transaction that is still open. The row must be rolled back with the ' +
-    'transaction. Otherwise a retried call would get a response for work that never happened.',
+    'The first deduplication record of a call has been inserted in a local transaction that is still open. It must be rolled back with ' +
+    'the transaction. Otherwise a retried call would get a response for work that never happened.',
   'barrier.before-commit':
-    'The deduplication records have been written and the handler has finished, but COMMIT has not been sent. The writes of both must be rolled ' +
-    'back, and a retried call must run the handler again.',
+    'The deduplication records have been written and the handler has finished, but COMMIT has not been sent. The writes of both must be ' +
+    'rolled back, and a retried call must run the handler again.',
   'barrier.after-commit':
     'The local transaction has committed, but the response has not been sent. A retried call must get the stored response, and must not ' +
     'take effect a second time.',
