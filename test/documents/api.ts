@@ -56,7 +56,7 @@ function index(): string {
     return `| [\`${method} ${path}\`](#${anchor}) | ${summary} | ${[access].flat().join(', ')} |`;
   });
   return `## Routes\n\nThe last column lists the [roles](security.md#roles) that may call each route when access control is on.
-A service can access only the transactions that it has started or joined.\n
+A caller with the role \`service\` can access only the transactions that it has started, or whose \`joinToken\` it sends.\n
 | route | effect | roles |\n|---|---|---|\n${rows.join('\n')}\n`;
 }
 
@@ -158,7 +158,7 @@ To send an example to the demo, add that header with \`curl -H @.assent/key\`.
 ### Retries
 
 - Set the gid (the global id of the transaction) in the start request, \`POST /v1/transactions\`, preferably to a UUIDv7.
-  The gid serves as an idempotency key, and the client library sets it for you.
+  The gid serves as an idempotency key. If you use the client library, it generates the gid for you.
   With a gid, every request is safe to retry, even after the error \`outcome_unknown\`.
 - A start request that repeats the gid and the content of an earlier one returns 200 and the existing transaction. If the content differs, it returns 409 \`gid_conflict\`.
   The coordinator compares the two bodies as canonical JSON (RFC 8785), and ignores \`wait\` and \`timeoutMs\`.
@@ -208,7 +208,8 @@ If you configure links to your own tools, such as a trace viewer, in \`ASSENT_LI
 
 const errorsOfAll = `## Common errors
 
-In addition to the errors that are listed in its own section, a route can return those of every row of this table that applies to it.
+Each row of this table lists errors that a whole group of routes can return.
+The sections on the individual routes list their other errors.
 `;
 
 const sampleTransaction = `## The transaction

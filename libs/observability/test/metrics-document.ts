@@ -55,9 +55,9 @@ The services of the demo shop make this call.
 | \`failed\` | will be delivered again |
 | \`dead_letter\` | was stored as a dead letter |
 
-All instances of a service report the same value for \`assent_consumer_dead_letters\`.
-\`assent_consumer_lag_seconds\` is absent while NATS is unavailable.
-\`assent_consumer_delay_seconds\` compares the clocks of two machines, so clock skew affects it.
+- \`assent_consumer_dead_letters\` is read from the service's database, so all instances of the service report the same value.
+- \`assent_consumer_lag_seconds\` is absent while NATS is unavailable.
+- \`assent_consumer_delay_seconds\` is the difference between timestamps from the event's producer and its consumer, so clock skew affects it.
 
 ## Outbox of a service
 
@@ -75,7 +75,7 @@ All instances of a service share one outbox table, so they report the same value
 ## XA branches
 
 A participant reports these metrics once it calls \`XaMetrics.registerIn(registry)\`, as the services of the demo shop do.
-All instances of a service read the values from the same database.
+All instances of a service read these gauges from the same database, so aggregate them with \`max\`, not \`sum\`.
 
 | metric | kind | labels | meaning |
 |---|---|---|---|
@@ -85,8 +85,8 @@ All instances of a service read the values from the same database.
 
 ## Declared movements
 
-A [declared movement](participants.md#declared-movements) is a branch that is defined as a transfer of a quantity between database columns.
-The participant library runs concurrent calls to such branches in batches, which the metric names call groups.
+A [declared movement](participants.md#declared-movements) is a branch without handwritten handlers: you declare a transfer between two database columns, such as from available to reserved stock, and the participant library generates the SQL.
+The library runs concurrent calls to such branches in batches; \`group\` in a metric name means a batch.
 A participant reports these metrics once it calls \`MovementMetrics.registerIn(registry)\`.
 
 | metric | kind | labels | meaning |
@@ -120,6 +120,7 @@ A participant reports these metrics once it calls \`MovementMetrics.registerIn(r
 A branch call that needs one of the rows counted in \`shop_rows_locked\` receives status 425 until the lock is released.
 
 The \`shop_reservations_*\` gauges are read from the deduplication table (\`branch_barrier\`), in which a participant records each call from the coordinator.
+An open reservation is a TCC \`try\` that has been neither confirmed nor cancelled.
 Any participant can count its open reservations in the same way, with \`countOpenReservations\` from \`assent/participant\`.
 A scrape reads only the newest 20,000 \`try\` records.
 Older reservations are not counted, so the alert \`ShopReservationsOverdue\` can resolve while some of them are still open.

@@ -29,10 +29,11 @@ The process then refuses to start unless \`ASSENT_MODE=development\` is also set
 
 An action runs once: when the failpoint is reached for the first time, or for the Nth time with \`@N\`.
 
-Failpoints whose names start with \`engine\`, \`writer\`, \`driver\`, \`ownership\` or \`drain\` are in the coordinator.
-There, a group commit is one database transaction that writes the changes of many global transactions.
-Failpoints whose names start with \`barrier\`, \`outbox\` or \`xa\` are in the participant library.
-The barrier is the table in which a participant records each call, so that retries are idempotent.
+The prefix of a failpoint's name shows where it is:
+- \`engine\`, \`writer\`, \`driver\`, \`ownership\` and \`drain\` failpoints are in the coordinator.
+  Several of them interrupt a group commit, which is one database transaction that writes the changes of many global transactions.
+- \`barrier\`, \`outbox\` and \`xa\` failpoints are in the participant library.
+  \`barrier\` is the library's deduplication component, which records each call in a table so that retries are idempotent.
 
 This page is generated from \`libs/protocol/src/failpoints.ts\`, and a test checks that it is up to date.
 To update it, run \`UPDATE_DOCS=1 npx jest libs/runtime/src/failpoints\`.

@@ -38,7 +38,13 @@ class DecisionsController {
     access: openTo.public,
     body: decisionsSchema,
     headers: signatureHeaderSchemas,
-    answers: [{ status: 200, meaning: 'The stored decisions.', schema: answerSchema }],
+    answers: [
+      {
+        status: 200,
+        meaning: "The coordinator's decision, such as `commit` or `abort`, for each XA branch in the request.",
+        schema: answerSchema,
+      },
+    ],
     errors: [announcementNotSigned, 'draining'],
   })
   async decisions(@Headers() headers: Readonly<Record<string, string | undefined>>, @Body() body: unknown): Promise<object> {
@@ -57,7 +63,13 @@ class DecisionsController {
     body: pollSchema,
     headers: signatureHeaderSchemas,
     answers: [
-      { status: 200, meaning: 'The branch is polled now, if it belongs to the participant and is pending.', schema: { type: 'object' } },
+      {
+        status: 200,
+        meaning:
+          'The coordinator polls the participant for the outcome of the branch now, instead of at the next scheduled time. The request ' +
+          'has no effect if the branch is not pending (still in progress), or belongs to another participant.',
+        schema: { type: 'object' },
+      },
     ],
     errors: [announcementNotSigned, ...engineErrors],
   })

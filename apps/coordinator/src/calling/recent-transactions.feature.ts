@@ -56,14 +56,18 @@ class RecentTransactionsController {
     name: 'recentTransactions',
     summary: 'Returns the transactions whose deduplication records a participant must keep',
     notes:
-      'A participant sends this request before it deletes old records from its deduplication table, in which it records the calls that it has handled. It authenticates by signing the request, as it does when it [registers an instance](participant-protocol.md#announcing-an-instance).',
+      'A participant sends this request before it deletes old records from its deduplication table, in which it records the calls that ' +
+      'it has handled. The response tells it which of these records are still needed, because their transactions are unfinished or ' +
+      'finished only recently. The participant authenticates by signing the request, as it does when it [registers an ' +
+      'instance](participant-protocol.md#announcing-an-instance).',
     access: openTo.public,
     body: requestSchema,
     headers: signatureHeaderSchemas,
     answers: [
       {
         status: 200,
-        meaning: 'The gids whose deduplication records must be kept. Records of the other requested gids may be deleted.',
+        meaning:
+          'The gids whose deduplication records must be kept. The participant may delete the records of all other gids in its request.',
         schema: responseSchema,
       },
     ],

@@ -41,8 +41,8 @@ export const accessVariables = {
   ASSENT_PLAIN_FIELDS: fieldNames.default(new Set<string>()).meta({
     description: 'Fields of payloads and results that are shown unmasked, comma separated, such as `orderId,sku`.',
     details:
-      'Users with the role `viewer` see the values of all other fields as `***`. Operators can [read the unmasked ' +
-      'values](api.md#post-v1transactionsgidpayloads) if they give a reason.',
+      'Users with the role `viewer` see `***` in place of the value of every payload or result field that is not listed here. Operators ' +
+      'can [read the unmasked values](api.md#post-v1transactionsgidpayloads) if they give a reason.',
     shownDefault: 'none',
   }),
   ASSENT_WEBHOOK_ORIGINS: origins.default([]).meta({

@@ -27,7 +27,7 @@ export const dtmVariables = {
     description: 'Name of the API key that is used for dtm clients that send no key. Its role must be `service`.',
     details:
       'If this variable is set, anyone who can reach the dtm port can start transactions, and can control all transactions that were ' +
-      'started with this key.',
+      'started with the API key that the variable names.',
     shownDefault: 'none: clients without a key are rejected',
   }),
   ASSENT_DTM_LOOSE_ANSWERS: z
@@ -36,8 +36,9 @@ export const dtmVariables = {
     .meta({
       description: 'How to interpret a 2xx response from a dtm branch if it contains `FAILURE` or `ONGOING` outside `dtm_result`.',
       details:
-        'With `on`, `FAILURE` or `ONGOING` anywhere in the body determines the result, as in dtm. With `off`, such a response counts as ' +
-        'a success, and so does a 2xx response whose body cannot be read completely. See [responses](coming-from-dtm.md#answers).',
+        "With `on`, the word `FAILURE` or `ONGOING` anywhere in a branch's response body determines the result of the call, as in dtm. " +
+        'With `off`, a 2xx response that merely contains one of these words outside `dtm_result` counts as a success, and so does a 2xx ' +
+        'response whose body cannot be read completely. See [responses](coming-from-dtm.md#answers).',
       shownDefault: 'none: the call is retried if its response is ambiguous',
     }),
 };

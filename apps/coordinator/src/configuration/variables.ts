@@ -40,10 +40,10 @@ export const variables = z.object({
   ASSENT_ALLOWED_HOSTS: hosts.default([]).meta({
     description: 'Accepted `Host` headers besides localhost and loopback addresses, without ports, comma separated.',
     details:
-      'Behind a proxy, list the host names that the proxy sends in the `Host` header. Anyone who can reach the proxy then has full ' +
-      'access. A request for an unlisted host is accepted only if that host is a loopback name and the request was not forwarded by a ' +
-      'proxy. Otherwise it is rejected with 421 `host_not_allowed`, which protects against DNS rebinding. The variable is ignored with ' +
-      '`ASSENT_AUTH=on`, because every request then needs a credential.',
+      'This variable applies only with `ASSENT_AUTH=off`. Behind a proxy, list the host names that the proxy sends in the `Host` header. ' +
+      'Anyone who can reach the proxy then has full access. A request for an unlisted host is accepted only if that host is a loopback ' +
+      'name and the request was not forwarded by a proxy. Otherwise it is rejected with 421 `host_not_allowed`, which protects against ' +
+      'DNS rebinding. With `ASSENT_AUTH=on`, this check is unnecessary, because every request then needs a credential.',
     shownDefault: 'none',
   }),
   ...accessVariables,
@@ -124,7 +124,9 @@ export const variables = z.object({
   }),
   ASSENT_LEASE_MS: wholeNumber(500, 300_000).default(defaultEngineOptions.leaseMs).meta({
     description: 'Time without a successful write to the database after which a node is declared dead, in milliseconds.',
-    details: 'A node that has been unable to write for this long also stops calling participants. Use the same value on all nodes.',
+    details:
+      'A node that has been unable to write to the database for the duration of the lease stops calling participants. Use the same value ' +
+      'on all nodes.',
   }),
   ASSENT_MAX_IN_MEMORY: wholeNumber(100, 1_000_000)
     .default(defaultEngineOptions.maxInMemory)
@@ -134,8 +136,9 @@ export const variables = z.object({
     .meta({
       description: 'Maximum bytes of payloads and results in memory. Further requests are rejected with 429 `overloaded`.',
       details:
-        'Large HTTP request and response bodies count towards a separate limit of the same size. With `ASSENT_AUTH=on`, a single ' +
-        'principal (authenticated caller) can use at most three quarters of that limit.',
+        'This variable limits the memory for payloads and results. Large HTTP request and response bodies count towards a separate limit ' +
+        'of the same size. With `ASSENT_AUTH=on`, a single principal (authenticated caller) can use at most three quarters of that ' +
+        'second limit.',
       shownDefault: "an eighth of Node's heap limit (`--max-old-space-size`)",
     }),
   ASSENT_MAX_WAITERS: wholeNumber(10, 1_000_000).default(defaultEngineOptions.maxWaiters).meta({

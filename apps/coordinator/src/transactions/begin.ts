@@ -35,7 +35,7 @@ curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
   access: openTo.initiators,
   body: { ...beginSchema, required: ['pattern'] },
   answers: [
-    answer(200, 'The awaited state is reached, or the transaction already exists with the same content.'),
+    answer(200, 'The transaction has reached the state requested in `wait`, or it already exists with the same content.'),
     answer(202, 'Accepted and stored. The transaction continues in the background.'),
   ],
   errors: [

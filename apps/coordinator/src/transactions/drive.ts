@@ -59,7 +59,9 @@ export class DriveController {
     answers: [
       {
         status: 201,
-        meaning: 'The branch is registered and stored. If the coordinator runs the try or prepare, `branch.forward` contains its outcome.',
+        meaning:
+          "The branch is registered and stored. Unless `run` is `self`, the coordinator also calls the branch's try (TCC) or prepare " +
+          '(XA), and `branch.forward` contains the outcome of that call.',
         schema: registrationSchema,
       },
       { status: 200, meaning: 'The branch was already registered with the same content.', schema: registrationSchema },
@@ -95,8 +97,8 @@ export class DriveController {
     summary: 'Commits an initiator-driven transaction',
     notes:
       'This is the commit request for a transaction that was started with `"driver": "initiator"`. Send it when the try or prepare of ' +
-      'every branch has succeeded or, for a [two-phase message](protocols.md#two-phase-message), when your local transaction has ' +
-      'committed.',
+      'every branch has succeeded or, for a [two-phase message](protocols.md#two-phase-message) (a transactional message), when your ' +
+      'local transaction has committed.',
     example: `curl -s localhost:4100/v1/transactions/transfer-5/submit -H 'content-type: application/json' \\
   -d '{ "branches": ["inventory.reserve"], "wait": "final" }'`,
     access: openTo.initiators,
@@ -130,9 +132,10 @@ export class DriveController {
     name: 'abort',
     summary: 'Aborts a transaction',
     notes:
-      'This request does not directly abort a [two-phase message](protocols.md#two-phase-message) that is still undecided. Instead, the ' +
-      'coordinator asks the service that started the message whether its local transaction has committed. The message is delivered if ' +
-      'that transaction has committed, and aborted if it can no longer commit.',
+      'This request does not directly abort a [two-phase message](protocols.md#two-phase-message) that is still undecided, because the ' +
+      "delivery of such a transactional message depends on the sender's local transaction. Instead, the coordinator asks the sending " +
+      'service whether that transaction has committed. The message is delivered if it has, and aborted if the local transaction can no ' +
+      'longer commit.',
     example: `curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
   "gid": "transfer-6", "name": "checkout", "pattern": "tcc", "driver": "initiator", "branches": [] }'
 

@@ -110,7 +110,10 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
     example: "curl -s 'localhost:4100/v1/transactions/order-77/wait?until=final&timeoutMs=5000'",
     access: openTo.allRoles,
     query: waitQuery,
-    answers: [answer(200, 'The awaited state is reached.'), answer(202, 'The wait timed out. The response has the current state.')],
+    answers: [
+      answer(200, 'The transaction has reached the state requested in `until`.'),
+      answer(202, 'The wait timed out. The response contains the current state of the transaction.'),
+    ],
     errors: ['invalid_gid', 'not_found', 'too_many_waiters'],
   })
   async wait(

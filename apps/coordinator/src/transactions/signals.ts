@@ -30,13 +30,17 @@ const answer = (status: number, meaning: string) => ({ status, meaning, schema: 
 const described = {
   notes:
     'A signal is a named message to a running [saga as code](code-sagas.md), and the coordinator stores it until the saga function waits ' +
-    "for it. If the saga's start request lists the signal in `code.signalsFrom`, only the principals (authenticated callers) listed " +
-    'there may send it, and the response that they receive contains only `gid` and `status`. A signal that is not listed may be sent ' +
-    'only by the principal that started the saga.',
+    'for it. By default, only the principal (authenticated caller) that started the saga may send a signal. The start request can ' +
+    'instead list the allowed senders of a signal in `code.signalsFrom`. A listed sender that did not start the saga receives only `gid` ' +
+    'and `status` in the response.',
   access: openTo.initiators,
   answers: [
-    answer(200, 'The signal is stored, or was already stored with the same id and content. The awaited state, if any, is reached.'),
-    answer(202, 'The signal is stored. The awaited state is not reached yet.'),
+    answer(
+      200,
+      'The signal is stored, or was already stored with the same id and content. If the request set `wait`, the saga has reached the ' +
+        'requested state.',
+    ),
+    answer(202, 'The signal is stored, but the saga has not yet reached the state requested in `wait`.'),
   ],
 } as const;
 

@@ -18,8 +18,8 @@ export const answer = (status: number, meaning: string): RouteAnswer => ({ statu
 
 /** The responses of `sendDecided`. */
 export const decisionAnswers = [
-  answer(200, 'The decision is stored. The awaited state, if any, is reached.'),
-  answer(202, 'The decision is stored. The awaited state is not reached yet.'),
+  answer(200, 'The decision to commit or abort is stored. If the request set `wait`, the transaction has reached the requested state.'),
+  answer(202, 'The decision is stored, but the transaction has not yet reached the state requested in `wait`.'),
 ] as const;
 
 interface RequestedWait {

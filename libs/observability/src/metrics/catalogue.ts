@@ -226,8 +226,8 @@ export const metricSections: readonly (readonly [string, Catalogue, string?])[] 
   [
     'Transactions',
     transactionMetrics,
-    '`assent_transaction_phase_duration_seconds` omits commits that an older version of the coordinator decided, because that version ' +
-      'did not store the time of the decision.',
+    '`assent_transaction_phase_duration_seconds` omits a transaction if an older version of the coordinator made the decision to ' +
+      'commit it, because that version did not store the time of the decision.',
   ],
   ['Branch calls', callMetrics, 'The `_count` of `assent_branch_call_duration_seconds` is the number of calls, retries included.'],
   ['Protection of participants', protectionMetrics],

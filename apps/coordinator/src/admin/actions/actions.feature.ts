@@ -68,7 +68,8 @@ curl -s localhost:4100/v1/transactions/transfer-7/actions/pause -H 'content-type
   notes:
     'An operator action is a manual intervention in one transaction, such as a retry or an abort; the table lists all of them. ' +
     'The coordinator stores the action before it responds, and records it in the audit log even if it rejects the action. ' +
-    `An operation is called parked if the coordinator has stopped retrying it until an operator acts.\n\n${actionTable()}`,
+    'Some actions apply to parked operations, which are branch calls that the coordinator has stopped retrying until an operator ' +
+    `acts.\n\n${actionTable()}`,
   answers: [
     { status: 200, meaning: '`outcome` is `done`, `repeated` (there was nothing to change), or `dry_run`.', schema: actionResponse },
     {
@@ -109,9 +110,9 @@ class ActionsController {
       {
         status: 200,
         meaning:
-          'All actions. `legal` is true for those that are currently allowed. The fields `consequence`, `undo` and `safety` describe ' +
-          'what an action would do to this particular transaction, and whether and how it can be undone. If an action has required ' +
-          'parameters, use a dry run to get these details.',
+          'All operator actions. `legal` is true for those that are currently allowed. The fields `consequence`, `undo` and `safety` ' +
+          'describe what an action would do to this particular transaction, and whether and how it can be undone. If an action has ' +
+          'required parameters, use a dry run to get these details.',
         schema: {
           type: 'object',
           properties: {

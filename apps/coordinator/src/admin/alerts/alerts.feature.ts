@@ -203,7 +203,15 @@ class AlertController {
   "repeatMs": 900000, "escalationUrl": "https://hooks.pager.example/boss", "escalateMs": 3600000 }'`,
     access: openTo.admins,
     body: ruleSchema,
-    answers: [{ status: 200, meaning: 'Stored, and active within seconds. `signingKey` is returned only once.', schema: storedRuleSchema }],
+    answers: [
+      {
+        status: 200,
+        meaning:
+          'The rule is stored, and becomes active within seconds. `signingKey`, the key that signs its webhook requests, is returned ' +
+          'only in this response.',
+        schema: storedRuleSchema,
+      },
+    ],
     errors: [webhookNotAllowed, tooManyRules],
   })
   async put(@Body(checked(ruleSchema)) body: BodyOf<typeof ruleSchema>, @Caller() by: Principal): Promise<object> {
@@ -247,7 +255,13 @@ class AlertController {
     example: 'curl -s localhost:4100/v1/escalation-rules/parked/deliveries',
     access: openTo.readers,
     query: deliveriesQuery,
-    answers: [{ status: 200, meaning: 'A page of deliveries, including test messages.', schema: pageOf(deliverySchema, 'before') }],
+    answers: [
+      {
+        status: 200,
+        meaning: "A page of the rule's webhook deliveries, including test messages.",
+        schema: pageOf(deliverySchema, 'before'),
+      },
+    ],
     errors: [alertNotFound],
   })
   ruleDeliveries(@Param('rule', idInPath) rule: string, @Query() query: DeliveriesQuery): Promise<object> {
@@ -296,7 +310,7 @@ class AlertController {
     answers: [
       {
         status: 200,
-        meaning: 'A page of deliveries. The coordinator keeps the latest 100 deliveries of each alert.',
+        meaning: 'A page of webhook deliveries. The coordinator keeps the latest 100 deliveries of each alert.',
         schema: pageOf(deliverySchema, 'before'),
       },
     ],

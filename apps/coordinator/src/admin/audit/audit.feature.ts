@@ -197,8 +197,8 @@ class AuditController {
       {
         status: 200,
         meaning:
-          'The head of the chain, that is, its latest link. Store it outside the database, so that you can later check it with `GET ' +
-          '/v1/audit/verify`.',
+          "The head (latest link) of the audit log's hash chain. Store it outside the database, so that you can later detect tampering " +
+          'by passing it to `GET /v1/audit/verify`.',
         schema: { type: 'object', properties: { head } },
       },
     ],

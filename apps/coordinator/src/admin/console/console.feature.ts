@@ -115,8 +115,9 @@ class SessionController {
     name: 'makeSignInCode',
     summary: 'Creates a single-use sign-in code for the console',
     notes:
-      'This route is available only in development mode (`ASSENT_MODE=development`), and rejects callers that authenticate with a JSON ' +
-      'Web Token. Opening `/console/#code=<code>` in a browser signs the user in to the console. The code expires after ten minutes.',
+      'This request creates a single-use sign-in code, which expires after ten minutes. Opening `/console/#code=<code>` in a browser ' +
+      "signs the user in to the web console with the caller's API key. The route is available only in development mode " +
+      '(`ASSENT_MODE=development`), and rejects callers that authenticate with a JSON Web Token instead of a key.',
     example: 'curl -s -X POST localhost:4100/console/codes',
     access: openTo.readers,
     answers: [{ status: 201, meaning: 'The code.', schema: { type: 'object', properties: { code: text, expiresAt: time } } }],

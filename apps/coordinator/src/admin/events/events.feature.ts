@@ -71,7 +71,8 @@ class EventsController {
     summary: 'Lists events that NATS rejected, without their content',
     notes:
       'The coordinator publishes status changes of transactions as [events](events.md#publishing) to NATS JetStream. If NATS rejects an ' +
-      'event, for example because it is too large, the coordinator sets it aside together with the later events of the same transaction.',
+      'event, for example because it is too large, the coordinator moves it to a retry table, `outbox_refused`. The later events of the ' +
+      'same transaction are held in that table too, so that they stay in order.',
     example: "curl -s 'localhost:4100/v1/events/refused?limit=20'",
     access: openTo.readers,
     query: { after: { ...positionSchema, pattern: '^[!-~]{0,75}$' }, limit: limitOf(MAX_LISTED) },
@@ -88,14 +89,17 @@ class EventsController {
     summary: 'Schedules an event that NATS rejected to be published again within seconds',
     example: `curl -s localhost:4100/v1/events/refused/order-77/2/retry -H 'content-type: application/json' -d '{ "reason": "max_payload raised" }'`,
     notes:
-      'Once NATS accepts this event, the coordinator publishes, in order, the other events of the same transaction that it has set ' +
-      'aside. Even without this request, the coordinator retries rejected events every minute.',
+      'This request makes the coordinator retry an event that NATS has rejected. Once NATS accepts the event, the coordinator publishes, ' +
+      'in order, the later events of the same transaction, which it had held back. Even without this request, the coordinator retries ' +
+      'rejected events every minute.',
     access: openTo.operators,
     body: reasonOnlySchema,
     answers: [
       {
         status: 200,
-        meaning: 'The outcome is `done`, or `repeated` if the event was already due for a retry or has been published in the meantime.',
+        meaning:
+          '`outcome` is `done` if this request scheduled the retry, or `repeated` if the event was already due for a retry or has been ' +
+          'published in the meantime.',
         schema: changed,
       },
     ],
@@ -112,7 +116,13 @@ class EventsController {
     notes: 'The event, which NATS has rejected, is never published, so consumers never receive it. The deletion cannot be undone.',
     access: openTo.operators,
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'The outcome is `done`, or `repeated` if the event had already been discarded.', schema: changed }],
+    answers: [
+      {
+        status: 200,
+        meaning: '`outcome` is `done` if this request discarded the event, or `repeated` if it had already been discarded.',
+        schema: changed,
+      },
+    ],
     errors: [eventNotFound],
   })
   discard(@Param() event: EventPath, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {

@@ -99,9 +99,9 @@ class JobsController {
       'another node continues it, and each transaction is still processed once.\n\n' +
       'A running job stops if the API key or token that created it is no longer valid (`owner_gone`), or if its action now requires a ' +
       "second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
-      'Only the coordinator node that owns a transaction can run an action on it. If that is not the node that runs the job, the job ' +
-      'stores the action for the owner, and lists the transaction with the state `recorded`. The job waits up to 30 seconds for the ' +
-      'results of such actions.',
+      'Only the coordinator node that owns a transaction can run an action on it. If the job runs on a different node, it queues the ' +
+      'action in the database for the owning node to run, and lists the transaction with the state `recorded` in the meantime. The job ' +
+      'waits up to 30 seconds for the results of such actions.',
     answers: [
       { status: 201, meaning: 'Created. The job starts within one second.', schema: jobResponse },
       {
@@ -230,7 +230,15 @@ class JobsController {
     notes: 'The job continues with the transactions that it has not processed yet, and retries those on which its action failed.',
     access: openTo.operators,
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'Resumed. The job again starts with five transactions as a canary.', schema: jobResponse }],
+    answers: [
+      {
+        status: 200,
+        meaning:
+          'The job has resumed. As a canary, it first runs its action on five transactions, and stops again if the action fails on one ' +
+          'of them.',
+        schema: jobResponse,
+      },
+    ],
     errors: [jobNotFound, jobRunning, 'job_needs_approval'],
   })
   async retry(@Param('id', idInPath) id: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {

@@ -118,7 +118,7 @@ class NowController {
     access: openTo.readers,
     headers: { 'If-None-Match': { type: 'string', description: 'ETag of an earlier response.' } },
     answers: [
-      { status: 200, meaning: 'The current state.', schema: nowSchema },
+      { status: 200, meaning: 'An overview of the current problems on all coordinator nodes.', schema: nowSchema },
       { status: 304, meaning: 'Unchanged since the response with this ETag.' },
     ],
     errors: ['draining'],

@@ -175,7 +175,13 @@ const OrderRoute = ({ path }: Order, name: string, summary: string, reason: stri
     access: openTo.operators,
     // The reason is required, because other operators must learn why a participant is paused.
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'The action is stored, and applies on all nodes within one second.', schema: participantSchema }],
+    answers: [
+      {
+        status: 200,
+        meaning: 'The change is stored, and takes effect on all coordinator nodes within one second.',
+        schema: participantSchema,
+      },
+    ],
     errors: [participantNotFound, 'draining'],
   });
 
@@ -237,7 +243,7 @@ class ParticipantsController {
     answers: [
       {
         status: 200,
-        meaning: 'All actions. `legal` is true for those currently possible.',
+        meaning: 'All operator actions for this participant. `legal` is true for those that are currently allowed.',
         schema: {
           type: 'object',
           properties: { name: text, actions: { type: 'array', items: orderSchema } },

@@ -151,8 +151,8 @@ class PoliciesController {
     example: `curl -s localhost:4100/v1/policies -H 'content-type: application/json' \\
   -d '{ "name": "night", "reason": "for nightly batches", "deadlineMs": 3600000, "maxIntervalMs": 60000 }'`,
     notes:
-      'A policy is a named set of a deadline, timeouts and retry limits for transactions. A field that you omit takes its value from ' +
-      'version 1 of the policy `standard`.',
+      'A policy is a named group of settings for transactions: their deadline, timeouts and retry limits. A field that you omit takes ' +
+      'its value from version 1 of the policy `standard`.',
     access: openTo.admins,
     body: newPolicySchema,
     answers: [{ status: 201, meaning: 'The policy was created as version 1. Every node can use it within one second.', schema: policy }],

@@ -123,9 +123,10 @@ class ReconciliationController {
     example: `curl -s localhost:4100/v1/reconciliations/${EXAMPLE_RUN}/repair -H 'content-type: application/json' \\
   -d '{ "class": "missing", "reason": "inventory was restored from a backup" }'`,
     notes:
-      'This request repairs the discrepancies (`findings`) of one class that the reconciliation run has found. The affected branches are ' +
-      'repaired one after the other, in the order in which their transactions began. The first five serve as a canary: if one of them ' +
-      'cannot be repaired, the whole repair stops. If there is an approval rule for `repair`, a second person must approve the request.',
+      'This request repairs discrepancies (`findings`) that a reconciliation run has found. The field `class` selects the kind of ' +
+      'discrepancy to repair. The affected branches are repaired one after the other, in the order in which their transactions began. ' +
+      'The first five serve as a canary: if one of them cannot be repaired, the whole repair stops. If there is an approval rule for ' +
+      '`repair`, a second person must approve the request.',
     access: openTo.operators,
     body: repairSchema,
     headers: { 'Idempotency-Key': preconditionHeaders['Idempotency-Key'] },
