@@ -48,8 +48,9 @@ export interface NextAnswer {
 }
 
 /**
- * Runs a saga function for one call from the coordinator, and returns the response to send. `body` is the raw request body, whose
- * signature you must verify first. The promise rejects only if the gid is invalid.
+ * Handles one HTTP request from the coordinator to a saga function. It replays the function against the saga's history in the request, and
+ * returns the response to send. `body` is the raw request body, whose signature you must verify first. The promise rejects only if the gid
+ * is invalid.
  *
  * @example
  * ```ts

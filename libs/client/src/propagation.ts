@@ -103,7 +103,8 @@ const READ_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
  *
  * Call only services that you trust, because the headers permit them to change the transaction.
  *
- * Inside a local database transaction, a request with an HTTP method other than GET, HEAD or OPTIONS throws `RepeatableWorkError`.
+ * Inside a local database transaction, a request with an HTTP method other than GET, HEAD or OPTIONS throws `RepeatableWorkError`, because
+ * a retry of that transaction would repeat the request, and a rollback could not reverse it.
  *
  * @example
  * ```ts

@@ -88,10 +88,11 @@ const CALL = /^[0-9a-f]{1,12}(\.[0-9]{1,6}){0,3}$/;
 
 /**
  * Returns the HTTP headers that propagate the current transaction and trace to another service. Outside a transaction or trace, the result
- * is empty. The headers include a sequence number, so call this function once for each new request, and reuse the headers when you retry
- * that request.
+ * is empty. The headers include a sequence number by which the called service recognizes a retry, so call this function once for each new
+ * request, and reuse the headers when you retry that request.
  *
- * Normally omit the parameter `number`. Pass it only if you have already obtained the request's sequence number from `context.calls`.
+ * If you omit the parameter `number`, as is usual, the function allocates a sequence number from `context.calls`. Pass `number` only if you
+ * have already allocated one for this request.
  *
  * @example
  * ```ts

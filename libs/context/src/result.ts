@@ -15,7 +15,7 @@ const UNNAMED = 'REFUSED';
 /**
  * Throw this from a handler to reject a branch for a business reason. A rejection guarantees that the branch has not taken effect and never
  * will. Only a forward operation (such as `try` or `action`) may be rejected, and the rejection is stored so that a duplicate call gets the
- * same response. Rejecting a commit or rollback operation violates the participant contract.
+ * same response. Rejecting a commit or rollback operation (such as `confirm` or `cancel`) is a protocol violation.
  *
  * `code` is the service's own error code of at most 64 characters. `message` is human-readable and is truncated to 1,024 characters.
  *

@@ -157,7 +157,7 @@ export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxU
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete pending operations, or to send a two-phase message (a transactional message delivered only if your local transaction commits).
+ * complete asynchronous operations, or to call `vouch`, which ties a transactional (two-phase) message to your local transaction.
  *
  * @example
  * // Deliver the two-phase message `gid` only if this local transaction commits.

@@ -30,7 +30,10 @@ export type Jsonified<T> = T extends { toJSON(): infer Json }
       ? { [Key in keyof T]: Jsonified<T[Key]> }
       : T;
 
-/** The argument that `saga.run` passes to its callbacks: the action, and the compensations `undo` and `undoUnknown`. */
+/**
+ * The idempotency key and abort signal for one attempt of an inline step, which is a step that runs a callback in the saga's own service
+ * (`saga.run`). The callback that performs the step receives this object, and so do the callbacks that compensate it.
+ */
 export interface InlineCall {
   /**
    * The idempotency key to pass to the external service that the step calls. It is the same for all attempts. The `undo` callback gets a

@@ -9,7 +9,7 @@ import { BarrierBusy, type BarrierRows, type BarrierStore } from './port.js';
  * - `completed`: the operation has succeeded, even if it was compensated afterwards.
  * - `rolled_back`: the branch was rolled back before the operation was completed.
  * - `rejected`: the operation was rejected, or an operator has blocked it from running.
- * - `pending`: the operation is still waiting for `complete` or `reject`.
+ * - `pending`: the operation is asynchronous, and the service has not yet called `Barrier.complete` or `Barrier.reject` for it.
  */
 export type BranchOutcome = 'completed' | 'rolled_back' | 'rejected' | 'pending';
 

@@ -19,8 +19,8 @@ export class SessionEndedError extends Error {
 }
 
 /**
- * Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked deduplication record. It has
- * had no effect.
+ * Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked deduplication record. The transaction
+ * has had no effect.
  */
 export class LockWaitError extends Error {
   override readonly name = 'LockWaitError';

@@ -20,7 +20,11 @@ export interface OwnTables {
   locate?(sql: string, statements: Statements): Promise<void> | undefined;
 }
 
-/** Runs a statement on tables of this library. The SQL must contain neither data nor the application's table or column names. */
+/**
+ * Runs an SQL statement on this library's own tables, after prefixing their names with their schema. The prefix is added by text
+ * replacement, which could also alter literal values or the application's table and column names. The SQL must therefore contain none of
+ * those; pass values in `parameters`.
+ */
 export function queryOwn<T = unknown>(statements: Statements, sql: string, parameters?: unknown[]): Promise<T> {
   return withOwnTables(statements, sql, (qualified) => statements.query<T>(qualified, parameters));
 }

@@ -26,7 +26,10 @@ const PAUSE_MS = 20;
 /** MySQL and MariaDB count lock waits in whole seconds, so a wait may end this much later than `lockWaitMs`. */
 const LOCK_WAIT_MARGIN_MS = 1_000;
 
-/** Runs local transactions with the same deadlock retries and time limits on every database. `Tx` is the handle of the database client. */
+/**
+ * Runs local database transactions, with the same deadlock retries and time limits on every database. `Tx` is the transaction handle of
+ * your database client.
+ */
 export class Transactions<Tx = unknown, Connection = unknown> {
   /** @internal Lets the library run its own statements in the transaction to which a handle belongs. */
   readonly handles: Handles<Tx>;

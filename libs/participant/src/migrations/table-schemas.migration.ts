@@ -55,13 +55,16 @@ export async function createTables(runner: QueryRunner, statements: readonly str
   located.set(runner.dataSource, new Map([...known].filter(([table]) => !created.includes(table))));
 }
 
-/** Runs statements in the schemas that hold the tables. It finds the schemas anew each time, because a runner may serve several tenants. */
+/**
+ * Runs a migration's statements on this library's existing tables, and on PostgreSQL prefixes each table name with its schema. The schemas
+ * are looked up on every call, because one query runner may migrate several tenants.
+ */
 export async function changeTables(runner: QueryRunner, statements: readonly string[]): Promise<void> {
   const schemas = await findSchemas(runner);
   for (const statement of statements) await runner.query(qualify(runner, statement, schemas));
 }
 
-/** The statements of a migration by database. */
+/** The SQL statements of a migration, with one list for each supported database. */
 export type Statements = Readonly<Record<'mysql' | 'postgres' | 'sqlite', readonly string[]>>;
 
 const DATABASES = { 'better-sqlite3': 'sqlite', mariadb: 'mysql', mysql: 'mysql', postgres: 'postgres' } as const;

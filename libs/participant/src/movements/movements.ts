@@ -16,8 +16,9 @@ import { readTable, shareRows, type Table, type TableModel } from './table.js';
 import { TableStatements } from './table-statements.js';
 
 /**
- * Identifies the operation that causes a set of quantity transfers (see `move`). In a branch handler, pass the handler's second argument.
- * In any other local transaction, choose your own `gid`, `branch` and `op`; the three values together identify the operation.
+ * Identifies the operation that causes a set of transfers between balances such as stock or money (see `move`). In a branch handler, pass
+ * the handler's second argument. In any other local transaction, choose your own `gid`, `branch` and `op`; the three values together
+ * identify the operation.
  */
 export interface Cause {
   readonly gid: string;
@@ -49,7 +50,10 @@ export interface MovementDeclarations {
 /** The number of attempts to update a row that permits the change, before concluding that a trigger or rule is skipping the UPDATE. */
 const MAX_UPDATES = 3;
 
-/** Applies quantity transfers (see `move`) to the database, in a branch handler or in any other local transaction. */
+/**
+ * Updates balances in the database, such as stock or money, by applying transfers that were created with `move`. Use it in a branch handler
+ * or in any other local transaction.
+ */
 export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
   /** The tables, in the order in which all local transactions lock them. */
   private tables: ReadonlyMap<Countable, Table> = new Map();

@@ -23,8 +23,8 @@ export type PlaceName<Entity> = {
   string;
 
 /**
- * Describes a balance that is insufficient for a transfer (see `move`). Use `has` and `needed` only in error messages, because large
- * DECIMAL values are rounded.
+ * Describes a balance that is insufficient for a transfer (see `move`). `has` and `needed` are JavaScript numbers, which lose precision for
+ * large DECIMAL values, so use them only in error messages.
  */
 export interface Shortage {
   /** The primary key of the row. The parts of a composite key are separated by `/`. */
@@ -86,7 +86,7 @@ export const countables = shared('movement-places.v1', () => new Set<Countable>(
 
 /**
  * Declares that an entity has balances, which are columns that hold quantities such as stock or money. The result has one function per
- * column. It takes a primary key and returns that row's balance (a `Place`), for use with `move`.
+ * column. Each function takes a primary key and returns that row's balance (a `Place`), for use with `move`.
  *
  * @example
  * ```ts
@@ -124,7 +124,7 @@ export interface TablePlacesOptions<Column extends string> extends TableColumns<
   readonly mayBeNegative?: readonly NoInfer<Column>[];
 }
 
-/** The value of a row's primary key, or an object with all the key columns under their names. */
+/** A row's primary key: either a single value, or an object that maps the name of each key column to its value. */
 export type TableKey = string | number | bigint | Readonly<Record<string, string | number | bigint>>;
 
 export type TablePlaces<Column extends string = string> = { readonly [Name in Column]: (key: TableKey) => Place };
@@ -183,8 +183,8 @@ function countableOf(entity: Countable['entity'], options: Pick<TablePlacesOptio
 
 /**
  * Describes a transfer of a quantity from one balance (a column of a row) to another. It does not change the database: to apply the
- * transfer, return it from a branch declaration or pass it to `Movements.make`. Use `null` as `from` to only add the quantity, or as `to`
- * to only subtract it.
+ * transfer, return it from a function in the options of a branch (such as the `try` option of `@TccBranch`), or pass it to
+ * `Movements.make`. Use `null` as `from` to only add the quantity, or as `to` to only subtract it.
  *
  * @example
  * ```ts

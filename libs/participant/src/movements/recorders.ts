@@ -8,9 +8,9 @@ import type { Countable, PlaceName, Quantity } from './places.js';
 export type Change<Entity> = Partial<Entity> & { readonly [Name in PlaceName<Entity>]?: NonNullable<Entity[Name]> };
 
 /**
- * A record of the quantity changes (see `move`) that one operation has made, as passed to an `@OnMovement` handler. The operation is either
- * a call to a branch, such as a `try`, or another local transaction of the service. The combination of `gid`, `branch` and `op` identifies
- * the movement.
+ * The changes that one operation has made to balances such as stock or money (see `move`), as passed to an `@OnMovement` handler. The
+ * operation is either a call to a branch, such as a `try`, or another local transaction of the service. The combination of `gid`, `branch`
+ * and `op` identifies the operation.
  */
 export interface Movement<Entity = object, Payload = unknown> {
   readonly gid: string;

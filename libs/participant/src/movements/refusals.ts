@@ -14,7 +14,10 @@ export interface ChangedRow {
   readonly isForward: boolean;
 }
 
-/** The reason why a change was not applied. A `BusinessRejection` is final, whereas a `ProblemError` is retried. */
+/**
+ * The reason why a change to a balance, such as stock or money, was not applied. A `BusinessRejection` is final, whereas the coordinator
+ * retries a call that fails with a `ProblemError`.
+ */
 export type Refusal = BusinessRejection | ProblemError;
 
 /** Applies a call's changes to the in-memory quantities in `left`. If the call cannot succeed, changes nothing and returns its error. */

@@ -6,7 +6,7 @@ import type { DatabaseKind, Statements } from '../local/index.js';
 import { columnOf, type RowTotal, textOfUnits, unitsIn } from './changes.js';
 import type { PlaceColumn, Table } from './table.js';
 
-/** The current quantities in one row. */
+/** The current balances, such as available and reserved stock, in one database row. */
 export interface Content {
   /** The value of each quantity column, or `null` if the column does not contain a finite number. */
   readonly units: Map<string, bigint | null>;

@@ -12,8 +12,8 @@ import { isInTransaction, savepointsOf } from '../typeorm/runner-session.js';
 import { statementsOn } from '../typeorm/tables.js';
 
 /**
- * Applies quantity transfers (see `move`) to the database, in a branch handler or in any other local transaction. `ParticipantModule`
- * provides it for injection.
+ * Updates balances in the database, such as stock or money, by applying transfers that were created with `move`. Use it in a branch handler
+ * or in any other local transaction. `ParticipantModule` provides it for injection.
  *
  * @example
  * ```ts

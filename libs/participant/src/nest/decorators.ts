@@ -48,8 +48,8 @@ const declaringClasses = shared('declared-contracts.v1', () => new Map<string, s
 const methods = shared('branch-methods.v1', () => new WeakMap<object, Map<HandlerRole, string>>());
 
 /**
- * Declares a TCC (try, confirm, cancel) branch. The class either has `@Try`, `@Confirm` and `@Cancel` methods, or has no methods and
- * declares quantity transfers (see `move`) in the `try` and `confirm` options.
+ * Declares a TCC (try, confirm, cancel) branch. The class either has `@Try`, `@Confirm` and `@Cancel` methods, or has no methods and uses
+ * the `try` and `confirm` options to declare transfers between balances such as stock or money (see `move`).
  *
  * `name` is the contract name, which starts with the participant's name and a dot. A name without a dot is expanded to
  * `<participant>.<name>`, so that the same class can be deployed in several participants.
@@ -70,9 +70,9 @@ export function TccBranch<Schema extends StandardSchemaV1>(name: string, options
 }
 
 /**
- * Declares a saga step. The class either has `@Action` and `@Compensate` methods, or has no methods and declares quantity transfers (see
- * `move`) in the `action` option. Omit `@Compensate` for a pivot (a step that cannot be compensated) and for a step with
- * `compensate: 'none'`.
+ * Declares a saga step. The class either has `@Action` and `@Compensate` methods, or has no methods and uses the `action` option to declare
+ * transfers between balances such as stock or money (see `move`). Omit `@Compensate` for a pivot (a step that cannot be compensated) and
+ * for a step with `compensate: 'none'`.
  *
  * @example
  * ```ts
@@ -132,7 +132,8 @@ const sagas = shared('saga-declarations.v1', () => new WeakMap<object, SagaDecla
 
 /**
  * Declares a method as a saga function (docs/code-sagas.md). The method receives the payload and a `SagaContext`, and runs the steps with
- * `saga.step`. It is replayed from the start after each step, so it may read data but must not change any.
+ * `saga.step`. It is replayed from the start after each step, so it must be deterministic and must leave all writes to its steps. Read data
+ * that can change inside `saga.value`, which records the result for later replays.
  *
  * @example
  * ```ts

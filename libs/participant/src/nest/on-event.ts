@@ -26,8 +26,8 @@ export function OnOutcome(transaction: string, options: OnOutcomeOptions = {}): 
 }
 
 /**
- * Subscribes a method to the events that services publish under this topic with `Outbox.publish`. The method receives a `ServiceEvent`, and
- * otherwise behaves like an `@OnOutcome` method.
+ * Subscribes a method to the events that services publish under this topic with `Outbox.publish`. The method receives a `ServiceEvent`.
+ * Like an `@OnOutcome` method, it runs in a local transaction; if it throws, its writes are rolled back and the event is redelivered later.
  *
  * @example
  * ```ts

@@ -25,10 +25,14 @@ type RecorderDecorator<Entity> = <Method extends Recorder<Entity>>(
 const recorders = shared('movement-recorders.v1', () => new WeakMap<object, { entity: Countable['entity']; method: string }[]>());
 
 /**
- * Declares a method that records quantity changes (see `move`), for example in a ledger table. Before a local transaction commits, the
- * method is called with one `Movement` for each operation in that transaction that has changed rows of this entity. The method's writes
- * through the manager are part of the same transaction, which may be retried. If the method throws for a movement, that movement is not
- * applied.
+ * Declares a method that records the changes that transfers (see `move`) make to this entity's balances, such as stock or money. Use it to
+ * write a ledger table, for example.
+ *
+ * One local transaction can apply a batch of operations, such as several `try` calls. Before the transaction commits, the method is called
+ * with one `Movement` for each operation that has changed the entity's rows. The method's writes through `manager` are part of the same
+ * transaction, which may be retried.
+ *
+ * If the method throws, the library retries with smaller batches to find the operation that causes the error, and does not apply that one.
  *
  * @example
  * ```ts
@@ -41,8 +45,9 @@ const recorders = shared('movement-recorders.v1', () => new WeakMap<object, { en
  */
 export function OnMovement<Entity extends object>(entity: new () => Entity): RecorderDecorator<Entity>;
 /**
- * The overload for a table that is declared with `placesOf(table, options)` instead of an entity. The decorated method receives the
- * movements (quantity changes) in that table, and the local transaction `tx` as its second argument.
+ * Declares a method that records changes to the balances (such as stock or money) in a table. Use this overload if you declared the
+ * balances by table name, with `placesOf(table, options)`, instead of with an entity. The method receives the list of changes and the
+ * handle of the local transaction that makes them.
  */
 export function OnMovement<Column extends string>(places: TablePlaces<Column>): RecorderDecorator<TableRow<Column>>;
 export function OnMovement(rows: object): (prototype: object, method: string) => void {

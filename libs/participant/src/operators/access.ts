@@ -13,13 +13,16 @@ const LOOPBACK = /^(?:127\.|::1$|::ffff:127\.)/;
 /** The `host` header values that always refer to the local machine. */
 const LOOPBACK_HOST = /^(?:localhost|127(?:\.[0-9]{1,3}){3}|\[::1\])(?::[0-9]+)?$/i;
 
-/** In `development` mode, the service's admin endpoints (operator routes) accept local requests without a key. */
+/** In `development` mode, the service's admin endpoints accept local requests without a key. */
 export type ServiceMode = 'production' | 'development';
 
 /** The validation rule for the `mode` option. */
 export const serviceMode = oneOf('production', 'development');
 
-/** Holds the `operatorKey` and `mode` options with which `OperatorGuard` authenticates requests to the admin endpoints. */
+/**
+ * The settings with which `OperatorGuard` authenticates requests to the service's admin endpoints: the admin API key (the `operatorKey`
+ * option), and whether the service runs in production or development mode.
+ */
 export class OperatorKey {
   constructor(
     readonly key: string | undefined,

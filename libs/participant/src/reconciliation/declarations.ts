@@ -7,7 +7,10 @@ export interface Snapshot<Tx = unknown> {
   readonly tx: Tx;
 }
 
-/** The argument of a function that computes a shared total (see `@SharedTotal`). */
+/**
+ * The argument of a function that computes a control total: a sum, such as the units sold, that reconciliation compares across services
+ * (see `@SharedTotal`).
+ */
 export interface CountedSnapshot<Tx = unknown> extends Snapshot<Tx> {
   /**
    * An SQL condition on the columns `gid` and `begun_at`, for use in your WHERE clause. It selects the rows that belong to the global
@@ -23,8 +26,8 @@ export interface Difference {
 }
 
 /**
- * The total for one `name`, such as an SKU, as returned by a `@SharedTotal` method. `total` is a number, or a numeric string as MySQL
- * returns it.
+ * One row that a `@SharedTotal` method returns: the control total (a sum that is compared across services) for one item. `name` identifies
+ * the item, such as an SKU. `total` is a number, or a numeric string as MySQL returns it.
  */
 export interface TotalOfName {
   readonly name: string;

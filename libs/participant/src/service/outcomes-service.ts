@@ -223,7 +223,7 @@ export class OutcomesService {
 }
 
 /**
- * Reports how far the service's consumers are lagging behind, so that you can export your own metrics.
+ * Reports how far the service's event consumers are lagging behind, so that you can export your own metrics.
  *
  * @example
  * ```ts

@@ -31,7 +31,10 @@ export type BranchHandler<Schema extends StandardSchemaV1, Tx> = (
 
 type Without<Name extends string> = { readonly [Absent in Name]?: never };
 
-/** Defines a TCC branch, either with three handlers, or with quantity transfers (see `move`) that the library reverses on `cancel`. */
+/**
+ * Defines a TCC branch. Provide either the handlers `try`, `confirm` and `cancel`, or `moves`, which declares transfers between balances
+ * such as stock or money (see `move`). The library applies these transfers, and reverses those of `try` on `cancel`.
+ */
 export type TccDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
   (
     | (Readonly<Record<'try' | 'confirm' | 'cancel', BranchHandler<Schema, Tx>>> & Without<'moves'>)
@@ -39,8 +42,10 @@ export type TccDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<S
   );
 
 /**
- * Defines a saga step, either with an `action` handler and a compensation (a handler, `'none'`, or `pivot: true`), or with quantity
- * transfers (see `move`) that the library reverses to compensate the step.
+ * Defines a saga step in one of three ways:
+ * - An `action` handler and a `compensate` handler. Use `compensate: 'none'` if the step needs no compensation.
+ * - An `action` handler and `pivot: true`, if the step cannot be compensated.
+ * - `moves`, which declares transfers between balances such as stock or money (see `move`). Compensation reverses them.
  */
 export type StepDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
   (

@@ -43,8 +43,9 @@ export interface StandaloneOptions<Tx = unknown> extends ClientOptions<Tx> {
 const OWNER = 'createParticipant';
 
 /**
- * Creates a participant for a service that uses any HTTP server and its own database client. Declare its branches, mount `listener` or
- * `fetch`, and call `start`. Throws `OptionError` if an option is invalid.
+ * Creates a participant for a service that uses any HTTP server and its own database client. Declare the participant's branches, add one of
+ * its request handlers (`listener` for Express, Fastify or `node:http`, or `fetch` for the Fetch API) to your server, and call `start`.
+ * Throws `OptionError` if an option is invalid.
  *
  * @example
  * ```ts
@@ -64,7 +65,10 @@ export function createParticipant<Tx = never>(options: StandaloneOptions<Tx>): P
   return new Participant(checked);
 }
 
-/** The result of `createParticipant`. `Tx` is the transaction handle of the service's database client. */
+/**
+ * A participant, as returned by `createParticipant`. It holds the service's branch handlers and serves the coordinator's calls to them.
+ * `Tx` is the transaction handle of the service's database client.
+ */
 export class Participant<Tx = unknown> extends Definitions<Tx> {
   /**
    * Deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to send a two-phase

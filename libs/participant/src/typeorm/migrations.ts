@@ -174,7 +174,9 @@ const IN_USE = 'A migration waits for the end of a long transaction, such as a b
  * and MariaDB commit each CREATE and ALTER separately, and TypeORM records a migration only after its last statement. Without this wrapper,
  * a migration whose process was killed partway through therefore fails at every later startup.
  *
- * Each statement must either be idempotent or fail when it runs a second time (as CREATE, ALTER and an INSERT with a primary key do).
+ * Each statement must either be idempotent or fail when it runs a second time (as CREATE, ALTER and an INSERT with a primary key do). This
+ * is because the wrapper runs every statement again, and treats an error such as "already exists" as proof that the statement has
+ * completed.
  *
  * A wrapped migration fails if a long-running transaction is using its table, and resumes the next time that it runs.
  *

@@ -72,8 +72,8 @@ export function tablesOutsideSchema(dataSource: DataSource): string[] {
 }
 
 /**
- * Counts the reservations that have been neither confirmed nor cancelled, for use in the service's metrics. It includes successful and
- * pending `try` operations whose transaction started before the given time (in milliseconds since the epoch). The query uses an index and
+ * Counts the TCC reservations that have been neither confirmed nor cancelled, for use in the service's metrics. It includes successful and
+ * pending `try` operations whose transaction started before `begunBeforeMs` (in milliseconds since the epoch). The query uses an index and
  * takes no locks.
  *
  * @example

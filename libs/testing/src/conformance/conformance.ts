@@ -8,7 +8,7 @@ import { forgedCalls, interruptedCalls, restarts } from './failures.js';
 import { ConformanceError } from './reply.js';
 import { type ContractOptions, TestedContract } from './tested-contract.js';
 
-/** All checks, in the order in which they run. */
+/** The conformance checks, which test that a participant follows the protocol, in the order in which they run. */
 export const checks: readonly Check[] = [
   repeatedCalls,
   emptyRollback,

@@ -22,7 +22,7 @@ export interface Scenario<Result> {
   readonly withinMs?: number;
 }
 
-/** The outcome of one run of a scenario. */
+/** The outcome of one run of a test scenario, which `underEveryFault` runs repeatedly with different faults. */
 export interface EndedScenario<Result> {
   /** What `run` returned. It is `undefined` if `run` threw. */
   readonly result: Result | undefined;

@@ -1,7 +1,7 @@
 /** Describes transactions for tests: finished ones for a scenario's `check`, and unfinished ones for the error that `settle` throws. */
 import { type OpView, type TransactionView } from '@assent/protocol';
 
-/** A transaction that a scenario has started, directly or through an outbox or a parent saga. */
+/** The outcome of a global transaction that a test scenario started, either directly or through an outbox or a parent saga. */
 export interface EndedTransaction {
   readonly gid: string;
   readonly name: string;

@@ -72,8 +72,9 @@ const MUCH_LATER_MS = 400 * 86_400_000 + 3_661_001;
 
 /**
  * Runs a saga function without a coordinator until the saga has committed or aborted. `branches` maps contract names to fake
- * implementations, as for `FakeCoordinator`. The promise rejects if the saga function or a fake throws an unexpected error, or if a real
- * coordinator could not complete the saga. It rejects with `SagaChangedError` if the function is not deterministic.
+ * implementations, as for `FakeCoordinator`. The promise rejects if the saga function or a fake throws an unexpected error, or if the saga
+ * cannot finish, for example because it would wait forever for a signal. It rejects with `SagaChangedError` if the function is not
+ * deterministic.
  *
  * @example
  * ```ts
@@ -88,7 +89,10 @@ export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends
   branches: Partial<FakeBranches<NoInfer<C>>>,
   options?: PlayOptions<NoInfer<SignalName<C, Self>>>,
 ): Promise<PlayedSaga<Awaited<Result>>>;
-/** The overload for use with a schema. The payload is the schema's input, whose type may differ from that of the function's argument. */
+/**
+ * Runs a saga function without a coordinator, after parsing `payload` with `options.schema`. The saga function receives the schema's
+ * output, so `payload` does not need to have the type that the function expects.
+ */
 export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends ContractName<C> = never>(
   code: SagaFunction<C, Payload, Result, Self>,
   payload: object,

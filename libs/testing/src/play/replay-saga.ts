@@ -19,8 +19,8 @@ interface Exported {
 }
 
 /**
- * Replays a saga function against the output of `assent history <gid>`, given as text or as a parsed object, and throws `SagaChangedError`
- * if the function no longer matches it. It does not execute any steps.
+ * Replays a saga function against the recorded history of a saga, without executing any steps. Throws `SagaChangedError` if the function no
+ * longer requests the recorded steps. The history is the output of `assent history <gid>`, given as text or as a parsed object.
  *
  * @example
  * ```ts
