@@ -122,12 +122,14 @@ export const variables = z.object({
     details: 'For an allowed origin that is not listed here, the key is looked up or generated as described for `ASSENT_PARTICIPANT_KEYS`.',
     shownDefault: 'none',
   }),
-  ASSENT_LEASE_MS: wholeNumber(500, 300_000).default(defaultEngineOptions.leaseMs).meta({
-    description: 'Time without a successful write to the database after which a node is declared dead, in milliseconds.',
-    details:
-      'A node that has been unable to write to the database for the duration of the lease stops calling participants. Use the same value ' +
-      'on all nodes.',
-  }),
+  ASSENT_LEASE_MS: wholeNumber(500, 300_000)
+    .default(defaultEngineOptions.leaseMs)
+    .meta({
+      description: 'Time without a successful write to the database after which a node is declared dead, in milliseconds.',
+      details:
+        'A node that has been unable to write to the database for the duration of the lease stops calling participants. Use the same value ' +
+        'on all nodes.',
+    }),
   ASSENT_MAX_IN_MEMORY: wholeNumber(100, 1_000_000)
     .default(defaultEngineOptions.maxInMemory)
     .meta({ description: 'Maximum number of transactions in memory. Further ones are rejected with 429 `overloaded`.' }),

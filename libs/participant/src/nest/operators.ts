@@ -30,7 +30,7 @@ import {
 } from '../operators/index.js';
 
 /**
- * Protects a service's admin endpoints (operator routes). A request must carry the `operatorKey` as a bearer token. If no key is
+ * Protects a service's admin endpoints. A request must carry the `operatorKey` as a bearer token. If no key is
  * configured, the guard admits only requests from the same machine, and only in development mode. The module of the controller must provide
  * `OperatorKey`.
  *
