@@ -187,7 +187,7 @@ export interface DeliverOptions {
 }
 
 /**
- * Builds a transactional message, which the coordinator delivers to each of its receivers.
+ * Builds a reliable message, which the coordinator delivers to each of its receivers.
  *
  * @example
  * ```ts

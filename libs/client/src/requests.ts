@@ -38,7 +38,7 @@ export interface BeginRequest {
   readonly driver?: 'coordinator' | 'initiator';
   /** For sagas only. If true, the coordinator stores the saga's progress durably before it calls each step. */
   readonly stepwise?: boolean;
-  /** For transactional messages only. How long to delay the delivery, in milliseconds. */
+  /** For reliable messages only. How long to delay the delivery, in milliseconds. */
   readonly delayMs?: number;
   /** Overrides the policy's deadline, in milliseconds from the start of the transaction. */
   readonly deadlineMs?: number;

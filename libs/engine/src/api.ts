@@ -68,8 +68,8 @@ export interface AbortRequest {
   readonly code: string;
   readonly message: string;
   /**
-   * Skips the check-back of a two-phase message. `true` asserts that the initiator did not commit and never will. `if-workflow` skips it
-   * only if the transaction is a dtm workflow.
+   * Skips the check-back of a transactional message. `true` asserts that the initiator did not commit and never will. `if-workflow` skips
+   * it only if the transaction is a dtm workflow.
    */
   readonly answersCheck?: true | 'if-workflow';
   readonly options?: LateOptions | undefined;

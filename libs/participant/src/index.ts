@@ -157,10 +157,10 @@ export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxU
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete asynchronous operations, or to call `vouch`, which ties a transactional (two-phase) message to your local transaction.
+ * complete asynchronous operations, or to call `vouch`, which ties a transactional message to your local transaction.
  *
  * @example
- * // Deliver the two-phase message `gid` only if this local transaction commits.
+ * // Deliver the transactional message `gid` only if this local transaction commits.
  * await barrier.vouch(manager, gid);
  */
 export const Barrier: {

@@ -72,7 +72,7 @@ function checkBranches(definition: Definition, graph: Graph, problems: Definitio
   });
 }
 
-/** A two-phase message needs an endpoint at which its initiator can be asked whether it committed. Other transactions must not have one. */
+/** A transactional message needs an endpoint for asking its initiator whether it committed. Other transactions must not have one. */
 function checkCheckBack(definition: Definition, problems: DefinitionProblem[]): void {
   const { checkBack, driver, pattern } = definition;
   if (patternOf({ definition }).askOp === null || driver === 'coordinator') {

@@ -33,8 +33,8 @@ export type ProtocolEvent =
   | { readonly kind: 'woke'; readonly atMs: EpochMs; readonly uptime?: Uptime | undefined }
   /**
    * The initiator or an operator requests an abort, with `code` and `message` as the reason. `answersCheck` skips the check-back of a
-   * two-phase message, because the initiator certainly has not committed and never will. With `if-workflow`, only the check-back of a dtm
-   * workflow is skipped, because it would run the workflow's remaining steps and commit it.
+   * transactional message, because the initiator certainly has not committed and never will. With `if-workflow`, only the check-back of a
+   * dtm workflow is skipped, because it would run the workflow's remaining steps and commit it.
    */
   | {
       readonly kind: 'abortRequested';

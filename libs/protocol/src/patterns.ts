@@ -7,7 +7,7 @@ import type { Definition } from './model/definition.js';
 export type PatternName = 'saga' | 'tcc' | 'xa' | 'message';
 
 /**
- * All ops of a branch, plus the two that call the initiator: `check` for a two-phase message and `next` for a saga as code. Only inline
+ * All ops of a branch, plus the two that call the initiator: `check` for a transactional message and `next` for a saga as code. Only inline
  * steps use `run` and `undo`, so that an initiator cannot pass a forged history to a saga function as the payload of an ordinary step.
  */
 export type Op =
@@ -102,8 +102,8 @@ export const patterns: Readonly<Record<PatternName, Pattern>> = {
   },
   /**
    * The coordinator delivers a message to every branch, retrying until all have accepted it. A message that the coordinator drives is
-   * committed as soon as it is accepted. A two-phase message, which its initiator drives, is delivered if and only if the initiator's local
-   * transaction has committed. If the submit is lost, the coordinator asks the initiator at the deadline (`check`).
+   * committed as soon as it is accepted. A transactional message, which its initiator drives, is delivered if and only if the initiator's
+   * local transaction has committed. If the submit is lost, the coordinator asks the initiator at the deadline (`check`).
    */
   message: {
     forwardOp: null,

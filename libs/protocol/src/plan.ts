@@ -248,8 +248,8 @@ function addEnd(tx: Transaction, index: number, outstanding: OutstandingCall[]):
 }
 
 /**
- * Adds the call to the initiator: the check-back of a two-phase message, or the call that asks a saga function for its next steps. A saga
- * function is called only when the steps, sleeps or waits that it is waiting for have finished.
+ * Adds the call to the initiator: the check-back of a transactional message, or the call that asks a saga function for its next steps. A
+ * saga function is called only when the steps, sleeps or waits that it is waiting for have finished.
  */
 function addCheck(tx: Transaction, outstanding: OutstandingCall[]): void {
   const opState = askStateOf(tx);

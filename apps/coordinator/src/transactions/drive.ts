@@ -97,7 +97,7 @@ export class DriveController {
     summary: 'Commits an initiator-driven transaction',
     notes:
       'This is the commit request for a transaction that was started with `"driver": "initiator"`. Send it when the try or prepare of ' +
-      'every branch has succeeded or, for a [two-phase message](protocols.md#two-phase-message) (a transactional message), when your ' +
+      'every branch has succeeded or, for a [transactional message](protocols.md#transactional-message), when your ' +
       'local transaction has committed.',
     example: `curl -s localhost:4100/v1/transactions/transfer-5/submit -H 'content-type: application/json' \\
   -d '{ "branches": ["inventory.reserve"], "wait": "final" }'`,
@@ -132,8 +132,8 @@ export class DriveController {
     name: 'abort',
     summary: 'Aborts a transaction',
     notes:
-      'This request does not directly abort a [two-phase message](protocols.md#two-phase-message) that is still undecided, because the ' +
-      "delivery of such a transactional message depends on the sender's local transaction. Instead, the coordinator asks the sending " +
+      'This request does not directly abort a [transactional message](protocols.md#transactional-message) that is still undecided, ' +
+      "because its delivery depends on the sender's local transaction. Instead, the coordinator asks the sending " +
       'service whether that transaction has committed. The message is delivered if it has, and aborted if the local transaction can no ' +
       'longer commit.',
     example: `curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{

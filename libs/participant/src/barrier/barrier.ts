@@ -51,10 +51,10 @@ const MAX_LATE_SUCCESSES = 1_000;
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete asynchronous operations, or to call `vouch`, which ties a transactional (two-phase) message to your local transaction.
+ * complete asynchronous operations, or to call `vouch`, which ties a transactional message to your local transaction.
  *
  * @example
- * // Deliver the two-phase message `gid` only if this local transaction commits.
+ * // Deliver the transactional message `gid` only if this local transaction commits.
  * await barrier.vouch(manager, gid);
  */
 export class Barrier<Tx = unknown> {
@@ -152,12 +152,12 @@ export class Barrier<Tx = unknown> {
   }
 
   /**
-   * Ties the two-phase (transactional) message `gid` to the local transaction `tx`, so that it is delivered if and only if `tx` commits. It
+   * Ties the transactional message `gid` to the local transaction `tx`, so that it is delivered if and only if `tx` commits. It
    * writes a deduplication record through `tx`, which the coordinator's status query (docs/design.md#check-back) later looks for. Throws
    * `BusinessRejection` if an earlier status query has already aborted the message; `tx` must then roll back.
    *
    * @example
-   * // Deliver the two-phase message `gid` only if this local transaction commits.
+   * // Deliver the transactional message `gid` only if this local transaction commits.
    * await barrier.vouch(manager, gid);
    */
   async vouch(tx: Tx, gid: string): Promise<void> {

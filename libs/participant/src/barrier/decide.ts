@@ -25,9 +25,9 @@ export function refusal(code: BarrierCode): Refused {
 }
 
 /**
- * Returns the response to a forward op whose row may have been purged. For the status query (check-back) of a two-phase message it throws
- * instead, so that the coordinator leaves the message to an operator: a purged row does not mean that the initiator's local transaction was
- * rolled back.
+ * Returns the response to a forward op whose row may have been purged. For the status query (check-back) of a transactional message it
+ * throws instead, so that the coordinator leaves the message to an operator: a purged row does not mean that the initiator's local
+ * transaction was rolled back.
  */
 export function expiredForward({ gid, op }: BarrierCall): BarrierAnswer {
   if (op === CHECK) throw new Error(`Message ${gid} is older than the retention time of the barrier`);

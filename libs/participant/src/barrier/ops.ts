@@ -13,9 +13,9 @@ type OpRole =
 /** The forward op of XA: the database prepares its local transaction, barrier row included, and commits it later (docs/design.md#xa). */
 export const PREPARE = 'prepare';
 
-/** Asks the initiator of a two-phase message whether its local transaction has committed (docs/design.md#check-back). */
+/** Asks the initiator of a transactional message whether its local transaction has committed (docs/design.md#check-back). */
 export const CHECK = 'check';
-/** The op name in the barrier row that `Barrier.vouch` writes for a two-phase message, and that `check` looks for. No call uses it. */
+/** The op name in the barrier row that `Barrier.vouch` writes for a transactional message, and that `check` looks for. No call uses it. */
 export const VOUCHED = 'message';
 
 const roles: ReadonlyMap<string, OpRole> = new Map<string, OpRole>([

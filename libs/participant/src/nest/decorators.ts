@@ -51,8 +51,9 @@ const methods = shared('branch-methods.v1', () => new WeakMap<object, Map<Handle
  * Declares a TCC (try, confirm, cancel) branch. The class either has `@Try`, `@Confirm` and `@Cancel` methods, or has no methods and uses
  * the `try` and `confirm` options to declare transfers between balances such as stock or money (see `move`).
  *
- * `name` is the contract name, which starts with the participant's name and a dot. A name without a dot is expanded to
- * `<participant>.<name>`, so that the same class can be deployed in several participants.
+ * `name` names the contract, the interface (payload and operations) through which transactions call this branch, such as
+ * `inventory.reserve`. It starts with the participant's name and a dot. A name without a dot is expanded to `<participant>.<name>`, so that
+ * the same class can be deployed in several participants.
  *
  * @example
  * ```ts
@@ -72,7 +73,7 @@ export function TccBranch<Schema extends StandardSchemaV1>(name: string, options
 /**
  * Declares a saga step. The class either has `@Action` and `@Compensate` methods, or has no methods and uses the `action` option to declare
  * transfers between balances such as stock or money (see `move`). Omit `@Compensate` for a pivot (a step that cannot be compensated) and
- * for a step with `compensate: 'none'`.
+ * for a step with `compensate: 'none'`. `name` names the contract, the interface through which transactions call this step.
  *
  * @example
  * ```ts
@@ -103,6 +104,8 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
 /**
  * Declares an XA branch, which is a class with a `@Prepare` method. The database keeps the written rows locked until it commits or rolls
  * back the branch. This requires MySQL 8.0.30 or later.
+ *
+ * `name` names the contract, the interface through which transactions call this branch.
  *
  * @example
  * ```ts
@@ -203,7 +206,7 @@ export const Confirm = (): MethodDecorator => assignRole('confirm');
 export const Cancel = (): MethodDecorator => assignRole('cancel');
 /**
  * Marks the method of a `@SagaStep` that performs the step. It normally handles the `action` operation, which it can reject by throwing a
- * `BusinessRejection`. When the step is the receiver of a transactional message, or runs after a saga's pivot (its point of no return), the
+ * `BusinessRejection`. When the step is the receiver of a reliable message, or runs after a saga's pivot (its point of no return), the
  * method handles the `deliver` operation instead, which it must not reject.
  *
  * @example

@@ -158,8 +158,8 @@ export function branchesOf(rows: readonly BarrierRow[]): RecordedBranch[] {
 /**
  * Derives the state of a branch from its deduplication records, which must be ordered by phase (the forward operation first). `held`
  * means that the branch holds a reservation that has been neither confirmed nor cancelled yet. The result is `null` if there are no rows,
- * or if they belong to the status query (check-back) of a two-phase message (a transactional message that is delivered only if the sender's
- * local transaction commits).
+ * or if they belong to the status query (check-back) of a transactional message (one that is delivered only if the sender's local
+ * transaction commits).
  */
 export function stateOf(rows: readonly BarrierRow[]): ParticipantState {
   const last = rows.at(-1);

@@ -69,7 +69,8 @@ export class Definitions<Tx> {
   private isClosed = false;
 
   /**
-   * Declares a TCC (try, confirm, cancel) branch. A contract name without a dot is expanded to `<participant>.<name>`.
+   * Declares a TCC (try, confirm, cancel) branch. `name` names the contract, the interface (payload and operations) through which
+   * transactions call this branch. A name without a dot is expanded to `<participant>.<name>`.
    *
    * @example
    * ```ts

@@ -71,8 +71,8 @@ export function createParticipant<Tx = never>(options: StandaloneOptions<Tx>): P
  */
 export class Participant<Tx = unknown> extends Definitions<Tx> {
   /**
-   * Deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to send a two-phase
-   * message, which is a transactional message that is delivered only if your local transaction commits.
+   * Deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to send a transactional
+   * message, which is delivered only if your local transaction commits.
    */
   readonly barrier: Barrier<Tx>;
   /**
@@ -190,7 +190,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
 
   /**
    * Runs `work` in a local transaction, and returns its value after the commit. After a deadlock, `work` runs again, so it must write only
-   * through `tx`. You can pass this `tx` to the outbox, to `move`, and to `barrier.vouch` (for a transactional message that is delivered
+   * through `tx`. You can pass this `tx` to the outbox, to `move`, and to `barrier.vouch` (for a transactional message, which is delivered
    * only if `tx` commits).
    *
    * @example

@@ -139,7 +139,7 @@ export interface Definition {
   readonly deadlineMs?: number | null;
   /** How long delivery is delayed after the commit. Only messages can be delayed, because other patterns would hold resources meanwhile. */
   readonly delayMs?: number;
-  /** Two-phase messages only. Where the coordinator asks the initiator (op `check`) whether its local transaction has committed. */
+  /** Transactional messages only. Where the coordinator asks the initiator (op `check`) whether its local transaction has committed. */
   readonly checkBack?: Endpoint;
   /** Only for a saga as code. `branches` then grows as the saga function requests steps. */
   readonly code?: Code;

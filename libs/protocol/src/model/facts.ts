@@ -32,7 +32,7 @@ export function isCode({ definition }: Pick<Transaction, 'definition'>): boolean
 
 /**
  * Returns the op and endpoint with which the coordinator calls the initiator: `next` to get the next steps from a saga function, or `check`
- * to ask whether the local transaction of a two-phase message has committed. Returns `null` for all other transactions.
+ * to ask whether the local transaction of a transactional message has committed. Returns `null` for all other transactions.
  */
 export function askOf({ definition }: Pick<Transaction, 'definition'>): { readonly op: Op; readonly endpoint: Endpoint } | null {
   if (definition.code !== undefined) return { op: 'next', endpoint: definition.code.endpoint };

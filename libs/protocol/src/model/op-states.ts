@@ -16,7 +16,7 @@ import {
 
 /**
  * Identifies one op of a transaction. Each branch, identified by `index`, has a forward op and an end op (its commit or rollback op). The
- * ops `check` (the check-back of a two-phase message) and `next` (the call to a saga function) belong to no branch.
+ * ops `check` (the check-back of a transactional message) and `next` (the call to a saga function) belong to no branch.
  */
 export type OpRef = { readonly kind: 'forward' | 'end'; readonly index: number } | { readonly kind: 'check' | 'next' };
 

@@ -194,7 +194,7 @@ export interface Transaction extends Origin {
   readonly decision: Decision | null;
   /** In the order of `definition.branches`. */
   readonly branches: readonly BranchState[];
-  /** The state of a two-phase message's check-back, or `null` if no check-back has been needed so far. */
+  /** The state of a transactional message's check-back, or `null` if no check-back has been needed so far. */
   readonly check: OpState | null;
   /** The state of the calls to the saga function, or `null` if there is no function or the saga was aborted before it finished. */
   readonly next: OpState | null;

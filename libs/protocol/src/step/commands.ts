@@ -54,8 +54,8 @@ export function submit(tx: Transaction, event: EventOf<'submitted'>): StepResult
 }
 
 /**
- * Decides to abort. For an undecided two-phase message, it starts the check-back instead, even if the initiator itself sent the abort: a
- * stalled instance may still commit its local transaction after its timeout handler has sent the abort. The check-back is skipped only if
+ * Decides to abort. For an undecided transactional message, it starts the check-back instead, even if the initiator itself sent the abort:
+ * a stalled instance may still commit its local transaction after its timeout handler has sent the abort. The check-back is skipped only if
  * the command guarantees that the initiator cannot commit (`answersCheck`).
  */
 export function abort(tx: Transaction, event: EventOf<'abortRequested'>): StepResult {

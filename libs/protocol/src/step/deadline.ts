@@ -66,7 +66,7 @@ function openInCode(tx: Transaction): string {
   return names.length === 0 ? '' : `; it was waiting for ${names.join(', ')}`;
 }
 
-/** True for an undecided two-phase message, which may be aborted only on the basis of a check-back. */
+/** True for an undecided transactional message, which may be aborted only on the basis of a check-back. */
 export function needsCheckBack(tx: Transaction): boolean {
   return tx.status === 'active' && patternOf(tx).askOp !== null;
 }

@@ -43,7 +43,7 @@ export function resume(tx: Transaction): StepResult {
 
 /**
  * Retries the parked and waiting ops of one branch, or of all branches, immediately and with a reset attempt count. For an undecided
- * two-phase message, it triggers the check-back. With `endsDelay`, it delivers a delayed message immediately.
+ * transactional message, it triggers the check-back. With `endsDelay`, it delivers a delayed message immediately.
  */
 export function retryNow(tx: Transaction, event: EventOf<'retryRequested'>): StepResult {
   if (event.branch === null && needsCheckBack(tx)) return checkBackNow(tx);

@@ -97,7 +97,7 @@ export interface TransactionView extends CodeStatus {
   readonly finishedAtMs: EpochMs | null;
   readonly decision: DecisionView | null;
   readonly branches: readonly BranchView[];
-  /** The check-back of a two-phase message. Its `call` is `null` until the coordinator asks the initiator whether it has committed. */
+  /** The check-back of a transactional message. Its `call` is `null` until the coordinator asks the initiator whether it has committed. */
   readonly checkBack?: { readonly contract?: string; readonly call: OpView | null };
   /** The function of a saga as code. `result` is its return value, and `call` is `null` if the saga was aborted before it responded. */
   readonly code?: { readonly contract?: string; readonly call: OpView | null } & CodeRecord;

@@ -87,7 +87,7 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
       urls: { type: 'object', additionalProperties: false, required: ['check'], properties: { check: urlSchema } },
     },
     description:
-      'Only for two-phase messages (the pattern `message` with `"driver": "initiator"`): the endpoint that the coordinator calls ' +
+      'Only for transactional messages (the pattern `message` with `"driver": "initiator"`): the endpoint that the coordinator calls ' +
       '(operation `check`) to ask whether your local transaction has committed.',
   },
   wait: waitSchema,

@@ -190,7 +190,7 @@ export const redisSchemes: readonly Scheme[] = [
   },
   {
     name: 'redis-message',
-    how: 'Prepares a two-phase message, runs the Redis script, and submits the message, whose delivery updates the SQL table. The check-back looks for the order in Redis.',
+    how: 'Prepares a transactional message, runs the Redis script, and submits the message, whose delivery updates the SQL table. The check-back looks for the order in Redis.',
     breaks: ['server-killed'],
     open: openMessage,
   },

@@ -27,10 +27,10 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   retry: {
     title: 'Retry now',
     consequence:
-      'Parked and waiting operations are called immediately, and their retry limits start over. For an undecided two-phase message, the ' +
-      'coordinator asks the sender whether its local transaction has committed.',
+      'Parked and waiting operations are called immediately, and their retry limits start over. For an undecided transactional message, ' +
+      'the coordinator asks the sender whether its local transaction has committed.',
     notes:
-      '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed transactional message immediately, ' +
+      '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed reliable message immediately, ' +
       'unless the action runs as part of a bulk job.',
     undo: 'Not possible. The participant deduplicates a retried call, so it takes effect only once.',
     safety: 'harmless',
@@ -65,7 +65,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     title: 'Abort',
     consequence:
       'The transaction aborts, and every branch that may have been called is rolled back, unless it cannot be undone. ' +
-      'An undecided two-phase message is still delivered if its sender has committed its local transaction.',
+      'An undecided transactional message is still delivered if its sender has committed its local transaction.',
     notes:
       'Branches that ran in a defined order, such as the steps of a saga, are rolled back in reverse order. A workflow that a dtm client ' +
       'runs ends without compensating its finished steps.',
@@ -104,7 +104,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       'The outcome `failed` declares that the operation did not take effect and never will. ' +
       'If a commit or rollback operation is resolved as `failed`, the transaction ends with a heuristic outcome (`mixed`), ' +
       'which means that its branches have different outcomes. ' +
-      'To cancel a delayed transactional message, resolve its delivery as `failed`. ' +
+      'To cancel a delayed reliable message, resolve its delivery as `failed`. ' +
       'If you resolve a `try` as `succeeded`, the participant has nothing to confirm, so you must resolve the `confirm` too.',
     undo: 'Not possible: the participant never runs the operation again.',
     safety: 'final',

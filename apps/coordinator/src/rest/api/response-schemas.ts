@@ -106,7 +106,7 @@ const decision = {
       ...orNull(time),
       description: 'Time of the decision. `null` if the decision was made by an older coordinator version that did not store the time.',
     },
-    notBefore: { ...time, description: 'Only for a transactional message with `delayMs`: the earliest time of its delivery.' },
+    notBefore: { ...time, description: 'Only for a reliable message with `delayMs`: the earliest time of its delivery.' },
     reason: {
       ...refusalSchema,
       description:
@@ -193,16 +193,16 @@ export const transactionSchema = {
       deadlineAt: {
         ...orNull(time),
         description:
-          'Time at which the transaction aborts if it is still undecided. A two-phase message does not abort at this time; instead, the ' +
-          'coordinator asks the service that started it whether its local transaction has committed.',
+          'Time at which the transaction aborts if it is still undecided. A transactional message does not abort at this time; instead, ' +
+          'the coordinator asks the service that started it whether its local transaction has committed.',
       },
       finishedAt: { ...orNull(time), description: 'When the last branch of the transaction finished.' },
       decision: { ...orNull(decision), description: 'The decision to commit or abort. `null` while the transaction is undecided.' },
       checkBack: {
         ...partialObject(['contract'], { contract: text, call: orNull(op) }),
         description:
-          'Only for two-phase messages: the status query with which the coordinator asks the service that started the message whether ' +
-          'its local transaction has committed. `call` is `null` if the coordinator has not asked.',
+          'Only for transactional messages: the status query with which the coordinator asks the service that started the message ' +
+          'whether its local transaction has committed. `call` is `null` if the coordinator has not asked.',
       },
       code: {
         ...partialObject(['contract', 'journal', 'notes', 'signals', 'parent'], {
