@@ -181,7 +181,7 @@ export const serviceErrors = {
     status: 503,
     title: 'Not available while an older coordinator is running',
     help:
-      'Retry after `Retry-After` seconds. XA transactions, transactional messages and sagas as code are accepted once every coordinator ' +
+      'Retry after `Retry-After` seconds. XA transactions, reliable messages and sagas as code are accepted once every coordinator ' +
       'node has been upgraded.',
   },
 } as const satisfies Record<string, ErrorEntry>;
