@@ -313,7 +313,7 @@ export type Decision = {
   readonly kind: 'commit' | 'abort';
   /** Time of the decision. `null` if the decision was made by an older coordinator version that did not store the time. */
   readonly at: string | null;
-  /** Only for a transactional message with `delayMs`: the earliest time of its delivery. */
+  /** Only for a reliable message with `delayMs`: the earliest time of its delivery. */
   readonly notBefore?: string;
   /** Why the transaction aborted. `branch` names the branch that was rejected. If the function of a saga as code caused the abort, `branch` is `_initiator`, and `step` names the step whose rejection the function did not catch. */
   readonly reason?: Refusal;
@@ -919,13 +919,13 @@ export type SignalledTransaction = {
   /** An operator has paused the transaction, so the coordinator sends no calls for it. */
   readonly paused?: boolean;
   readonly createdAt?: string;
-  /** Time at which the transaction aborts if it is still undecided. A two-phase message does not abort at this time; instead, the coordinator asks the service that started it whether its local transaction has committed. */
+  /** Time at which the transaction aborts if it is still undecided. A transactional message does not abort at this time; instead, the coordinator asks the service that started it whether its local transaction has committed. */
   readonly deadlineAt?: string | null;
   /** When the last branch of the transaction finished. */
   readonly finishedAt?: string | null;
   /** The decision to commit or abort. `null` while the transaction is undecided. */
   readonly decision?: Decision | null;
-  /** Only for two-phase messages: the status query with which the coordinator asks the service that started the message whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
+  /** Only for transactional messages: the status query with which the coordinator asks the service that started the message whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
   readonly checkBack?: {
     readonly contract?: string;
     readonly call: Call | null;
@@ -1073,13 +1073,13 @@ export type Transaction = {
   /** An operator has paused the transaction, so the coordinator sends no calls for it. */
   readonly paused: boolean;
   readonly createdAt: string;
-  /** Time at which the transaction aborts if it is still undecided. A two-phase message does not abort at this time; instead, the coordinator asks the service that started it whether its local transaction has committed. */
+  /** Time at which the transaction aborts if it is still undecided. A transactional message does not abort at this time; instead, the coordinator asks the service that started it whether its local transaction has committed. */
   readonly deadlineAt?: string | null;
   /** When the last branch of the transaction finished. */
   readonly finishedAt?: string | null;
   /** The decision to commit or abort. `null` while the transaction is undecided. */
   readonly decision: Decision | null;
-  /** Only for two-phase messages: the status query with which the coordinator asks the service that started the message whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
+  /** Only for transactional messages: the status query with which the coordinator asks the service that started the message whether its local transaction has committed. `call` is `null` if the coordinator has not asked. */
   readonly checkBack?: {
     readonly contract?: string;
     readonly call: Call | null;
