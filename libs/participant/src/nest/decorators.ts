@@ -135,8 +135,8 @@ const sagas = shared('saga-declarations.v1', () => new WeakMap<object, SagaDecla
 
 /**
  * Declares a method as a saga function (docs/code-sagas.md). The method receives the payload and a `SagaContext`, and runs the steps with
- * `saga.step`. It is replayed from the start after each step, so it must be deterministic and must leave all writes to its steps. Read data
- * that can change inside `saga.value`, which records the result for later replays.
+ * `saga.step`. It is replayed from the start after each step, so it must be deterministic and must leave all writes to its steps. Read
+ * changeable data through `saga.value`, which records the result for later replays.
  *
  * @example
  * ```ts
