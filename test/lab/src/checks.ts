@@ -116,13 +116,16 @@ const slowly: Gap = async () => {
 
 /** Proxies hang up instead of delivering some answers. */
 async function loseAnswers(trial: Trial): Promise<Sale> {
-  // An unsafe scheme must lose the answer of some COMMIT.
-  const units = trial.scheme.breaks.includes('lost-answer') ? 200 : some(trial, 200);
+  // An unsafe scheme must lose the response to some write. Its orders are sent one at a time, because Redis combines the responses to
+  // concurrent ones into so few packets that the proxy might drop none of them.
+  const isUnsafe = trial.scheme.breaks.includes('lost-answer');
+  const units = isUnsafe ? 200 : some(trial, 200);
   const sale = await open(trial, { cup: units });
   const lossy = await startLossy(trial.servers);
   const stock = await trial.scheme.open(lossy.servers);
   lossy.begin();
-  await atOnce(Array.from({ length: Math.ceil(units * 1.5) }), () => sale.send(sale.draft({ cup: 1 }), undefined, stock));
+  const send = () => sale.send(sale.draft({ cup: 1 }), undefined, stock);
+  await atOnce(Array.from({ length: Math.ceil(units * 1.5) }), send, isUnsafe ? 1 : undefined);
   lossy.end();
   await stock.close();
   await lossy.close();
