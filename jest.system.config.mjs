@@ -1,9 +1,9 @@
-/** `npm run test:system`: the suites of whole installations, and long explorations. */
+/** `npm run test:system`: the suites of complete installations, and other long suites. */
 import base from './jest.config.mjs';
+import { systemSuites } from './test/system-suites.mjs';
 
 export default {
   ...base,
-  roots: ['<rootDir>/test'],
-  testRegex: '/test/(bench|clients|console|deploy|e2e|faults|model|outside|sim|tooling)/.*\\.spec\\.ts$',
+  testRegex: systemSuites,
   testPathIgnorePatterns: ['/node_modules/'],
 };

@@ -1,0 +1,2 @@
+export const longSuites: readonly string[];
+export const systemSuites: readonly string[];
