@@ -12,7 +12,7 @@ import { Coordinator } from './coordinator.js';
 const NO_PRETENURING = '--no-allocation-site-pretenuring';
 /**
  * Maximum growth of the old generation since the last full collection, in percent. V8 allows up to 300, so a node that needs 200 MB takes
- * 370 MB under load; with this flag it stays within 10 MB of its minimum, without more CPU time (`npm run bench -- --scenario memory`).
+ * 370 MB under load; with this flag it stays below 300 MB, without more CPU time (`npm run bench -- --scenario memory`).
  */
 const OLD_GENERATION_GROWTH = '--heap-growing-percent=50';
 

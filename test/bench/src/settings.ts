@@ -43,7 +43,8 @@ export const fullSettings: Settings = {
   asleep: 100_000,
   waiting: 10_000,
   dueBatch: 5_000,
-  memoryTransactions: 150_000,
+  // The first full garbage collection under load comes only after about 200,000 transactions.
+  memoryTransactions: 600_000,
   orphans: 2_000,
 };
 

@@ -56,7 +56,7 @@ const run = {
 
 describe('the rows of the page', () => {
   const checkouts = Object.fromEntries(
-    ['direct', 'saga', 'tcc', 'xa', 'message'].flatMap((pattern) =>
+    ['saga', 'tcc', 'xa', 'message'].flatMap((pattern) =>
       [1, 50].flatMap((goods) =>
         ['orders_per_s', 'p50_ms', 'p99_ms'].map((part) => [`checkout-by-pattern.${goods}.16.${pattern}.${part}`, 1_234.4]),
       ),

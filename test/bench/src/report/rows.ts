@@ -25,10 +25,10 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
     [...transactions('TCC on MariaDB, 64 in flight', 'tcc', shown).slice(0, -1), ''],
     [...transactions('saga over NATS, 64 in flight', 'nats', shown).slice(0, -1), ''],
     ['seconds until another node has taken over all transactions of a killed one', shown('takeover.killed_s', 2)],
-    ['peak memory, MB', shown('memory.most_mb')],
     ['transactions per second after an outage of the participants', shown('drain.tx_per_s')],
     ['time of a transaction in a database full of finished ones, against an empty one', shown('growth.time_ratio', 2)],
   ],
+  memory: (shown) => [['peak memory, MB', shown('memory.most_mb')]],
   'sagas as code': (shown) => [['throughput of sagas as code, against sagas with listed steps', shown('code.ratio', 2)]],
   'signals and large sagas': (shown) => [
     ['time until a signal wakes its saga, p99, ms', shown('workflows.signal_p99_ms', 1)],
@@ -48,7 +48,7 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
     ['memory of the process after 3,000 sagas, MB', shown('embedded.added_under_load_mb')],
   ],
   checkouts: (shown) =>
-    Object.entries({ direct: 'direct calls', saga: 'saga', tcc: 'TCC', xa: 'XA', message: 'message' }).map(([pattern, title]) => [
+    Object.entries({ saga: 'saga', tcc: 'TCC', xa: 'XA', message: 'message' }).map(([pattern, title]) => [
       title,
       ...[50, 1].flatMap((goods) =>
         ['orders_per_s', 'p50_ms', 'p99_ms'].map((part, column) =>
