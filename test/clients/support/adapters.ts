@@ -97,7 +97,7 @@ export const adapters: readonly Stack[] = [
   }),
 ];
 
-/** `npm test` runs their conformance tests, because they need no further packages. */
+/** Their conformance tests are part of the library's own suites, because they need no further packages. */
 export const drivers: readonly Stack[] = [
   stack({
     name: 'pg',

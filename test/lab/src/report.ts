@@ -24,7 +24,7 @@ const columns = {
 export function speedSection(speeds: readonly Speed[], origin: string): string {
   return `${HEADING}
 Each scheme runs 64 concurrent orders without faults. Retries and deadlocks are counted per 1,000 orders, and CPU time is per order.
-The figures for `inventory` and `inventory-handlers` include the whole service, with HTTP and the deduplication table.
+The figures for \`inventory\` and \`inventory-handlers\` include the whole service, with HTTP and the deduplication table.
 The other schemes run only their database statements.
 
 ![Orders per second for each scheme, for one SKU, 1,000 SKUs and a SKU that is sold out](${PLOT})

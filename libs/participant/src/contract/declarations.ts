@@ -79,7 +79,7 @@ export function requireSchema(type: string, contract: string, payload: unknown):
 }
 
 /**
- * The operations that a branch can receive. `deliver` is sent to the receiver of a reliable message, and to a saga step after the
+ * The operations that a branch can receive. `deliver` is sent to the receiver of a message, and to a saga step after the
  * pivot (the saga's point of no return). `commit` and `rollback` belong to XA, and need no handler.
  */
 export type BranchOp = 'try' | 'confirm' | 'cancel' | 'action' | 'deliver' | 'compensate' | 'prepare' | 'commit' | 'rollback';
