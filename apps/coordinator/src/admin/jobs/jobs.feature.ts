@@ -72,6 +72,20 @@ const jobRunning: ErrorDefinition = {
   help: 'Stop it first, or wait until it has finished.',
 };
 
+const createJobNotes =
+  'A job is a bulk operation that runs in the background. If you previewed the job with a dry run, it runs on exactly the ' +
+  'transactions that the dry run counted. The job uses the dry run that `selection` identifies, or else the latest dry run of the ' +
+  'same request in the last ten minutes. Without a dry run, the job first collects the matching transactions. If more than 100,000 ' +
+  'match, it stops without changing any.\n\n' +
+  'As a canary, the job first runs the action on five transactions, one after the other. If the action fails on one of them, the job ' +
+  'stops with the code `canary_failed`; otherwise it continues with the rest. If the coordinator node that runs the job fails, ' +
+  'another node continues it, and each transaction is still processed once.\n\n' +
+  'A running job stops if the API key or token that created it is no longer valid (`owner_gone`), or if its action now requires a ' +
+  "second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
+  'Only the coordinator node that owns a transaction can run an action on it. If the job runs on a different node, it queues the ' +
+  'action in the database for the owning node to run, and lists the transaction with the state `recorded` in the meantime. The job ' +
+  'waits up to 30 seconds for the results of such actions.';
+
 @Controller()
 class JobsController {
   constructor(
@@ -89,19 +103,7 @@ class JobsController {
     access: openTo.operators,
     body: jobSchema,
     headers: { 'Idempotency-Key': preconditionHeaders['Idempotency-Key'] },
-    notes:
-      'A job is a bulk operation that runs in the background. If you previewed the job with a dry run, it runs on exactly the ' +
-      'transactions that the dry run counted. The job uses the dry run that `selection` identifies, or else the latest dry run of the ' +
-      'same request in the last ten minutes. Without a dry run, the job first collects the matching transactions. If more than 100,000 ' +
-      'match, it stops without changing any.\n\n' +
-      'As a canary, the job first runs the action on five transactions, one after the other. If the action fails on one of them, the job ' +
-      'stops with the code `canary_failed`; otherwise it continues with the rest. If the coordinator node that runs the job fails, ' +
-      'another node continues it, and each transaction is still processed once.\n\n' +
-      'A running job stops if the API key or token that created it is no longer valid (`owner_gone`), or if its action now requires a ' +
-      "second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
-      'Only the coordinator node that owns a transaction can run an action on it. If the job runs on a different node, it queues the ' +
-      'action in the database for the owning node to run, and lists the transaction with the state `recorded` in the meantime. The job ' +
-      'waits up to 30 seconds for the results of such actions.',
+    notes: createJobNotes,
     answers: [
       { status: 201, meaning: 'Created. The job starts within one second.', schema: jobResponse },
       {
