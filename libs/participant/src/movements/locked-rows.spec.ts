@@ -18,6 +18,7 @@ describeOnEachServerOfParticipants('a locked row', (open) => {
     await shop.close();
   });
   beforeEach(async () => {
+    await until('no row is tracked', () => shop.movements.locked.size + second.movements.locked.size === 0);
     await shop.dataSource.manager.clear(StockItem);
     const skus = ['tea', 'cup', 'pot', 'mug'];
     await shop.dataSource.manager.insert(
@@ -32,11 +33,14 @@ describeOnEachServerOfParticipants('a locked row', (open) => {
   it('delays only the calls for it', async () => {
     let isOver = false;
     const instances = [shop, second];
-    const others = callers(
-      8,
-      () => isOver,
-      (caller) => (instances[caller % 2] as TeaShop).order('action', newGid(), ['pot', 1], ['tea', 1]),
-    );
+    // If the database stalls for as long as the lock wait timeout, any call may get 425. So count the successes since the last such call.
+    const successes = [0, 0];
+    const order = async (caller: number) => {
+      const response = await instances[caller % 2].order('action', newGid(), ['pot', 1], ['tea', 1]);
+      successes[caller % 2] = response.status === 204 ? successes[caller % 2] + 1 : 0;
+      return response;
+    };
+    const others = callers(8, () => isOver, order);
     await whileLocked('cup', async () => {
       const locked = () => shop.order('try', newGid(), ['cup', 1], ['mug', 1]);
       expect((await Promise.all([locked(), locked(), locked()])).map(({ status }) => status)).toEqual([425, 425, 425]);
@@ -48,12 +52,16 @@ describeOnEachServerOfParticipants('a locked row', (open) => {
       const hold = () =>
         shop.call({ gid: newGid(), contract: 'shop.hold', op: 'action', payload: { lines: [{ sku: 'cup', quantity: 1 }] } });
       await until('handlers need not wait for the lock', async () => (await hold()).status === 425);
+      successes.fill(0);
+      await until('both instances serve the other rows', () => Math.min(...successes) >= 100);
     }).finally(() => {
       isOver = true;
     });
-    expect(Object.keys(await others)).toEqual(['204']);
+    const { 204: sold, 425: _busy, ...failed } = await others;
+    expect(failed).toEqual({});
+    expect((await shop.stock('tea'))[2]).toBe(sold);
     await until('the row is free', async () => (await shop.order('try', newGid(), ['cup', 1])).status === 204);
-    expect(shop.movements.locked.size).toBe(0);
+    await until('no row is tracked', () => shop.movements.locked.size === 0);
   });
 
   it('does not keep branches from ending that have moved nothing', async () => {

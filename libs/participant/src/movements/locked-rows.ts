@@ -33,8 +33,9 @@ interface Suspect {
 export class LockedRows {
   /** The rows that were locked by another transaction when a group needed them. Hot rows are released again within milliseconds. */
   private readonly rows = new Map<string, Suspect>();
-  private readonly lanes: Promise<void>[] = Array.from({ length: MAX_PROBES }, () => Promise.resolve());
-  private probes = 0;
+  /** The probes that are waiting for one of the running probes to end, at most one per tracked row. */
+  private readonly queued: (() => void)[] = [];
+  private running = 0;
   /** Runs a probe outside any async context, because it belongs to no request or local transaction. */
   private readonly outside = AsyncLocalStorage.snapshot();
 
@@ -58,11 +59,12 @@ export class LockedRows {
     return this.suspectsIn(changes).length > 0;
   }
 
-  /** Like `suspects`, but first waits to find out whether the locks are long-lived. */
+  /** Like `suspects`, but first waits to find out whether the locks are long-lived. New locks found during that wait do not count. */
   async blocksForLong(changes: Changes): Promise<boolean> {
-    const open = this.suspectsIn(changes).filter(({ isLocked }) => !isLocked);
+    const suspects = this.suspectsIn(changes);
+    const open = suspects.filter(({ isLocked }) => !isLocked);
     if (open.length > 0) await Promise.race([Promise.all(open.map(({ judged }) => judged)), delay(JUDGED_MS, undefined, { ref: false })]);
-    return this.suspects(changes);
+    return this.suspectsIn(changes).some((suspect) => suspect.isLocked || suspects.includes(suspect));
   }
 
   /** After a lock wait timeout, looks for the call's locked rows. It runs in the background, because the call's transaction has ended. */
@@ -111,16 +113,15 @@ export class LockedRows {
   }
 
   /** Probes a row until its lock is free, then stops tracking it. Probes wait for the lock, as other instances keep relocking hot rows. */
-  private probe(id: string, suspect: Suspect): Promise<void> {
-    const lane = this.probes % MAX_PROBES;
-    this.probes += 1;
-    const probed = (this.lanes[lane] as Promise<void>).then(async () => {
-      suspect.isLocked = !(await this.isFree(suspect));
-      if (suspect.isLocked) setTimeout(() => void this.probe(id, suspect), PROBE_MS).unref();
-      else this.rows.delete(id);
-    });
-    this.lanes[lane] = probed;
-    return probed;
+  private async probe(id: string, suspect: Suspect): Promise<void> {
+    if (this.running < MAX_PROBES) this.running += 1;
+    else await new Promise<void>((start) => this.queued.push(start));
+    suspect.isLocked = !(await this.isFree(suspect));
+    if (suspect.isLocked) setTimeout(() => void this.probe(id, suspect), PROBE_MS).unref();
+    else this.rows.delete(id);
+    const next = this.queued.shift();
+    if (next === undefined) this.running -= 1;
+    else next();
   }
 
   /** True unless waiting for the row's lock times out. If the database is unavailable, the calls will discover that themselves. */
