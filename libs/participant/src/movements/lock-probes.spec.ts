@@ -1,9 +1,13 @@
 /** How probes tell brief locks from lasting ones, with a fake database. `locked-rows.spec.ts` has real locks. */
 import { Latch, until } from '../../test/support/latch.js';
+import type { Transactions } from '../local/index.js';
+import type { ChangingCall, RowTotal } from './changes.js';
 import { LockedRows } from './locked-rows.js';
+import type { Table } from './table.js';
+import type { TableStatements } from './table-statements.js';
 
-const table = { name: 'stock' };
-const callFor = (...skus: string[]) => ({
+const table = { name: 'stock' } as Table;
+const callFor = (...skus: string[]): ChangingCall => ({
   changes: new Map([[table, new Map(skus.map((sku) => [sku, { key: [sku], by: new Map() }]))]]),
   isForward: true,
 });
@@ -17,16 +21,17 @@ describe('the probes of locked rows', () => {
     locks = new Map();
     probed = [];
     const sql = {
-      readAll: async (_statements, _table, totals, mode) =>
+      readAll: async (_statements: unknown, _table: Table, totals: RowTotal[], mode: string) =>
         new Set(totals.map(({ id }) => id).filter((id) => mode !== 'skip' || !locks.has(id))),
-      async read(_statements, _table, { id }) {
+      async read(_statements: unknown, _table: Table, { id }: RowTotal) {
         probed.push(id);
         await locks.get(id)?.opened;
       },
     };
-    const inTransaction = async (work) => (await work({})).value;
+    const inTransaction = async (work: (transaction: object) => Promise<{ value: unknown }>) => (await work({})).value;
     const dialect = { name: 'mysql', limited: () => ({}), kindOf: () => 'other' };
-    rows = new LockedRows({ dialect, within: () => ({ inTransaction }) }, () => sql);
+    const transactions = { dialect, within: () => ({ inTransaction }) } as unknown as Transactions;
+    rows = new LockedRows(transactions, () => sql as unknown as TableStatements);
   });
 
   async function lock(sku: string): Promise<void> {
@@ -35,7 +40,7 @@ describe('the probes of locked rows', () => {
   }
 
   function release(sku: string): void {
-    locks.get(sku).open();
+    locks.get(sku)?.open();
     locks.delete(sku);
   }
 

@@ -36,8 +36,8 @@ describeOnEachServerOfParticipants('a locked row', (open) => {
     // If the database stalls for as long as the lock wait timeout, any call may get 425. So count the successes since the last such call.
     const successes = [0, 0];
     const order = async (caller: number) => {
-      const response = await instances[caller % 2].order('action', newGid(), ['pot', 1], ['tea', 1]);
-      successes[caller % 2] = response.status === 204 ? successes[caller % 2] + 1 : 0;
+      const response = await (instances[caller % 2] as TeaShop).order('action', newGid(), ['pot', 1], ['tea', 1]);
+      successes[caller % 2] = response.status === 204 ? (successes[caller % 2] ?? 0) + 1 : 0;
       return response;
     };
     const others = callers(8, () => isOver, order);
