@@ -29,7 +29,7 @@ interface NestModule {
   readonly module: new (client: AssentClient) => object;
 }
 
-/** @deprecated Import it from `assent/client/nest`. */
+/** @deprecated Import this Nest module from `assent/client/nest` instead. */
 export class AssentModule {
   static forRoot(options: AssentClientOptions): NestModule & { readonly imports: Promise<NestModule>[] } {
     return AssentModule.forRootAsync({ useFactory: () => options });

@@ -4,8 +4,8 @@ import { AssentUnavailableError } from './errors.js';
 import { pathOf, type Waiting } from './requests.js';
 
 /**
- * Identifies a saga without its gid, by three values: the name in its `@Saga` decorator, its business key, and the principal (authenticated
- * caller) that started it. If several sagas match, the newest one receives the signal.
+ * Identifies the saga to which a signal is sent, by three values instead of its gid: the name in its `@Saga` decorator, its business key,
+ * and the principal (authenticated caller) that started it. If several sagas match, the newest one receives the signal.
  */
 export interface SignalTarget<Name extends string = string> {
   /** The name that the saga function has in `@Saga`. */
@@ -20,7 +20,7 @@ export interface SignalOptions extends Waiting {
   readonly id?: string;
 }
 
-/** Confirms that a signal is stored. It does not mean that the saga function has received it. */
+/** Confirms that a signal (a message to a running saga) is stored. It does not mean that the saga function has received it. */
 export interface SignalReceipt {
   readonly gid: string;
   readonly status: Status;

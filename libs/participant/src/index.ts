@@ -147,8 +147,8 @@ export { XaMetrics } from './typeorm/xa/in-doubt-resolver.js';
 export { XaBarrier, type XaDatabase } from './typeorm/xa/xa-barrier.js';
 
 /**
- * The migrations that create the deduplication table. Add them to the `migrations` of the data source that holds the
- * participant's business tables. If a migration is interrupted, it resumes the next time that it runs.
+ * The migrations that create the deduplication table, in which a participant records the coordinator's calls. Add them to the `migrations`
+ * of the data source that holds the participant's business tables. If a migration is interrupted, it resumes the next time that it runs.
  */
 export const participantMigrations = resumable([CreateBranchBarrier1764000000000, AddBarrierKeptAt1766100000000]);
 
@@ -157,7 +157,8 @@ export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxU
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete asynchronous operations, or to call `vouch`, which ties a transactional message to your local transaction.
+ * complete asynchronous operations, or to call `vouch`, which ensures that a prepared (transactional) message is delivered only if your
+ * local transaction commits.
  *
  * @example
  * // Deliver the transactional message `gid` only if this local transaction commits.

@@ -38,7 +38,10 @@ interface PendingRequest {
   reject(error: Error): void;
 }
 
-/** A coordinator in a worker thread of this process. `startCoordinator` and the option `coordinator: { database }` create one. */
+/**
+ * A coordinator in a worker thread of this process. To create one, call `startCoordinator`, or give a participant the option
+ * `coordinator: { database }`.
+ */
 export class EmbeddedCoordinator implements LocalCoordinator {
   private readonly instance = randomBytes(3).toString('hex');
   private readonly pending = new Map<number, PendingRequest>();
@@ -213,7 +216,10 @@ function problem(status: number, code: string): LocalResponse {
   return { status, headers: { 'content-type': 'application/problem+json' }, body: JSON.stringify({ code }) };
 }
 
-/** The options of `startCoordinator`. */
+/**
+ * The settings with which `startCoordinator` starts a coordinator in this process: those of `EmbeddedOptions`, such as the database URL,
+ * plus the application's name and an optional log callback.
+ */
 export interface StartCoordinatorOptions extends EmbeddedOptions {
   /** The name of the application. The coordinator identifies its requests by this name, which also prefixes its contract names. */
   readonly name: string;

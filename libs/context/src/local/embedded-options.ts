@@ -2,7 +2,7 @@
 import { checkOptions, OptionError, optionGroup, required, textLike, wholeNumberFrom } from '@assent/protocol';
 import { isLocalCoordinator } from './local-coordinator.js';
 
-/** Describes a coordinator that runs inside the application. */
+/** Configures a coordinator that runs inside the application: its database URL, and optionally a port and environment variables. */
 export interface EmbeddedOptions {
   /**
    * The coordinator's database URL, in the same format as `ASSENT_DATABASE_URL`, such as `sqlite:.assent/coordinator.sqlite`. To run

@@ -51,7 +51,8 @@ const MAX_LATE_SUCCESSES = 1_000;
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete asynchronous operations, or to call `vouch`, which ties a transactional message to your local transaction.
+ * complete asynchronous operations, or to call `vouch`, which ensures that a prepared (transactional) message is delivered only if your
+ * local transaction commits.
  *
  * @example
  * // Deliver the transactional message `gid` only if this local transaction commits.

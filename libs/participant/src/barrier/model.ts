@@ -86,7 +86,8 @@ export type WorkEnd =
 
 /**
  * The state of a branch's forward operation (such as `try` or `action`) when its commit or rollback operation runs. `pending` means that
- * the forward operation's handler called `branch.pending()` to finish asynchronously, and that its work may still be running.
+ * the forward operation's handler called `branch.pending()` to finish asynchronously, and that its work may still be running. `none` means
+ * that it has not taken effect.
  */
 export type ForwardState = 'none' | 'succeeded' | 'pending';
 

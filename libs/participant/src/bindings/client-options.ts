@@ -11,7 +11,10 @@ import type { Storage } from '../service/ports.js';
 import { findDatabaseRisks } from '../sql/index.js';
 import { checkTables } from './table-checks.js';
 
-/** The options of a participant that uses Prisma, Drizzle, Kysely or a plain driver. `Tx` is the client's transaction handle. */
+/**
+ * Configures a participant that uses Prisma, Drizzle, Kysely or a plain driver as its database client. Besides the usual settings, it holds
+ * the adapter for that client and the tables that `move` changes. `Tx` is the client's transaction handle.
+ */
 export interface ClientOptions<Tx = unknown> extends ParticipantSetup {
   /** The adapter for the service's database client. Without it, the participant can only declare saga functions. */
   readonly database?: Database<Tx> | undefined;

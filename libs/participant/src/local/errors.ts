@@ -19,8 +19,8 @@ export class SessionEndedError extends Error {
 }
 
 /**
- * Thrown when a local transaction times out in the SQLite write queue, or while waiting for a locked deduplication record. The transaction
- * has had no effect.
+ * Thrown when a local transaction times out while waiting for a pooled connection, for its turn to write to SQLite, or for a lock on a
+ * deduplication record (the row that records a call from the coordinator). The transaction has had no effect.
  */
 export class LockWaitError extends Error {
   override readonly name = 'LockWaitError';

@@ -3,7 +3,7 @@
  * schema, because a handler may change `search_path` to choose a tenant.
  */
 
-/** Sends SQL with `?` as placeholders, either inside a transaction or as single statements. */
+/** Runs SQL statements with `?` placeholders, either inside a transaction or in autocommit mode. */
 export interface Statements {
   readonly tables: OwnTables;
   /** Returns the rows as objects. */
@@ -22,8 +22,8 @@ export interface OwnTables {
 
 /**
  * Runs an SQL statement on this library's own tables, after prefixing their names with their schema. The prefix is added by text
- * replacement, which could also alter literal values or the application's table and column names. The SQL must therefore contain none of
- * those; pass values in `parameters`.
+ * replacement, which could also alter literal values or the application's table and column names. The SQL must therefore contain no such
+ * values or names; pass values in `parameters`.
  */
 export function queryOwn<T = unknown>(statements: Statements, sql: string, parameters?: unknown[]): Promise<T> {
   return withOwnTables(statements, sql, (qualified) => statements.query<T>(qualified, parameters));

@@ -65,9 +65,9 @@ export class CreateBranchBarrier1764000000000 implements MigrationInterface {
  * Adds the column `kept_at`, the time at which a deduplication record was written. The column defaults to the time of this migration, so
  * existing rows count as written at that time.
  *
- * `readCompleteSince` reads this default from the database catalog to find the time after which no rows are missing. Rows from before the
- * migration may be missing, because earlier versions of the library deleted a row 30 days after its transaction started, even if the
- * transaction was unfinished.
+ * `readCompleteSince` reads this default from the database catalog to find the time since which the deduplication table is known to be
+ * complete. Rows from before the migration may be missing, because earlier versions of the library deleted a row 30 days after its
+ * transaction started, even if the transaction was unfinished.
  */
 export class AddBarrierKeptAt1766100000000 implements MigrationInterface {
   readonly name = 'AddBarrierKeptAt1766100000000';

@@ -125,8 +125,9 @@ export class CreateOutcomeTables1764000000100 implements MigrationInterface {
 }
 
 /**
- * Widens the inbox column `outcome_newest.version` to a BIGINT, so that it can hold the sequence number (`seq`) of an event that a service
- * has published. SQLite and PostgreSQL need no change, because the column is already wide enough there.
+ * Widens the column `version` of `outcome_newest`, an inbox (event deduplication) table, to a BIGINT, so that it can hold the sequence
+ * number (`seq`) of an event that a service has published. SQLite and PostgreSQL need no change, because the column is already wide enough
+ * there.
  */
 export class WidenNewestVersion1767000000100 implements MigrationInterface {
   readonly name = 'WidenNewestVersion1767000000100';

@@ -56,7 +56,7 @@ export async function createTables(runner: QueryRunner, statements: readonly str
 }
 
 /**
- * Runs a migration's statements on this library's existing tables, and on PostgreSQL prefixes each table name with its schema. The schemas
+ * Runs a migration's statements on this library's existing tables. On PostgreSQL, it prefixes each table name with its schema. The schemas
  * are looked up on every call, because one query runner may migrate several tenants.
  */
 export async function changeTables(runner: QueryRunner, statements: readonly string[]): Promise<void> {

@@ -28,7 +28,7 @@ export interface Movement<Entity = object, Payload = unknown> {
   readonly changes: readonly Change<Entity>[];
 }
 
-/** A row of a table that was declared with `placesOf`, consisting of its primary key columns and its quantity columns. */
+/** A table row, consisting of its primary key and the quantity columns (such as stock or money) that were declared with `placesOf`. */
 export type TableRow<Column extends string> = Readonly<Record<Column, Quantity>> & Readonly<Record<string, unknown>>;
 
 /** A function that records the movements of one entity or table. */

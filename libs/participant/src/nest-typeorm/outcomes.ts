@@ -33,7 +33,10 @@ export { type OutcomesAsyncOptions, OutcomesModule } from './modules.js';
 
 export { CreateOutcomeTables1764000000100, WidenNewestVersion1767000000100 };
 
-/** The migrations that create the inbox and dead letter tables. Add them to the data source that holds the service's business tables. */
+/**
+ * The migrations that create the inbox (deduplication) and dead letter tables for event handlers. Add them to the data source that holds
+ * the service's business tables.
+ */
 export const outcomeMigrations = resumable([
   CreateOutcomeTables1764000000100,
   WidenNewestVersion1767000000100,

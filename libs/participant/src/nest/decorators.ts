@@ -51,9 +51,9 @@ const methods = shared('branch-methods.v1', () => new WeakMap<object, Map<Handle
  * Declares a TCC (try, confirm, cancel) branch. The class either has `@Try`, `@Confirm` and `@Cancel` methods, or has no methods and uses
  * the `try` and `confirm` options to declare transfers between balances such as stock or money (see `move`).
  *
- * `name` names the contract, the interface (payload and operations) through which transactions call this branch, such as
- * `inventory.reserve`. It starts with the participant's name and a dot. A name without a dot is expanded to `<participant>.<name>`, so that
- * the same class can be deployed in several participants.
+ * `name`, such as `inventory.reserve`, names the contract: the interface (payload and operations) through which transactions call this
+ * branch. The name starts with the participant's name and a dot. A name without a dot is expanded to `<participant>.<name>`, so that the
+ * same class can be deployed in several participants.
  *
  * @example
  * ```ts
@@ -180,7 +180,8 @@ export function sagasOf(type: { readonly prototype: object }): readonly SagaDecl
  */
 export const Try = (): MethodDecorator => assignRole('try');
 /**
- * Marks the method of a `@TccBranch` that makes the reservation final when the transaction commits. It must not reject the call.
+ * Marks the method of a `@TccBranch` that makes the reservation final when the transaction commits. The method must not throw a
+ * `BusinessRejection`.
  *
  * @example
  * ```ts
@@ -192,8 +193,8 @@ export const Try = (): MethodDecorator => assignRole('try');
  */
 export const Confirm = (): MethodDecorator => assignRole('confirm');
 /**
- * Marks the method of a `@TccBranch` that releases the reservation when the transaction aborts. It must not reject the call, and it is not
- * called if the `try` never ran or was rejected.
+ * Marks the method of a `@TccBranch` that releases the reservation when the transaction aborts. The method must not throw a
+ * `BusinessRejection`, and it is not called if the `try` never ran or was rejected.
  *
  * @example
  * ```ts
@@ -219,8 +220,8 @@ export const Cancel = (): MethodDecorator => assignRole('cancel');
  */
 export const Action = (): MethodDecorator => assignRole('action');
 /**
- * Marks the method of a `@SagaStep` that compensates the action when the saga aborts. It must not reject the call, and it is not called if
- * the action never ran or was rejected.
+ * Marks the method of a `@SagaStep` that compensates the action when the saga aborts. The method must not throw a `BusinessRejection`, and
+ * it is not called if the action never ran or was rejected.
  *
  * @example
  * ```ts

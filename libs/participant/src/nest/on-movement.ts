@@ -45,9 +45,9 @@ const recorders = shared('movement-recorders.v1', () => new WeakMap<object, { en
  */
 export function OnMovement<Entity extends object>(entity: new () => Entity): RecorderDecorator<Entity>;
 /**
- * Declares a method that records changes to the balances (such as stock or money) in a table. Use this overload if you declared the
- * balances by table name, with `placesOf(table, options)`, instead of with an entity. The method receives the list of changes and the
- * handle of the local transaction that makes them.
+ * Declares a method that records changes to a table's balances (columns that hold quantities such as stock or money). Use this overload if
+ * you declared the balances by table name, with `placesOf(table, options)`, instead of with an entity. The method receives the list of
+ * changes and the handle of the local transaction that makes them.
  */
 export function OnMovement<Column extends string>(places: TablePlaces<Column>): RecorderDecorator<TableRow<Column>>;
 export function OnMovement(rows: object): (prototype: object, method: string) => void {

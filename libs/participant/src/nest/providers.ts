@@ -15,7 +15,10 @@ export interface ModuleDataSource {
   readonly dataSource?: string;
 }
 
-/** The argument of `forRootAsync`. */
+/**
+ * Configures a Nest module through `forRootAsync`: a factory that returns the module's options, the providers to inject into the factory,
+ * and the modules to import for them.
+ */
 export interface FactoryOptions<Options> {
   readonly imports?: ModuleMetadata['imports'];
   readonly inject?: FactoryProvider['inject'];

@@ -13,7 +13,7 @@ const LOOPBACK = /^(?:127\.|::1$|::ffff:127\.)/;
 /** The `host` header values that always refer to the local machine. */
 const LOOPBACK_HOST = /^(?:localhost|127(?:\.[0-9]{1,3}){3}|\[::1\])(?::[0-9]+)?$/i;
 
-/** In `development` mode, the service's admin endpoints accept local requests without a key. */
+/** The mode in which a service runs. In `development` mode, its admin endpoints accept local requests if no API key is configured. */
 export type ServiceMode = 'production' | 'development';
 
 /** The validation rule for the `mode` option. */

@@ -31,7 +31,10 @@ export interface OnOutcomeOptions extends OnMessageOptions {
   readonly statuses?: readonly Status[];
 }
 
-/** The second argument of an event handler. */
+/**
+ * The context that an event handler receives as its second argument: its local transaction (`tx`), the name of the consumer, and the number
+ * of the delivery attempt.
+ */
 export interface EventContext<Tx = unknown> {
   /** The handler's local transaction. Make all writes through it, so that they commit atomically with the inbox (deduplication) row. */
   readonly tx: Tx;

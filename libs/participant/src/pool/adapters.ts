@@ -27,8 +27,8 @@ export interface Database<Tx> {
 }
 
 /**
- * The adapter for Prisma with `@prisma/adapter-pg` or `@prisma/adapter-mariadb`. The participant's `workMs` option (the time limit for a
- * handler) replaces Prisma's transaction timeouts.
+ * Creates the adapter through which a participant uses Prisma with `@prisma/adapter-pg` or `@prisma/adapter-mariadb`. The participant's
+ * `workMs` option (the time limit for a handler) replaces Prisma's transaction timeouts.
  *
  * @example
  * ```ts
@@ -44,7 +44,7 @@ export function prismaDatabase<Tx>(
 }
 
 /**
- * The adapter for Drizzle with its `node-postgres` or `mysql2` driver.
+ * Creates the adapter through which a participant uses Drizzle with its `node-postgres` or `mysql2` driver.
  *
  * @example
  * ```ts
@@ -57,7 +57,7 @@ export function drizzleDatabase<Tx>(db: { transaction(work: Work<Tx>): Promise<u
 }
 
 /**
- * The adapter for Kysely with its `PostgresDialect` or `MysqlDialect`.
+ * Creates the adapter through which a participant uses Kysely with its `PostgresDialect` or `MysqlDialect`.
  *
  * @example
  * ```ts
@@ -77,7 +77,8 @@ interface Queryable {
 type PromisePool<Tx> = { getConnection(): Promise<Tx> } | { connect(): Promise<Tx>; connect(callback: never): void };
 
 /**
- * The adapter for `pg`, `mysql2/promise` and `mariadb` without an ORM. Handlers get a connection, which they do not have to release.
+ * Creates the adapter through which a participant uses `pg`, `mysql2/promise` or `mariadb` without an ORM. Handlers get a connection, which
+ * they do not have to release.
  *
  * @example
  * ```ts

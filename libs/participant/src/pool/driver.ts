@@ -9,7 +9,7 @@ export interface Result {
   readonly changedRows: number;
 }
 
-/** A connection that the library has taken from the pool. */
+/** A database connection that the library has checked out of a connection pool. */
 export interface Connection {
   /** The driver's own connection object. */
   readonly raw: object;

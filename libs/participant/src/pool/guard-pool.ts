@@ -29,8 +29,9 @@ const DEFAULT_SIZE = 10;
 const guards = shared('guarded-pools.v1', () => new WeakMap<object, { readonly guard: Guard; readonly guarded: object }>());
 
 /**
- * Wraps a `pg`, `mysql2` or `mariadb` connection pool, so that a handler's writes commit atomically with the call's deduplication
- * record. Pass the wrapped pool both to your database client and to the client's adapter, such as `prismaDatabase`.
+ * Wraps a `pg`, `mysql2` or `mariadb` connection pool, so that a branch handler's writes commit atomically with the record that
+ * deduplicates the coordinator's call. Pass the wrapped pool both to your database client and to the client's adapter, such as
+ * `prismaDatabase`.
  *
  * In a handler, the client's transaction (`tx`) then joins the branch's local transaction, and a write that bypasses `tx` by using the
  * database client directly is rejected. Outside handlers, the wrapped pool behaves like `pool`.

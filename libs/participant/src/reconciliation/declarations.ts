@@ -8,8 +8,8 @@ export interface Snapshot<Tx = unknown> {
 }
 
 /**
- * The argument of a function that computes a control total: a sum, such as the units sold, that reconciliation compares across services
- * (see `@SharedTotal`).
+ * A database snapshot, together with an SQL condition that selects the rows to add up. It is passed to a function that computes a control
+ * total: a sum, such as the units sold, that the coordinator compares across services (see `@SharedTotal`).
  */
 export interface CountedSnapshot<Tx = unknown> extends Snapshot<Tx> {
   /**
@@ -19,7 +19,10 @@ export interface CountedSnapshot<Tx = unknown> extends Snapshot<Tx> {
   readonly counted: string;
 }
 
-/** One violation, as returned by an `@Invariant` method. `difference` is a number, or a numeric string as MySQL returns it. */
+/**
+ * One violation of a data consistency rule, as returned by an `@Invariant` method. `name` identifies the item that violates the rule, such
+ * as an SKU. `difference` is the amount by which the item is off, as a number or as the numeric string that MySQL returns.
+ */
 export interface Difference {
   readonly name: string;
   readonly difference: number | string;

@@ -68,7 +68,10 @@ export interface ParticipantOptions {
   readonly failpoints?: Failpoints;
 }
 
-/** The options of a participant. The signing keys (`keys`) are optional if the coordinator runs in the same process. */
+/**
+ * Configures a participant: its name, its keys, how it reaches the coordinator, and its limits. The signing keys (`keys`) are optional if
+ * the coordinator runs in the same process.
+ */
 export interface ParticipantSetup extends Omit<ParticipantOptions, 'keys' | 'coordinator'> {
   /**
    * The key with which the coordinator signs calls, or several keys during a rotation. If you omit it, an embedded coordinator generates

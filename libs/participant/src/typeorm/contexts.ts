@@ -7,8 +7,9 @@ import type { EventContext } from '../outcomes/index.js';
 import type { CountedSnapshot } from '../reconciliation/index.js';
 
 /**
- * The second argument of every branch handler. `Result` is the type of the value that the forward operation (such as `try` or `action`)
- * returned, after a round trip through JSON (so a `Date` becomes a string).
+ * The context that a branch handler receives as its second argument: the details of the call, such as `gid` and `op`, and the handler's
+ * local transaction (`manager`). `Result` is the type of the value that the forward operation (such as `try` or `action`) returned, after a
+ * round trip through JSON (so a `Date` becomes a string).
  */
 export interface BranchContext<Result = unknown> extends BranchDetails<Result> {
   /**
@@ -18,7 +19,10 @@ export interface BranchContext<Result = unknown> extends BranchDetails<Result> {
   readonly manager: EntityManager;
 }
 
-/** The second argument of an event handler. */
+/**
+ * The context that an event handler receives as its second argument: its local transaction (`manager`), the name of the consumer, and the
+ * number of the delivery attempt.
+ */
 export interface OutcomeContext extends Omit<EventContext, 'tx'> {
   /**
    * The entity manager of the handler's local transaction. Make all writes through it, so that they commit atomically with the inbox

@@ -72,9 +72,9 @@ export function tablesOutsideSchema(dataSource: DataSource): string[] {
 }
 
 /**
- * Counts the TCC reservations that have been neither confirmed nor cancelled, for use in the service's metrics. It includes successful and
- * pending `try` operations whose transaction started before `begunBeforeMs` (in milliseconds since the epoch). The query uses an index and
- * takes no locks.
+ * Counts the TCC reservations that have been neither confirmed nor cancelled, for use in the service's metrics. A reservation counts if its
+ * `try` has succeeded or is still running asynchronously, and its transaction started before `begunBeforeMs` (in milliseconds since the
+ * epoch). The query uses an index, takes no locks, and examines only the newest 20,000 such `try` operations.
  *
  * @example
  * ```ts

@@ -3,7 +3,10 @@ import type { Database } from '@assent/participant/standalone';
 import { type DeclareTest, globalIt } from '../conformance/conformance.js';
 import { databaseChecks } from './checks.js';
 
-/** A database adapter and its client, connected to a database in which the tests may create tables and stored routines. */
+/**
+ * A database adapter and its client, connected to a database in which the tests of `databaseConformance` may create tables and stored
+ * routines.
+ */
 export interface DatabaseUnderTest<Tx, Client> {
   readonly database: Database<Tx>;
   /** The application's global database client, as opposed to a transaction handle. Handlers must not write through it. */

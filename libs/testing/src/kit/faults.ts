@@ -3,7 +3,7 @@ import { checkOptions, type Op, oneOf, required, textLike, wholeNumberFrom } fro
 import type { FakeCall } from '../fake/fake-branch.js';
 
 /**
- * What goes wrong with a call.
+ * The kinds of fault that a test can inject into a call from the coordinator to a participant:
  * - `request_lost`: the handler does not run, and the call times out.
  * - `response_lost`: the handler commits, and the call times out.
  * - `rolled_back`: the handler runs, its local transaction is rolled back, and the call fails with the status 500.
@@ -13,7 +13,7 @@ import type { FakeCall } from '../fake/fake-branch.js';
  */
 export type FaultKind = 'request_lost' | 'response_lost' | 'rolled_back' | 'duplicate' | 'late' | 'crash';
 
-/** A fault to inject, and the calls to which it applies. */
+/** A fault to inject in a test, and a filter that selects which of the coordinator's calls to participants it affects. */
 export interface Fault {
   readonly kind: FaultKind;
   /** The contract of the call. For an inline step (`saga.run`), this is the contract of its saga. */

@@ -180,7 +180,8 @@ function decisionsIn({ status, body, isSigned }: SignedAnswer, length: number): 
 export const BOOT_CHECK_PREFIX = 'assent-boot-check.';
 
 /**
- * Prometheus metrics for prepared XA branches, which the library keeps up to date. Inject it and add it to your prom-client registry.
+ * Prometheus metrics for prepared XA branches. The library keeps the values up to date. Inject this class and add it to your prom-client
+ * registry.
  *
  * @example
  * ```ts
