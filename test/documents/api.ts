@@ -56,7 +56,7 @@ function index(): string {
     return `| [\`${method} ${path}\`](#${anchor}) | ${summary} | ${[access].flat().join(', ')} |`;
   });
   return `## Routes\n\nThe last column lists the [roles](security.md#roles) that may call each route when access control is on.
-A caller with the role \`service\` can access only the transactions that it has started, or whose \`joinToken\` it sends.\n
+A caller with the role \`service\` can access only the transactions that it has started, or whose access token (\`joinToken\`) it sends.\n
 | route | effect | roles |\n|---|---|---|\n${rows.join('\n')}\n`;
 }
 
@@ -186,7 +186,7 @@ The transaction continues in both cases. If the client closes the connection, th
 
 ### Payloads and results
 
-- Payloads are stored as JSON values. Their whitespace, their escape sequences and the order of their numeric keys may therefore change.
+- Payloads are stored as JSON values, so their whitespace, their escape sequences and the order of integer-like object keys may change.
 - Numbers that an IEEE 754 double cannot represent exactly, such as 12345678901234567890 or 1e400, are rejected with \`unsafe_number\`. Send them as strings.
 - Duplicate keys, and the keys \`__proto__\`, \`constructor\` and \`prototype\`, are rejected.
 - The result of a branch is returned exactly as the participant wrote it, so it can contain a number such as \`9007199254740993\`.

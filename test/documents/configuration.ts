@@ -33,7 +33,7 @@ The coordinator reads these environment variables at startup. An empty value cou
 If the configuration is invalid, the coordinator lists every problem and exits.
 The coordinator removes a pair of quotes around a value, because \`docker run --env-file\` leaves such quotes in place.
 
-The coordinator also checks variables that start with \`ASSENT_\` but are not listed on this page:
+At startup, the coordinator checks variables that start with \`ASSENT_\` but are not listed on this page:
 
 - A name that resembles a known one is treated as a typo, and prevents startup.
 - Variables that belong to the command line, the demo or the example services are accepted.

@@ -67,7 +67,7 @@ class DecisionsController {
         status: 200,
         meaning:
           'The coordinator polls the participant for the outcome of the branch now, instead of at the next scheduled time. The request ' +
-          'has no effect if the branch is not pending (still in progress), or belongs to another participant.',
+          'has no effect if the branch is not pending (still in progress), or does not belong to the participant that sent it.',
         schema: { type: 'object' },
       },
     ],

@@ -75,7 +75,7 @@ export const registryVariables = {
     }),
   ASSENT_REGISTRY_SILENT_MS: wholeNumber(1_000, 3_600_000).default(15_000).meta({
     description: 'Time without a heartbeat after which a registered instance receives no more calls, in milliseconds.',
-    details: 'An instance repeats its registration as a heartbeat. The coordinator asks it to do so three times in this period.',
+    details: 'An instance repeats its registration as a heartbeat. The coordinator asks it to do so three times per heartbeat timeout.',
   }),
 };
 
@@ -89,7 +89,7 @@ export const reconciliationVariables = {
     .default('02:00')
     .meta({
       description: 'Time (UTC) of the nightly [reconciliation](operations.md#reconciliation), or `off`.',
-      details: 'If no coordinator was running at this time, the missed reconciliation runs after the next startup.',
+      details: 'If no coordinator was running at the scheduled time, the missed reconciliation runs after the next startup.',
     }),
   ASSENT_RECONCILE_REPAIR: z
     .enum(['ends', 'none'], { error: 'must be ends or none' })

@@ -145,7 +145,7 @@ export const variables = z.object({
     }),
   ASSENT_MAX_WAITERS: wholeNumber(10, 1_000_000).default(defaultEngineOptions.maxWaiters).meta({
     description: 'Maximum number of requests waiting for an outcome. Further ones are rejected with 429 `too_many_waiters`.',
-    details: 'With `ASSENT_AUTH=on`, a single principal (authenticated caller) can use at most three quarters of this limit.',
+    details: 'With `ASSENT_AUTH=on`, a single principal (authenticated caller) can use at most three quarters of the waiter limit.',
   }),
   ASSENT_MAX_BODY_BYTES: wholeNumber(1_024, 16_777_216)
     .default(1_048_576)
@@ -167,13 +167,14 @@ export const variables = z.object({
     .meta({
       description: 'Maximum time that a request can wait for an outcome, in milliseconds.',
       details:
-        'Keep it below the timeout of any proxy in front of the coordinator, or the proxy responds with 504 first. Many proxies time out ' +
-        'after 60 s, and some after 30 s.',
+        'Keep the maximum wait below the timeout of any proxy in front of the coordinator, or the proxy responds with 504 first. Many ' +
+        'proxies time out after 60 s, and some after 30 s.',
     }),
   ASSENT_SHUTDOWN_DELAY_MS: wholeNumber(0, 300_000).default(5_000).meta({
     description: 'Time after SIGTERM during which the node still accepts requests, in milliseconds.',
     details:
-      '`GET /health/ready` returns 503 during this time, so that the load balancer stops sending requests before the node rejects them. The delay must exceed the interval of the health check times its failure threshold, plus one second.',
+      '`GET /health/ready` returns 503 during the shutdown delay, so that the load balancer stops sending requests before the node ' +
+      'rejects them. The delay must exceed the interval of the health check times its failure threshold, plus one second.',
   }),
   ASSENT_DRAIN_MS: wholeNumber(0, 300_000)
     .default(10_000)

@@ -60,8 +60,8 @@ export class DriveController {
       {
         status: 201,
         meaning:
-          "The branch is registered and stored. Unless `run` is `self`, the coordinator also calls the branch's try (TCC) or prepare " +
-          '(XA), and `branch.forward` contains the outcome of that call.',
+          "The branch is registered and stored. By default, the coordinator also calls the branch's try (TCC) or prepare (XA), " +
+          'and `branch.forward` contains the outcome of that call. If `run` is `self`, you run the try or prepare yourself.',
         schema: registrationSchema,
       },
       { status: 200, meaning: 'The branch was already registered with the same content.', schema: registrationSchema },
@@ -133,8 +133,8 @@ export class DriveController {
     summary: 'Aborts a transaction',
     notes:
       'This request does not directly abort a [transactional message](protocols.md#transactional-message) that is still undecided, ' +
-      "because its delivery depends on the sender's local transaction. Instead, the coordinator asks the sending " +
-      'service whether that transaction has committed. The message is delivered if it has, and aborted if the local transaction can no ' +
+      "because such a message must be delivered if its sender's local transaction commits. Instead, the coordinator asks the sender " +
+      'whether that local transaction has committed. The message is delivered if it has, and aborted if the local transaction can no ' +
       'longer commit.',
     example: `curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
   "gid": "transfer-6", "name": "checkout", "pattern": "tcc", "driver": "initiator", "branches": [] }'

@@ -144,7 +144,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
   -d '{ "branch": "charge", "reason": "the customer disputes the amount" }'`,
     access: openTo.operators,
     body: payloadsSchema,
-    answers: [{ status: 200, meaning: 'The payload and the results, with no value masked.', schema: payloadsAnswer }],
+    answers: [{ status: 200, meaning: "The branch's payload and results, with no value masked.", schema: payloadsAnswer }],
     errors: ['invalid_gid', 'not_found', 'unknown_branch', ...engineErrors],
   })
   async show(

@@ -29,8 +29,9 @@ const answer = (status: number, meaning: string) => ({ status, meaning, schema: 
 
 const described = {
   notes:
-    'A signal is a named message to a running [saga as code](code-sagas.md), and the coordinator stores it until the saga function waits ' +
-    'for it. By default, only the principal (authenticated caller) that started the saga may send a signal. The start request can ' +
+    'A signal is a named message to a running [saga that is written as a function](code-sagas.md). The coordinator stores the ' +
+    'signal until the function waits for it. ' +
+    'By default, only the principal (authenticated caller) that started the saga may send a signal. The start request can ' +
     'instead list the allowed senders of a signal in `code.signalsFrom`. A listed sender that did not start the saga receives only `gid` ' +
     'and `status` in the response.',
   access: openTo.initiators,

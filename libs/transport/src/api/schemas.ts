@@ -45,7 +45,7 @@ const ID_PATTERN = '^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,64}$';
 export const LEGAL_ID = '1 to 64 letters, digits, ".", "_" or "-", but not "." or ".."';
 
 /** Describes `LINE_PATTERN` in error messages and the API documentation. */
-export const LINE = 'one line of text without control, bidirectional or tag characters';
+export const LINE = 'one line of text without Unicode control, bidirectional or tag characters';
 
 /** A format that also forbids invisible characters above U+FFFF. A `pattern` that all languages understand could not express them. */
 export const LINE_FORMAT = 'line';

@@ -66,7 +66,7 @@ curl -s localhost:4100/v1/transactions/transfer-7/actions/pause -H 'content-type
   query: { dryRun: { type: 'boolean', description: 'Same as `dryRun` in the body.' } },
   headers: preconditionHeaders,
   notes:
-    'An operator action is a manual intervention in one transaction, such as a retry or an abort; the table lists all of them. ' +
+    'An operator action is a manual intervention in one transaction, such as a retry or an abort; the table below lists all actions. ' +
     'The coordinator stores the action before it responds, and records it in the audit log even if it rejects the action. ' +
     'Some actions apply to parked operations, which are branch calls that the coordinator has stopped retrying until an operator ' +
     `acts.\n\n${actionTable()}`,

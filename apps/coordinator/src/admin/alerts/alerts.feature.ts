@@ -228,7 +228,7 @@ class AlertController {
     example: `curl -s localhost:4100/v1/escalation-rules/parked/remove -H 'content-type: application/json' -d '{ "reason": "pager replaced" }'`,
     access: openTo.admins,
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'The remaining rules.', schema: ruleListSchema }],
+    answers: [{ status: 200, meaning: 'The rule is deleted. Returns the remaining escalation rules.', schema: ruleListSchema }],
     errors: [alertNotFound],
   })
   async remove(@Param('rule', idInPath) name: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {

@@ -221,7 +221,7 @@ class ApprovalController {
       {
         status: 200,
         meaning:
-          'The request is approved, and `outcome` contains the response of its action. If the action fails, its error is returned instead.',
+          'The requested action is approved, and `outcome` contains its response. If the action fails, its error is returned instead.',
         schema: approvalSchema,
       },
     ],
@@ -237,7 +237,7 @@ class ApprovalController {
     example: `curl -s localhost:4100/v1/approvals/0199c2a0-7c1e-7a0b-9c55-0242ac120009/reject -H 'content-type: application/json' -d '{ "comment": "not confirmed by the bank" }'`,
     access: openTo.operators,
     body: decisionSchema,
-    answers: [{ status: 200, meaning: 'Rejected.', schema: approvalSchema }],
+    answers: [{ status: 200, meaning: 'The approval request is rejected.', schema: approvalSchema }],
     errors: [...decisionErrors],
   })
   async reject(@Param('id', idInPath) id: string, @Body(decision) { comment }: CommentBody, @Caller() by: Principal): Promise<object> {
@@ -282,7 +282,7 @@ class ApprovalController {
     access: openTo.admins,
     body: reasonOnlySchema,
     answers: [
-      { status: 202, meaning: 'A second admin must approve the deletion.', schema: ruleRemovalSchema },
+      { status: 202, meaning: 'A second admin must approve the deletion of the approval rule.', schema: ruleRemovalSchema },
       { status: 200, meaning: 'Deleted immediately, because access control is off. Returns the remaining rules.', schema: ruleListSchema },
     ],
     errors: [approvalNotFound, 'too_many_approvals'],

@@ -153,7 +153,8 @@ class AuditController {
     name: 'listAudit',
     summary: 'Lists audit records, newest first',
     notes:
-      'A page can be empty and still have a `next` cursor. This means that the records searched so far contain no match, and that the next page continues with older records. The last page can be empty, too.',
+      'A page of audit records can be empty and still have a `next` cursor. This means that the records searched so far contain no ' +
+      'match, and that the next page continues with older records. The last page can be empty, too.',
     example: "curl -s 'localhost:4100/v1/audit?gid=order-77&limit=20'",
     access: openTo.readers,
     isShared: true,
@@ -217,7 +218,8 @@ class AuditController {
         ...text,
         pattern: '^[1-9][0-9]{0,14}:[0-9a-f]{64}$',
         description:
-          'A head (latest link) of the hash chain that you stored earlier, as `seq:hash`. It is compared with the current chain.',
+          "A link of the audit log's hash chain that you saved earlier from `GET /v1/audit/head`, as `seq:hash`. It is compared with " +
+          'the current chain.',
       },
     },
     answers: [{ status: 200, meaning: 'The result. `holds` is true if the chain is intact.', schema: report }],

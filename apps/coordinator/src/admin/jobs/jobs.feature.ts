@@ -73,18 +73,18 @@ const jobRunning: ErrorDefinition = {
 };
 
 const createJobNotes =
-  'A job is a bulk operation that runs in the background. If you previewed the job with a dry run, it runs on exactly the ' +
-  'transactions that the dry run counted. The job uses the dry run that `selection` identifies, or else the latest dry run of the ' +
-  'same request in the last ten minutes. Without a dry run, the job first collects the matching transactions. If more than 100,000 ' +
-  'match, it stops without changing any.\n\n' +
-  'As a canary, the job first runs the action on five transactions, one after the other. If the action fails on one of them, the job ' +
-  'stops with the code `canary_failed`; otherwise it continues with the rest. If the coordinator node that runs the job fails, ' +
-  'another node continues it, and each transaction is still processed once.\n\n' +
-  'A running job stops if the API key or token that created it is no longer valid (`owner_gone`), or if its action now requires a ' +
-  "second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
-  'Only the coordinator node that owns a transaction can run an action on it. If the job runs on a different node, it queues the ' +
-  'action in the database for the owning node to run, and lists the transaction with the state `recorded` in the meantime. The job ' +
-  'waits up to 30 seconds for the results of such actions.';
+  'A job runs an operator action, such as a retry, in the background on all transactions that match a query. If you previewed ' +
+  'the job with a dry run, it runs on exactly the transactions that the dry run counted. The job uses the dry run that `selection` ' +
+  'identifies, or else the latest dry run of the same request in the last ten minutes. Without a dry run, the job first collects ' +
+  'the matching transactions. If more than 100,000 match, it stops without changing any.\n\n' +
+  'As a canary, a job first runs its operator action on five transactions, one after the other. If the action fails on one of them, ' +
+  'the job stops with the code `canary_failed`; otherwise it continues with the rest. If the coordinator node that runs the job ' +
+  'fails, another node continues it, and each transaction is still processed once.\n\n' +
+  'A running job stops if the API key or token that created it is no longer valid (`owner_gone`), or if its operator action now ' +
+  "requires a second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
+  'Only the coordinator node that owns a transaction can run an operator action on it. A job that runs on a different node ' +
+  'queues the action in the database for the owning node to run, and lists the transaction with the state `recorded` in the ' +
+  'meantime. The job waits up to 30 seconds for the results of such actions.';
 
 @Controller()
 class JobsController {
@@ -212,7 +212,7 @@ class JobsController {
     example: `curl -s localhost:4100/v1/jobs/0199c2a0-7c1e-7a0b-9c55-0242ac120009/stop -H 'content-type: application/json' -d '{ "reason": "started too early" }'`,
     access: openTo.operators,
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'Stopped. Actions already running may still complete.', schema: jobResponse }],
+    answers: [{ status: 200, meaning: 'The job is stopped. Actions already running may still complete.', schema: jobResponse }],
     errors: [jobNotFound, jobNotRunning],
   })
   async stop(@Param('id', idInPath) id: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {
@@ -236,8 +236,8 @@ class JobsController {
       {
         status: 200,
         meaning:
-          'The job has resumed. As a canary, it first runs its action on five transactions, and stops again if the action fails on one ' +
-          'of them.',
+          'The job has resumed. As a canary, it first runs its operator action on five transactions, and stops again if the action ' +
+          'fails on one of them.',
         schema: jobResponse,
       },
     ],

@@ -68,7 +68,11 @@ class KeysController {
     access: openTo.admins,
     body: makeKeySchema,
     answers: [
-      { status: 201, meaning: 'Created. `key` is returned only once. Other nodes accept it within two seconds.', schema: madeKeySchema },
+      {
+        status: 201,
+        meaning: 'The API key is created. Its secret, `key`, is returned only once. Other nodes accept it within two seconds.',
+        schema: madeKeySchema,
+      },
     ],
     errors: [principalConflict],
   })

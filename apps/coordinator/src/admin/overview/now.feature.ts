@@ -112,7 +112,8 @@ class NowController {
     summary: 'Returns the current problems, their causes, and what happens if no operator acts',
     example: 'curl -s localhost:4100/v1/now',
     notes:
-      'The response is an overview of the problems on all coordinator nodes. Each node caches this overview for one second, or for up to ' +
+      'The response is an overview of the current problems on all coordinator nodes, such as a slow database or an open circuit ' +
+      'breaker. Each node caches this overview for one second, or for up to ' +
       'five seconds if it is slow to compute. A request with `If-None-Match` receives 304 if nothing has changed. If only the timestamps ' +
       '`asOf` and `seenAt` have changed, the ETag stays the same for up to ten seconds.',
     access: openTo.readers,

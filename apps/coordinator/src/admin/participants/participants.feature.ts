@@ -178,7 +178,7 @@ const OrderRoute = ({ path }: Order, name: string, summary: string, reason: stri
     answers: [
       {
         status: 200,
-        meaning: 'The change is stored, and takes effect on all coordinator nodes within one second.',
+        meaning: 'The operator action on the participant is stored, and takes effect on all coordinator nodes within one second.',
         schema: participantSchema,
       },
     ],
@@ -194,8 +194,8 @@ class ParticipantsController {
     summary: 'Lists participants with their circuit breaker state, load and waiting branches',
     example: 'curl -s localhost:4100/v1/participants',
     notes:
-      'The response combines the data that all coordinator nodes have about each participant. Data from nodes other than the one that ' +
-      'responds is up to five seconds old.',
+      'The response combines the circuit breaker states and call counts that all coordinator nodes report for each participant. Data ' +
+      'from nodes other than the one that responds is up to five seconds old.',
     access: openTo.readers,
     // Open consoles poll this route, so clients of the same role share its responses.
     isShared: true,
@@ -222,7 +222,7 @@ class ParticipantsController {
     summary: 'Returns a participant',
     example: 'curl -s localhost:4100/v1/participants/payment',
     access: openTo.readers,
-    answers: [{ status: 200, meaning: 'The participant.', schema: detailSchema }],
+    answers: [{ status: 200, meaning: "The participant's circuit breaker state, load and waiting branches.", schema: detailSchema }],
     errors: [participantNotFound, 'draining'],
   })
   async one(@Param('name') name: string): Promise<object> {

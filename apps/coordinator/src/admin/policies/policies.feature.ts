@@ -171,10 +171,11 @@ class PoliciesController {
     summary: 'Adds a version to a policy',
     example: `curl -s localhost:4100/v1/policies/standard/versions -H 'content-type: application/json' -d '{ "reason": "more time for deliveries", "deadlineMs": 7200000 }'`,
     notes:
-      'A field that you omit takes its value from the latest version of the policy. Existing transactions keep the version that they already use.',
+      'This request adds a version to a policy (a named set of deadline, timeouts and retry limits). A field that you omit takes its ' +
+      'value from the latest version. Existing transactions keep the version that they already use.',
     access: openTo.admins,
     body: versionSchema,
-    answers: [{ status: 201, meaning: 'The new version.', schema: policy }],
+    answers: [{ status: 201, meaning: 'The newly created version of the policy.', schema: policy }],
     errors: [policyNotFound, policyInvalid, 'policy_retired', policyExists],
   })
   async addVersion(
@@ -193,7 +194,7 @@ class PoliciesController {
     example: `curl -s localhost:4100/v1/policies/night/retire -H 'content-type: application/json' -d '{ "reason": "replaced by standard" }'`,
     access: openTo.admins,
     body: reasonOnlySchema,
-    answers: [{ status: 200, meaning: 'The policy is now retired, or was already retired.', schema: retired }],
+    answers: [{ status: 200, meaning: 'The policy is retired, or already was: new transactions cannot use it.', schema: retired }],
     errors: [policyNotFound],
   })
   async retire(@Param('name') name: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {

@@ -69,7 +69,7 @@ class ReconciliationController {
       '[operations](operations.md#reconciliation).',
     access: openTo.operators,
     body: beginSchema,
-    answers: [{ status: 201, meaning: 'The run has started. `links.self` shows its progress.', schema: runSchema }],
+    answers: [{ status: 201, meaning: 'The reconciliation run has started. `links.self` shows its progress.', schema: runSchema }],
     errors: [reconciliationRunning],
   })
   async begin(@Body(checked(beginSchema)) body: BodyOf<typeof beginSchema>, @Caller() by: Principal): Promise<object> {
@@ -133,7 +133,7 @@ class ReconciliationController {
     answers: [
       { status: 201, meaning: 'The repair has started. `repairs` shows its progress.', schema: runSchema },
       { status: 202, meaning: 'A second person must approve the repair.', schema: { type: 'object' } },
-      { status: 200, meaning: 'Result of a dry run.', schema: repairPreviewSchema },
+      { status: 200, meaning: 'Result of a dry run: a count and preview of the discrepancies to repair.', schema: repairPreviewSchema },
     ],
     errors: [
       reconciliationNotFound,
