@@ -27,7 +27,7 @@ export const failpoints = {
     'it may have been.',
   'driver.after-call':
     'The response to a branch call has arrived, but has not been processed. The node that takes over calls the branch again, and the ' +
-    'barrier of the participant returns the stored response.',
+    'participant returns the response that is stored in its deduplication record.',
   'driver.before-decision-flush':
     'The decision to commit or abort has been made in memory, but is not durable. No call may depend on it yet, and the node that takes ' +
     'over may decide differently.',

@@ -180,7 +180,7 @@ export const nodeMetrics = {
   state: gauge('assent_node_state', 'State of this node: 1 for the current state, 0 for the others', 'state'),
   inMemory: gauge('assent_transactions_in_memory', 'Transactions that this node has in memory'),
   waiters: gauge('assent_waiters', 'Requests waiting for the decision or the end of a transaction'),
-  alarms: counter('assent_alarms_total', 'Conditions that need an operator, by code', 'code'),
+  alarms: counter('assent_alarms_total', 'Logged warnings about conditions that need an operator, by code', 'code'),
 } satisfies Catalogue;
 
 /** Metrics that are read from the database during a scrape, at most every five seconds. */

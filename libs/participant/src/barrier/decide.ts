@@ -6,7 +6,7 @@ import type { BusinessRejection } from '@assent/context';
 import type { BarrierAnswer, BarrierCall, ForwardEnd, HeldRow, Refused, SealReport } from './model.js';
 import { CHECK, isRollback, PREPARE, VOUCHED } from './ops.js';
 
-/** The rejections that the barrier itself produces, with their messages. */
+/** The rejections that `Barrier` itself produces, with their messages. */
 export const refusals = {
   rolled_back: 'the branch was rolled back before this call arrived, so the call has no effect',
   already_committed: 'the branch is committed and cannot be rolled back',
@@ -38,16 +38,16 @@ export function refusalBy({ code, message }: BusinessRejection): Refused {
   return { kind: 'rejected', code, message };
 }
 
-/** Thrown when a branch's barrier rows belong to an earlier transaction with the same gid. */
+/** Thrown when a branch's deduplication records belong to an earlier transaction with the same gid. */
 export class GidReusedError extends Error {
   override readonly name = 'GidReusedError';
 }
 
 /**
  * Throws `GidReusedError` if the row belongs to an earlier transaction with the same gid. The coordinator forgets a gid after the retention
- * period, but barrier rows remain while any older transaction is unfinished. They would make the new transaction's calls succeed without
- * any effect. If the two start times are less than the retention period apart, they belong to the same transaction, which was submitted
- * again to a coordinator that had been restored from a backup.
+ * period, but deduplication records remain while any older transaction is unfinished. They would make the new transaction's calls succeed
+ * without any effect. If the two start times are less than the retention period apart, they belong to the same transaction, which was
+ * submitted again to a coordinator that had been restored from a backup.
  */
 export function refuseReusedGid(row: HeldRow, { gid, begunAtMs }: BarrierCall, retentionMs: number): void {
   if (begunAtMs - row.begunAtMs >= retentionMs) throw new GidReusedError(`The barrier has rows of an earlier transaction ${gid}`);

@@ -10,12 +10,15 @@ type OpRole =
   | { readonly kind: 'commit'; readonly forward: string | null }
   | { readonly kind: 'rollback' };
 
-/** The forward op of XA: the database prepares its local transaction, barrier row included, and commits it later (docs/design.md#xa). */
+/** The forward op of XA: its local transaction, with the deduplication record, is prepared and committed later (docs/design.md#xa). */
 export const PREPARE = 'prepare';
 
 /** Asks the initiator of a transactional message whether its local transaction has committed (docs/design.md#check-back). */
 export const CHECK = 'check';
-/** The op name in the barrier row that `Barrier.vouch` writes for a transactional message, and that `check` looks for. No call uses it. */
+/**
+ * The op name in the deduplication record that `Barrier.vouch` writes for a transactional message, and that `check` looks for. No call
+ * uses it.
+ */
 export const VOUCHED = 'message';
 
 const roles: ReadonlyMap<string, OpRole> = new Map<string, OpRole>([

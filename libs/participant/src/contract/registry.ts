@@ -32,7 +32,7 @@ export class ContractRegistry {
 
   /**
    * `formerly` lists the participant's previous names, because older transactions still call contracts with those prefixes. `movements`
-   * applies declared movements. A participant without a database has no barrier, and serves only the contracts that it declares.
+   * applies declared movements. A participant without a database has no `Barrier`, and serves only the contracts that it declares.
    */
   constructor(
     private readonly participant: string,

@@ -77,7 +77,7 @@ interface BranchRequest {
 /** Logs an unexpected error, whose details are omitted from the response. `call` is the HTTP method and URL, or the NATS subject. */
 export type OnUnexpected = (error: unknown, call: string, fields: CallFields) => void;
 
-/** The response to a call. Saga functions bypass the barrier, and return a `SagaAnswer`. */
+/** The response to a call. Saga functions bypass deduplication, and return a `SagaAnswer`. */
 export type EndpointAnswer = BarrierAnswer | SagaAnswer;
 
 interface EndpointParts {

@@ -53,7 +53,7 @@ export function problemBody(code: ProblemCode, detail: string): string {
   return JSON.stringify({ type: `https://assent.dev/errors/${code}`, title, status, code, detail });
 }
 
-/** Builds the RFC 9457 body for a rejection by the service or the barrier, including its code. The coordinator reads `message`. */
+/** Builds the RFC 9457 body for a rejection by the service or by `Barrier`, including its code. The coordinator reads `message`. */
 export function refusalBody({ code, message, step }: { readonly code: string; readonly message: string; readonly step?: string }): string {
   return JSON.stringify({ type: 'about:blank', title: 'Refused', status: 409, code, detail: message, message, step });
 }

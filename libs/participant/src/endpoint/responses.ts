@@ -13,7 +13,7 @@ export interface HttpAnswer {
 const json = { 'content-type': 'application/json' };
 const problem = { 'content-type': PROBLEM_TYPE };
 
-/** Converts the result from the barrier or a saga function into an HTTP response. */
+/** Converts the result from `Barrier` or a saga function into an HTTP response. */
 export function httpAnswer(answer: EndpointAnswer): HttpAnswer {
   switch (answer.kind) {
     case 'succeeded':

@@ -36,10 +36,10 @@ export interface GroupedCall {
 /** Thrown when the rows cannot satisfy all calls of a batch together, or when a row is missing. */
 export class UnfitError extends Error {}
 
-/** Thrown when one of the calls is a duplicate, because its barrier row already exists. */
+/** Thrown when one of the calls is a duplicate, because its deduplication record already exists. */
 export class RepeatedError extends Error {}
 
-/** Thrown when another transaction has written the barrier row of one of the calls, and is still holding its lock. */
+/** Thrown when another transaction has written the deduplication record of one of the calls, and is still holding its lock. */
 export class HeldError extends Error {}
 
 /** Thrown when an `@OnMovement` method has timed out, either waiting for a lock or because it is slow. */
@@ -137,8 +137,8 @@ function phaseOf({ op }: BarrierCall): 1 | 2 {
 }
 
 /**
- * Reads the barrier rows of these calls, and returns a function that gives each call's transfers if it can share a local transaction.
- * That function returns `null` if the barrier has to handle the call individually, because it is a duplicate, or a commit or rollback whose
+ * Reads these calls' deduplication records, and returns a function that gives each call's transfers if it can share a local transaction.
+ * That function returns `null` if `Barrier` has to handle the call individually, because it is a duplicate, or a commit or rollback whose
  * forward op has no final row. No lock is needed, because a success or rejection is final and a lagging replica can only lack the row.
  */
 export async function plannedMoves(

@@ -167,7 +167,7 @@ export function packetOf(reply: BranchReply, headers: IncomingHttpHeaders): stri
 export type BranchReply = { readonly response: string | null } | { readonly err: BranchError };
 
 /**
- * Converts the result from the barrier or a saga function into a NATS reply. The coordinator also treats a handler result of `{ assent:
+ * Converts the result from `Barrier` or a saga function into a NATS reply. The coordinator also treats a handler result of `{ assent:
  * 'pending' }` as pending.
  */
 export function natsReply(answer: EndpointAnswer): BranchReply {

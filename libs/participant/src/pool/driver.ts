@@ -42,7 +42,7 @@ export interface Driver {
   readonly style: 'promises' | 'callbacks';
   /** The maximum number of connections, if the pool reveals it. */
   readonly size: number | undefined;
-  /** Returns a fake response for a statement that was intercepted instead of sent. */
+  /** Returns a stub response for a statement that was intercepted instead of sent. */
   emptyResponse(): unknown;
   /** Prepares the pool for local transactions. It is called once. */
   open(limits: LocalTransactionLimits): Connections;

@@ -47,13 +47,13 @@ export interface SharedTotalOptions {
   readonly part?: boolean;
 }
 
-/** An invariant or a shared total, with its function. */
+/** An invariant or a control total, with its function. */
 export interface DeclaredCheck {
   readonly kind: DeclaredKind;
   readonly name: string;
   /** The name of the code that declares the check, for error messages. */
   readonly by: string;
-  /** True for a shared total of which this participant has only a part. */
+  /** True for a control total of which this participant has only a part. */
   readonly isPart: boolean;
   readonly read: DeclaredRead;
 }

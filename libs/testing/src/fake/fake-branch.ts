@@ -30,7 +30,7 @@ export type FakeWork<Payload extends object = object, Result = unknown> = {
   work(payload: Payload, call: FakeCall): Answer<Result> | Promise<Answer<Result>>;
 }['work'];
 
-/** What a fake may return: a result, or the return value of `refuses`. */
+/** What a stub may return: a result, or the return value of `refuses`. */
 type Answer<Result> = Result | (() => never);
 
 /**
@@ -41,12 +41,12 @@ export type FakeBranch<Payload extends object = object, Result = unknown> =
   | FakeWork<Payload, Result>
   | Readonly<Partial<Record<Op, FakeWork<Payload>>>>;
 
-/** Maps contract names to fake branches. Pass the client's type parameter as `C`, so that a wrong payload or result is a compile error. */
+/** Maps contract names to stubs. Pass the client's type parameter as `C`, so that a wrong payload or result is a compile error. */
 export type FakeBranches<C> = {
   readonly [Name in keyof C]: C[Name] extends ContractTypes ? FakeBranch<C[Name]['payload'], ResultOf<C[Name]>> : never;
 };
 
-/** The return type of a fake. It is `unknown` for a contract without a result, so that any function fits, including `() => void`. */
+/** The return type of a stub. It is `unknown` for a contract without a result, so that any function fits, including `() => void`. */
 type ResultOf<T extends ContractTypes> = T['result'] extends undefined ? unknown : T['result'];
 
 /** The operations that do a branch's work, as opposed to those that only commit it or roll it back. */
@@ -64,7 +64,7 @@ class Refused extends Error {
 }
 
 /**
- * Returns a fake branch that rejects every call with the given code. To reject only some calls, write your own fake function and return the
+ * Returns a stub that rejects every call with the given code. To reject only some calls, write your own stub function and return the
  * result of `refuses` for those calls.
  *
  * @example
@@ -90,7 +90,7 @@ export function fakeCallOf({ gid, branch, contract, op, attempt, text }: LocalCa
   return { gid, branch, contract, op: op as Op, attempt, payload: withHistory.has(op) ? body.payload : body };
 }
 
-/** Calls the fake's function for this operation, and builds the response that a participant would send. The promise never rejects. */
+/** Calls the stub's function for this operation, and builds the response that a participant would send. The promise never rejects. */
 export async function responseOf(branch: FakeBranch, call: FakeCall): Promise<LocalResponse> {
   const work = typeof branch === 'function' ? (working.has(call.op) ? branch : undefined) : branch[call.op];
   try {

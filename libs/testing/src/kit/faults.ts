@@ -49,8 +49,8 @@ const OPS: readonly Op[] = [
 const WITHOUT_TRANSACTION: ReadonlySet<Op> = new Set(['next', 'run', 'undo', 'commit', 'rollback']);
 
 /**
- * Returns the kinds of fault worth injecting into a call. Fakes and saga functions have no barrier, so faults that test deduplication are
- * omitted.
+ * Returns the kinds of fault worth injecting into a call. Stubs and saga functions have no deduplication table, so faults that test
+ * deduplication are omitted.
  */
 export function kindsFor(op: Op, handler: 'real' | 'fake'): readonly FaultKind[] {
   if (handler === 'fake' || op === 'next') return ['request_lost', 'crash'];

@@ -31,9 +31,9 @@ interface ServicesParts {
 export class Services {
   readonly log: LoggedCall[] = [];
   readonly faults: InjectedFault[] = [];
-  /** The contracts that saga functions have called but that no application or fake serves. */
+  /** The contracts that saga functions have called but that no application or stub serves. */
   readonly missing = new Set<string>();
-  /** How many handlers of applications and fakes have been called and have not returned yet. */
+  /** How many handlers of applications and stubs have been called and have not returned yet. */
   runningHandlers = 0;
   /** The connected applications, keyed by participant name, including former names. */
   private readonly participants = new Map<string, LocalParticipant>();
@@ -65,7 +65,7 @@ export class Services {
     return this.participants.get(name);
   }
 
-  /** Returns an error message if no application or fake serves the contract, and otherwise `null`. */
+  /** Returns an error message if no application or stub serves the contract, and otherwise `null`. */
   problemOf(contract: string): string | null {
     const operationOf = (name: string) => name.slice(name.indexOf('.'));
     const own = this.named(participantOfContract(contract))?.contracts ?? [];

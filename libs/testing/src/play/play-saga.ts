@@ -60,7 +60,7 @@ export interface PlayOptions<Signal extends string = string> {
   readonly takesMs?: Readonly<Record<string, number>>;
   /** The signals to send, each `afterMs` milliseconds after the start. */
   readonly signals?: readonly { readonly name: Signal; readonly payload?: object; readonly afterMs?: number }[];
-  /** The functions of child sagas, keyed by contract. A child that is not listed here is replaced by a fake, like any other step. */
+  /** The functions of child sagas, keyed by contract. A child that is not listed here is replaced by a stub, like any other step. */
   readonly children?: Readonly<Record<string, (payload: never, saga: never) => unknown>>;
 }
 
@@ -71,8 +71,8 @@ const STANDARD_DEADLINE_MS = 30_000;
 const MUCH_LATER_MS = 400 * 86_400_000 + 3_661_001;
 
 /**
- * Runs a saga function without a coordinator until the saga has committed or aborted. `branches` maps contract names to fake
- * implementations, as for `FakeCoordinator`. The promise rejects if the saga function or a fake throws an unexpected error, or if the saga
+ * Runs a saga function without a coordinator until the saga has committed or aborted. `branches` maps contract names to stub
+ * implementations, as for `FakeCoordinator`. The promise rejects if the saga function or a stub throws an unexpected error, or if the saga
  * cannot finish, for example because it would wait forever for a signal. It rejects with `SagaChangedError` if the function is not
  * deterministic.
  *

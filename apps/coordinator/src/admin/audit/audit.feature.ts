@@ -94,7 +94,7 @@ const row = {
 const head = {
   type: ['object', 'null'],
   properties: { seq: count, hash: { type: 'string', description: 'SHA-256, 64 hex digits.' } },
-  description: 'The latest link of the hash chain. Store it outside the database to detect a chain that was rebuilt.',
+  description: 'The latest entry of the hash chain. Store it outside the database to detect a chain that was rebuilt.',
 } as const;
 
 const report = {
@@ -102,13 +102,13 @@ const report = {
   type: 'object',
   properties: {
     holds: { type: 'boolean' },
-    links: { ...count, description: 'Number of valid links.' },
+    links: { ...count, description: 'Number of valid entries in the hash chain.' },
     unchained: { ...count, description: 'Number of records that are not in the hash chain yet. Adding a record takes about one second.' },
     foreign: { type: 'array', items: text, description: 'Ids of records that the coordinator did not write, at most 100.' },
     broken: {
       type: ['object', 'null'],
       properties: { seq: count, auditId: text, problem: { type: 'string', enum: ['changed', 'row_missing', 'link_missing'] } },
-      description: 'The first invalid link.',
+      description: 'The first invalid entry in the hash chain.',
     },
     head,
     kept: {
@@ -188,17 +188,17 @@ class AuditController {
 
   @Route('GET /v1/audit/head', {
     name: 'auditHead',
-    summary: 'Returns the latest link of the audit hash chain',
+    summary: 'Returns the latest entry of the audit hash chain',
     notes:
-      'A hash chain makes the audit log [tamper-evident](security.md#proof-of-integrity): each link of the chain holds a hash of one ' +
-      'audit record and of the previous link.',
+      'A hash chain makes the audit log [tamper-evident](security.md#proof-of-integrity): each entry of the chain holds a hash of one ' +
+      'audit record and of the previous entry.',
     example: 'curl -s localhost:4100/v1/audit/head',
     access: openTo.readers,
     answers: [
       {
         status: 200,
         meaning:
-          "The head (latest link) of the audit log's hash chain. Store it outside the database, so that you can later detect tampering " +
+          "The head (latest entry) of the audit log's hash chain. Store it outside the database, so that you can later detect tampering " +
           'by passing it to `GET /v1/audit/verify`.',
         schema: { type: 'object', properties: { head } },
       },
@@ -218,7 +218,7 @@ class AuditController {
         ...text,
         pattern: '^[1-9][0-9]{0,14}:[0-9a-f]{64}$',
         description:
-          "A link of the audit log's hash chain that you saved earlier from `GET /v1/audit/head`, as `seq:hash`. It is compared with " +
+          "An entry of the audit log's hash chain that you saved earlier from `GET /v1/audit/head`, as `seq:hash`. It is compared with " +
           'the current chain.',
       },
     },

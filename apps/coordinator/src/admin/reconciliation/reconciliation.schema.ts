@@ -118,7 +118,7 @@ const finding = {
     state: { type: 'string', enum: FINDING_STATES },
     participant: text,
     gid: text,
-    branch: { ...text, description: 'The branch; for `total_differs` the name of the shared total.' },
+    branch: { ...text, description: 'The branch; for `total_differs` the name of the control total.' },
     detail: { ...text, description: 'What differs, or why the last repair failed.' },
     run: { ...text, description: 'The last reconciliation that detected the finding.' },
     since: time,

@@ -148,7 +148,7 @@ interface Session {
   readonly send: Send;
 }
 
-/** Sends `XA` statements instead of START TRANSACTION, COMMIT and ROLLBACK. This is transparent to TypeORM, the barrier and handlers. */
+/** Sends `XA` statements instead of START TRANSACTION, COMMIT and ROLLBACK. This is transparent to TypeORM, `Barrier` and handlers. */
 export class XaBoundary implements TransactionBoundary<QueryRunner> {
   private readonly xid: string;
 

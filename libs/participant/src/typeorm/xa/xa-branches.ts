@@ -71,7 +71,7 @@ export class XaBranches {
     this.resolver.start();
   }
 
-  /** Stops the `InDoubtResolver`. The barrier keeps handling calls until `close`. */
+  /** Stops the `InDoubtResolver`. Branch calls are still handled until `close`. */
   stop(): Promise<void> {
     return this.resolver.stop();
   }
