@@ -67,7 +67,8 @@ class RecentTransactionsController {
       {
         status: 200,
         meaning:
-          'The gids whose deduplication records must be kept. The participant may delete the records of all other gids in its request.',
+          'The ids of the transactions that are unfinished or finished only recently. The participant must keep their deduplication ' +
+          'records, and may delete those of all other transactions in its request.',
         schema: responseSchema,
       },
     ],

@@ -91,7 +91,7 @@ class RegistryController {
     answers: [
       {
         status: 200,
-        meaning: 'The registration is stored, and is already in effect on the node that responded.',
+        meaning: 'The registration of the participant instance is stored, and is already in effect on the node that responded.',
         schema: announcementResponseSchema,
       },
     ],

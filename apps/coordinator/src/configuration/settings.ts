@@ -13,7 +13,7 @@ const DAY_MS = 86_400_000;
 export const eventVariables = {
   ASSENT_EVENTS: z.enum(['on', 'off'], { error: 'must be on or off' }).default('on').meta({
     description: '`on` publishes an [event](events.md) to NATS JetStream when a transaction changes status or a branch is parked.',
-    details: 'Requires `ASSENT_NATS_URL`. With `off`, the coordinator avoids writing one database row per event.',
+    details: 'Requires `ASSENT_NATS_URL`. Each event costs one extra database row, which `off` saves.',
   }),
   ASSENT_EVENTS_RETENTION_MS: wholeNumber(60_000, 3_650 * DAY_MS)
     .default(7 * DAY_MS)
@@ -97,7 +97,7 @@ export const reconciliationVariables = {
     .meta({ description: '`ends` resends lost confirmations and rollbacks after a nightly reconciliation. `none` repairs nothing.' }),
   ASSENT_RECONCILE_EXCEPT: participantNames.default([]).meta({
     description: 'Participants that reconciliation leaves out, comma separated.',
-    details: 'List the participants that do not use the participant library, and those that are also called by a second coordinator.',
+    details: 'Exclude participants that do not use the participant library, and those that a second coordinator also calls.',
     shownDefault: 'none',
   }),
 };

@@ -50,7 +50,8 @@ export const variables = z.object({
   ASSENT_DATABASE_URL: databaseUrl.default('sqlite:.assent/coordinator.sqlite').meta({
     description: 'Database: `sqlite:<path>`, `mysql://user:password@host:3306/name`, `mariadb://...` or `postgresql://...`.',
     details:
-      'Requires MySQL 8.0, MariaDB 10.6 or [PostgreSQL 15](postgresql.md). An SQLite file serves a single coordinator. Tables are created and migrated at boot. See [security](security.md#connections-to-a-database) for TLS.',
+      'Requires MySQL 8.0, MariaDB 10.6 or [PostgreSQL 15](postgresql.md). With SQLite, only one coordinator can use the database ' +
+      'file. Tables are created and migrated at boot. See [security](security.md#connections-to-a-database) for TLS.',
   }),
   ASSENT_SQLITE_DRIVER: z
     .enum(['auto', 'better-sqlite3', 'libsql'], { error: 'must be auto, better-sqlite3 or libsql' })
@@ -96,7 +97,7 @@ export const variables = z.object({
     .meta({
       description: 'Signing keys of participants, as `name=whsec_<base64>`, comma separated.',
       details:
-        'For a participant that is not listed here, the coordinator looks for a key in the table `participant`, and then in ' +
+        'For a participant that is not listed here, the coordinator looks for a signing key in the table `participant`, and then in ' +
         '`ASSENT_KEYS_FILE`. If neither has one, the coordinator generates a key.',
       shownDefault: 'none',
     }),

@@ -96,9 +96,9 @@ export class DriveController {
     name: 'submit',
     summary: 'Commits an initiator-driven transaction',
     notes:
-      'This is the commit request for a transaction that was started with `"driver": "initiator"`. Send it when the try or prepare of ' +
-      'every branch has succeeded or, for a [transactional message](protocols.md#transactional-message), when your ' +
-      'local transaction has committed.',
+      'If you started a transaction with `"driver": "initiator"`, you decide when to commit it, and do so with this request. Send it ' +
+      'when the try (TCC) or prepare (XA) of every branch has succeeded or, for a ' +
+      '[transactional message](protocols.md#transactional-message), when your local transaction has committed.',
     example: `curl -s localhost:4100/v1/transactions/transfer-5/submit -H 'content-type: application/json' \\
   -d '{ "branches": ["inventory.reserve"], "wait": "final" }'`,
     access: openTo.initiators,

@@ -71,7 +71,11 @@ curl -s localhost:4100/v1/transactions/transfer-7/actions/pause -H 'content-type
     'Some actions apply to parked operations, which are branch calls that the coordinator has stopped retrying until an operator ' +
     `acts.\n\n${actionTable()}`,
   answers: [
-    { status: 200, meaning: '`outcome` is `done`, `repeated` (there was nothing to change), or `dry_run`.', schema: actionResponse },
+    {
+      status: 200,
+      meaning: '`outcome` is `done` if the operator action has run, `repeated` if there was nothing to change, or `dry_run` for a preview.',
+      schema: actionResponse,
+    },
     {
       status: 202,
       meaning:

@@ -207,8 +207,8 @@ class AlertController {
       {
         status: 200,
         meaning:
-          'The rule is stored, and becomes active within seconds. `signingKey`, the key that signs its webhook requests, is returned ' +
-          'only in this response.',
+          'The escalation rule is stored, and becomes active within seconds. `signingKey`, the key that signs its webhook requests, is ' +
+          'returned only in this response.',
         schema: storedRuleSchema,
       },
     ],
@@ -258,7 +258,7 @@ class AlertController {
     answers: [
       {
         status: 200,
-        meaning: "A page of the rule's webhook deliveries, including test messages.",
+        meaning: "A page of the escalation rule's webhook deliveries, including test messages.",
         schema: pageOf(deliverySchema, 'before'),
       },
     ],

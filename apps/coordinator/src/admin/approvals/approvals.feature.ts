@@ -283,7 +283,7 @@ class ApprovalController {
     body: reasonOnlySchema,
     answers: [
       { status: 202, meaning: 'A second admin must approve the deletion of the approval rule.', schema: ruleRemovalSchema },
-      { status: 200, meaning: 'Deleted immediately, because access control is off. Returns the remaining rules.', schema: ruleListSchema },
+      { status: 200, meaning: 'Access control is off, so the rule is deleted now. Returns the remaining rules.', schema: ruleListSchema },
     ],
     errors: [approvalNotFound, 'too_many_approvals'],
   })

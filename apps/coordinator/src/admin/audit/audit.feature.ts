@@ -222,7 +222,7 @@ class AuditController {
           'the current chain.',
       },
     },
-    answers: [{ status: 200, meaning: 'The result. `holds` is true if the chain is intact.', schema: report }],
+    answers: [{ status: 200, meaning: "`holds` is true if the audit log's hash chain is intact.", schema: report }],
   })
   verify(@Query() { kept }: QueryText<'kept'>): Promise<object> {
     return this.audit.verify(kept === undefined ? null : readKept(kept));

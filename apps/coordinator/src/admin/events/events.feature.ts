@@ -98,8 +98,8 @@ class EventsController {
       {
         status: 200,
         meaning:
-          '`outcome` is `done` if this request scheduled the retry, or `repeated` if the event was already due for a retry or has been ' +
-          'published in the meantime.',
+          '`outcome` is `done` if this request scheduled a retry of the event that NATS rejected, or `repeated` if the event was ' +
+          'already due for a retry or has been published in the meantime.',
         schema: changed,
       },
     ],
@@ -119,7 +119,7 @@ class EventsController {
     answers: [
       {
         status: 200,
-        meaning: '`outcome` is `done` if this request discarded the event, or `repeated` if it had already been discarded.',
+        meaning: '`outcome` is `done` if this request discarded the rejected event, or `repeated` if it had already been discarded.',
         schema: changed,
       },
     ],

@@ -74,9 +74,9 @@ const jobRunning: ErrorDefinition = {
 
 const createJobNotes =
   'A job runs an operator action, such as a retry, in the background on all transactions that match a query. If you previewed ' +
-  'the job with a dry run, it runs on exactly the transactions that the dry run counted. The job uses the dry run that `selection` ' +
-  'identifies, or else the latest dry run of the same request in the last ten minutes. Without a dry run, the job first collects ' +
-  'the matching transactions. If more than 100,000 match, it stops without changing any.\n\n' +
+  'the job with a dry run, it runs on exactly the transactions that the dry run counted. To choose a dry run, send the `selection` ' +
+  'value that it returned; otherwise the job uses the latest dry run of the same request in the last ten minutes. Without a dry run, ' +
+  'the job first collects the matching transactions. If more than 100,000 match, it stops without changing any of them.\n\n' +
   'As a canary, a job first runs its operator action on five transactions, one after the other. If the action fails on one of them, ' +
   'the job stops with the code `canary_failed`; otherwise it continues with the rest. If the coordinator node that runs the job ' +
   'fails, another node continues it, and each transaction is still processed once.\n\n' +
@@ -105,7 +105,7 @@ class JobsController {
     headers: { 'Idempotency-Key': preconditionHeaders['Idempotency-Key'] },
     notes: createJobNotes,
     answers: [
-      { status: 201, meaning: 'Created. The job starts within one second.', schema: jobResponse },
+      { status: 201, meaning: 'The job is created, and starts within one second.', schema: jobResponse },
       {
         status: 200,
         meaning: 'Result of a dry run: the number of matching transactions, and a preview for five of them.',

@@ -106,7 +106,7 @@ class KeysController {
     access: openTo.admins,
     body: reasonOnlySchema,
     answers: [
-      { status: 200, meaning: 'Revoked, or already revoked before. Other nodes reject the key within two seconds.', schema: keySchema },
+      { status: 200, meaning: 'The API key is revoked, or already was. Other nodes reject it within two seconds.', schema: keySchema },
     ],
     errors: [keyNotFound],
   })

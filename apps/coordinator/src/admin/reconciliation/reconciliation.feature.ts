@@ -123,15 +123,16 @@ class ReconciliationController {
     example: `curl -s localhost:4100/v1/reconciliations/${EXAMPLE_RUN}/repair -H 'content-type: application/json' \\
   -d '{ "class": "missing", "reason": "inventory was restored from a backup" }'`,
     notes:
-      'This request repairs discrepancies (`findings`) that a reconciliation run has found. The field `class` selects the kind of ' +
-      'discrepancy to repair. The affected branches are repaired one after the other, in the order in which their transactions began. ' +
+      "This request repairs discrepancies (`findings`) between the coordinator's records and a participant's data, as detected by a " +
+      'reconciliation run. The field `class` selects the kind of discrepancy to repair. The affected branches are repaired one after ' +
+      'the other, in the order in which their transactions began. ' +
       'The first five serve as a canary: if one of them cannot be repaired, the whole repair stops. If there is an approval rule for ' +
       '`repair`, a second person must approve the request.',
     access: openTo.operators,
     body: repairSchema,
     headers: { 'Idempotency-Key': preconditionHeaders['Idempotency-Key'] },
     answers: [
-      { status: 201, meaning: 'The repair has started. `repairs` shows its progress.', schema: runSchema },
+      { status: 201, meaning: 'The repair has started. The field `repairs` shows its progress.', schema: runSchema },
       { status: 202, meaning: 'A second person must approve the repair.', schema: { type: 'object' } },
       { status: 200, meaning: 'Result of a dry run: a count and preview of the discrepancies to repair.', schema: repairPreviewSchema },
     ],
@@ -224,7 +225,7 @@ class ReconciliationController {
     summary: 'Lists the invariants of participants and their violations',
     notes:
       'An [invariant](participants.md#invariants-and-shared-totals) is a consistency check that a participant defines on its own data. ' +
-      'The checks run during reconciliation.',
+      "The checks run during reconciliation, which compares the coordinator's records with the participants' data.",
     example: 'curl -s localhost:4100/v1/invariants',
     access: openTo.readers,
     answers: [{ status: 200, meaning: 'The results of the last reconciliation, by participant.', schema: invariantsSchema }],

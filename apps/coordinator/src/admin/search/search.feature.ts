@@ -113,7 +113,8 @@ curl -s 'localhost:4100/v1/transactions?find=order-77&counts=no'`,
       {
         status: 200,
         meaning:
-          'A page of transactions. It can have fewer than `limit` items even though `next` points to a further page, because the coordinator searches for only a few seconds per page.',
+          'A page of transactions. It can have fewer than `limit` items even though `next` points to a further page, because the ' +
+          'coordinator stops searching after a few seconds per page.',
         schema: pageSchema,
       },
     ],

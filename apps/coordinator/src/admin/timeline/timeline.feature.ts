@@ -137,7 +137,7 @@ class TimelineController {
     answers: [
       {
         status: 200,
-        meaning: '`headline` and `summary` describe the current state. `entries` are in chronological order.',
+        meaning: "`headline` and `summary` describe the transaction's current state. `entries` lists its history in chronological order.",
         schema: timelineSchema,
       },
     ],
