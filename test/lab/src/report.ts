@@ -23,7 +23,8 @@ const columns = {
 /** The last section of the page. */
 export function speedSection(speeds: readonly Speed[], origin: string): string {
   return `${HEADING}
-Each scheme runs 64 concurrent orders without faults. Retries and deadlocks are counted per 1,000 orders, and CPU time is per order.
+Each scheme for deducting stock is measured with 64 concurrent orders and no injected faults.
+Retries and deadlocks are counted per 1,000 orders, and CPU time is per order.
 The figures for \`inventory\` and \`inventory-handlers\` include the whole service, with HTTP and the deduplication table.
 The other schemes run only their database statements.
 

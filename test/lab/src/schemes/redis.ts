@@ -166,7 +166,7 @@ const share = 0.1;
 export const redisSchemes: readonly Scheme[] = [
   redisScheme(
     'redis-decr',
-    'Each line alone: runs `HINCRBY stock :sku -:n`, and rejects the order if the result is negative.',
+    'Per line item: runs `HINCRBY stock :sku -:n`, and rejects the order if the result is negative.',
     ['race', 'pause', 'late-commit', 'together', 'repeat', 'lost-answer', 'basket', 'edit', 'caller-killed', 'server-killed'],
     countDown('redis-decr', 'keeps'),
   ),

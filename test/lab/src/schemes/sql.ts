@@ -191,14 +191,14 @@ export const sqlSchemes: readonly Scheme[] = [
   ),
   scheme(
     'read-subtract',
-    'Each line alone: reads the count, then runs `SET available = available - :n`.',
+    'Per line item: reads the count, then runs `SET available = available - :n`.',
     unguarded,
     eachAlone(readThen(subtract)),
   ),
-  scheme('read-set', 'Each line alone: reads the count, then runs `SET available = :computed`.', unguarded, eachAlone(readThen(set))),
+  scheme('read-set', 'Per line item: reads the count, then runs `SET available = :computed`.', unguarded, eachAlone(readThen(set))),
   scheme(
     'cas-value',
-    'Each line alone: reads the count, then does a compare-and-set with `SET available = :computed WHERE ... AND available = :seen`.',
+    'Per line item: reads the count, then does a compare-and-set with `SET available = :computed WHERE ... AND available = :seen`.',
     ['aba', 'together', 'repeat', 'lost-answer', 'basket'],
     eachAlone(readThen(`${set} AND available = :seen`)),
   ),
