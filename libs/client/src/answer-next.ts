@@ -48,9 +48,9 @@ export interface NextAnswer {
 }
 
 /**
- * Handles one HTTP request from the coordinator to a saga function. It replays the function against the saga's history in the request, and
- * returns the response to send. `body` is the raw request body, whose signature you must verify first. The promise rejects only if the gid
- * is invalid.
+ * Handles one HTTP request from the coordinator to a saga that is written as a function. It replays the function against the saga's
+ * history, which the request contains, and returns the response to send. `body` is the raw request body, whose signature you must verify
+ * first. Failures are returned as error responses instead of being thrown.
  *
  * @example
  * ```ts

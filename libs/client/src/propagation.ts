@@ -11,8 +11,8 @@ import type { GlobalTransactionOptions, GlobalTransaction as RunningTransaction 
 import { checkWaiting } from './requests.js';
 
 /**
- * A running TCC transaction, which `client.globalTransaction` passes to its callback. This type has the same name as the
- * `@GlobalTransaction()` decorator.
+ * A running TCC transaction, which `client.globalTransaction` passes to its callback. The name `GlobalTransaction` refers to both this type
+ * and the `@GlobalTransaction()` decorator.
  */
 export type GlobalTransaction<C extends ContractMap<C>> = RunningTransaction<C>;
 

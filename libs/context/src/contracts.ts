@@ -11,8 +11,8 @@
 
 /**
  * Declares the types of a contract, which is a named interface that a participant offers, such as `inventory.reserve`. `Payload` (a JSON
- * object) and `Result` are the input and output of its forward operation, such as `try` or `action`. The contract of a saga function can
- * also map the names of its signals to their payload types.
+ * object) and `Result` are the input and output of its forward operation, such as `try` or `action`. For a saga that is written as a
+ * function, `Signals` maps the name of each signal (a message to the running saga) to its payload type.
  *
  * @example
  * ```ts

@@ -157,8 +157,8 @@ export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxU
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete asynchronous operations, or to call `vouch`, which ensures that a prepared (transactional) message is delivered only if your
- * local transaction commits.
+ * call `complete`, which finishes an operation that continued in the background after its handler returned. You can also call `vouch`,
+ * which ensures that the coordinator delivers a transactional message only if your local transaction commits.
  *
  * @example
  * // Deliver the transactional message `gid` only if this local transaction commits.
@@ -171,8 +171,8 @@ export const Barrier: {
 export type Barrier<Tx = EntityManager> = AnyBarrier<Tx>;
 
 /**
- * The transactional outbox. It stores events, and requests to start global transactions, as part of your local transaction. It sends them
- * after the commit, so they are sent if and only if your own writes commit. `OutboxModule` provides it for injection.
+ * The transactional outbox. As part of your local transaction, it stores the events that you want to publish and the global transactions
+ * that you want to start. They are sent if and only if that local transaction commits. `OutboxModule` provides it for injection.
  *
  * @example
  * await transactions.run((manager) => outbox.publish(manager, 'order.placed', { id: order.id }));

@@ -231,8 +231,8 @@ const noBranches: LocalBranches = { contracts: [], answer: () => Promise.resolve
 
 /**
  * Starts a coordinator inside this process, and resolves once it accepts transactions. If this process is also a participant, pass its
- * branches as `branches`. Rejects with `OptionError` if an option is invalid, and with an error that gives the reason if the coordinator
- * cannot start.
+ * branch handlers as `branches`, so that the coordinator can call them directly. Rejects with `OptionError` if an option is invalid, and
+ * with an error that gives the reason if the coordinator cannot start.
  *
  * @example
  * ```ts

@@ -2,7 +2,10 @@
 import { checkOptions, OptionError, optionGroup, required, textLike, wholeNumberFrom } from '@assent/protocol';
 import { isLocalCoordinator } from './local-coordinator.js';
 
-/** Configures a coordinator that runs inside the application: its database URL, and optionally a port and environment variables. */
+/**
+ * Configures a coordinator that runs inside the application: its database URL, and optionally an HTTP port and further settings in the form
+ * of environment variables.
+ */
 export interface EmbeddedOptions {
   /**
    * The coordinator's database URL, in the same format as `ASSENT_DATABASE_URL`, such as `sqlite:.assent/coordinator.sqlite`. To run

@@ -45,7 +45,8 @@ export interface InlineCall {
 }
 
 /**
- * The options of an inline step (`saga.run`), which specify how the step is compensated if the saga aborts. Set exactly one of these:
+ * Specifies how a step that runs a callback in the saga's own service (`saga.run`) is compensated if the saga aborts. Set exactly one of
+ * these:
  * - `undo` with a callback that compensates the step.
  * - `undo: 'none'` if the step needs no compensation.
  * - `pivot: true` if the step cannot be compensated. Once it has succeeded, the saga can no longer abort.
@@ -71,8 +72,8 @@ export type InlineOptions<Result> =
 /**
  * The second argument of a saga function, through which it runs steps, sleeps and waits for signals.
  *
- * The type parameter `C` lists the contracts that the function uses, as it does for `AssentClient`. To type-check signals, pass the name of
- * the saga's own contract as `Self`; the type parameter `Signals` is then inferred from that contract.
+ * The type parameter `C` lists the contracts (typed interfaces of participants) that the function calls, as it does for `AssentClient`. To
+ * type-check signals, pass the name of the saga's own contract as `Self`; the type parameter `Signals` is then inferred from that contract.
  */
 export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self extends ContractName<C> = never, Signals = SignalsOf<C, Self>> {
   readonly gid: string;

@@ -51,8 +51,8 @@ const MAX_LATE_SUCCESSES = 1_000;
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to
- * complete asynchronous operations, or to call `vouch`, which ensures that a prepared (transactional) message is delivered only if your
- * local transaction commits.
+ * call `complete`, which finishes an operation that continued in the background after its handler returned. You can also call `vouch`,
+ * which ensures that the coordinator delivers a transactional message only if your local transaction commits.
  *
  * @example
  * // Deliver the transactional message `gid` only if this local transaction commits.

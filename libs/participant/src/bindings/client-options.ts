@@ -12,8 +12,9 @@ import { findDatabaseRisks } from '../sql/index.js';
 import { checkTables } from './table-checks.js';
 
 /**
- * Configures a participant that uses Prisma, Drizzle, Kysely or a plain driver as its database client. Besides the usual settings, it holds
- * the adapter for that client and the tables that `move` changes. `Tx` is the client's transaction handle.
+ * Configures a participant that uses Prisma, Drizzle, Kysely or a plain driver as its database client. It extends `ParticipantSetup` with
+ * the adapter for that client, and with the tables whose balances (such as stock or money) the participant updates with `move`. `Tx` is the
+ * client's transaction handle.
  */
 export interface ClientOptions<Tx = unknown> extends ParticipantSetup {
   /** The adapter for the service's database client. Without it, the participant can only declare saga functions. */

@@ -86,8 +86,9 @@ export type BranchOp = 'try' | 'confirm' | 'cancel' | 'action' | 'deliver' | 'co
 
 /**
  * The context that a branch handler receives as its second argument: the details of the call, such as `gid` and `op`, and the handler's
- * local transaction (`tx`). `Tx` is the transaction handle of your database client. `Result` is the type of the value that the forward
- * operation (such as `try` or `action`) returned, after a round trip through JSON (so a `Date` becomes a string).
+ * local transaction (`tx`). `Tx` is the transaction handle of your database client. In `confirm`, `cancel` and `compensate`, the context
+ * also holds the value that `try` or `action` returned. `Result` is the type of that value after a round trip through JSON (so a `Date`
+ * becomes a string).
  */
 export interface Branch<Tx = unknown, Result = unknown> extends BranchDetails<Result> {
   /** The handler's local transaction. Make all writes through it, so that they commit atomically with the deduplication record. */

@@ -8,7 +8,7 @@ import { PeriodicTask } from '@assent/runtime/tasks';
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec';
 import { type CoordinatorAnswer, type CoordinatorLink, canonicalText, type SignedRoute } from './link.js';
 
-/** The `announce` option of `ParticipantModule`, with which an instance registers its address with the coordinator. */
+/** The `announce` option of `ParticipantModule`, with which each instance of a service registers its address with the coordinator. */
 export interface AnnounceOptions {
   /** The addresses at which the coordinator can reach this instance: HTTP base URLs, or the literal `nats:` for calls over NATS. */
   readonly endpoints: readonly string[];

@@ -21,9 +21,9 @@ export interface OwnTables {
 }
 
 /**
- * Runs an SQL statement on this library's own tables, after prefixing their names with their schema. The prefix is added by text
- * replacement, which could also alter literal values or the application's table and column names. The SQL must therefore contain no such
- * values or names; pass values in `parameters`.
+ * Runs an SQL statement on this library's own tables, after qualifying each table name with its schema. It finds the table names by a plain
+ * text search, which could also match other parts of the statement. Therefore, pass all values in `parameters`, and do not mention the
+ * application's tables or columns in `sql`.
  */
 export function queryOwn<T = unknown>(statements: Statements, sql: string, parameters?: unknown[]): Promise<T> {
   return withOwnTables(statements, sql, (qualified) => statements.query<T>(qualified, parameters));

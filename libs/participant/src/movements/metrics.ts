@@ -10,8 +10,8 @@ export type RerunReason = (typeof REASONS)[number];
 const CALLS = [1, 2, 4, 8, 16, 32, 64];
 
 /**
- * Prometheus metrics for branches that are declared as transfers between balances such as stock or money (see `move`). Inject it and add it
- * to your prom-client registry.
+ * Prometheus metrics for branches that are declared as transfers between balances such as stock or money (see `move`). Inject this class
+ * and add it to your prom-client registry.
  *
  * @example
  * ```ts

@@ -73,7 +73,7 @@ export function TccBranch<Schema extends StandardSchemaV1>(name: string, options
 /**
  * Declares a saga step. The class either has `@Action` and `@Compensate` methods, or has no methods and uses the `action` option to declare
  * transfers between balances such as stock or money (see `move`). Omit `@Compensate` for a pivot (a step that cannot be compensated) and
- * for a step with `compensate: 'none'`. `name` names the contract, the interface through which transactions call this step.
+ * for a step with `compensate: 'none'`. Transactions call the step by its `name`, such as `shipping.book`.
  *
  * @example
  * ```ts
@@ -105,7 +105,7 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
  * Declares an XA branch, which is a class with a `@Prepare` method. The database keeps the written rows locked until it commits or rolls
  * back the branch. This requires MySQL 8.0.30 or later.
  *
- * `name` names the contract, the interface through which transactions call this branch.
+ * Transactions call the branch by its `name`, such as `bank.credit`.
  *
  * @example
  * ```ts
@@ -134,8 +134,8 @@ export interface SagaDeclaration {
 const sagas = shared('saga-declarations.v1', () => new WeakMap<object, SagaDeclaration[]>());
 
 /**
- * Declares a method as a saga function (docs/code-sagas.md). The method receives the payload and a `SagaContext`, and runs the steps with
- * `saga.step`. It is replayed from the start after each step, so it must be deterministic and must leave all writes to its steps. Read
+ * Declares a method that orchestrates a saga (docs/code-sagas.md). The method receives the payload and a `SagaContext`, and runs the steps
+ * with `saga.step`. It is replayed from the start after each step, so it must be deterministic, and only its steps may write data. Read
  * changeable data through `saga.value`, which records the result for later replays.
  *
  * @example
@@ -207,8 +207,8 @@ export const Confirm = (): MethodDecorator => assignRole('confirm');
 export const Cancel = (): MethodDecorator => assignRole('cancel');
 /**
  * Marks the method of a `@SagaStep` that performs the step. It normally handles the `action` operation, which it can reject by throwing a
- * `BusinessRejection`. When the step is the receiver of a reliable message, or runs after a saga's pivot (its point of no return), the
- * method handles the `deliver` operation instead, which it must not reject.
+ * `BusinessRejection`. If the step receives a message or runs after a saga's pivot (its point of no return), the transaction cannot be
+ * rolled back. The method then handles the `deliver` operation instead, which it must not reject.
  *
  * @example
  * ```ts
@@ -233,7 +233,8 @@ export const Action = (): MethodDecorator => assignRole('action');
  */
 export const Compensate = (): MethodDecorator => assignRole('compensate');
 /**
- * Marks the method of an `@XaBranch` that does the work. The database prepares its writes, and later commits or rolls them back.
+ * Marks the method of an `@XaBranch` that performs the branch's writes. The database prepares them in the first phase of two-phase commit,
+ * and commits or rolls them back in the second.
  *
  * @example
  * ```ts

@@ -42,7 +42,7 @@ export function Invariant(name: string): DecoratorOf<AnySnapshot, Difference> {
 /**
  * Declares a method that computes control totals: sums that must agree between participants, such as the units sold according to the
  * inventory service and according to the order service. During reconciliation (a consistency check across services), the coordinator calls
- * the method in every participant that declares this name, and compares the results.
+ * the method in every participant that declares a total with the same `name`, and compares the results.
  *
  * The method must add up only the rows that match the SQL condition `counted`, which it receives in its argument. This condition selects
  * the rows of the global transactions that are being compared. The method may omit totals of 0.

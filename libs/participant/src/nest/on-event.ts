@@ -9,9 +9,9 @@ import { boundMethod, declaredIn, findProviders } from './providers.js';
 const declarations = shared('outcome-declarations.v1', () => new WeakMap<object, OutcomeDeclaration[]>());
 
 /**
- * Subscribes a method to the status events of the global transactions whose name is `transaction`, or of all transactions if that argument
- * is `*`. The method runs in a local transaction, and the event is acknowledged after the COMMIT. If the method throws, its writes are
- * rolled back and the event is redelivered later.
+ * Subscribes a method to the status events of global transactions. The argument `transaction` selects the transactions by name, and `*`
+ * selects all of them. The method runs in a local transaction, and the event is acknowledged after the COMMIT. If the method throws, its
+ * writes are rolled back and the event is redelivered later.
  *
  * @example
  * ```ts
@@ -26,8 +26,8 @@ export function OnOutcome(transaction: string, options: OnOutcomeOptions = {}): 
 }
 
 /**
- * Subscribes a method to the events that services publish under `topic` with `Outbox.publish`. The method receives a `ServiceEvent`. Like
- * an `@OnOutcome` method, it runs in a local transaction; if it throws, its writes are rolled back and the event is redelivered later.
+ * Subscribes a method to the events that services publish under `topic` with `Outbox.publish`. The method receives a `ServiceEvent` and
+ * runs in a local transaction; if it throws, its writes are rolled back and the event is redelivered later.
  *
  * @example
  * ```ts

@@ -16,7 +16,7 @@ interface OutcomeMetricsParts {
 }
 
 /**
- * Prometheus metrics for the service's event consumers. Inject it and add it to your prom-client registry.
+ * Prometheus metrics for the service's event consumers. Inject this class and add it to your prom-client registry.
  *
  * @example
  * ```ts

@@ -8,7 +8,7 @@ export type IsolationLevel = (typeof ISOLATION_LEVELS)[number];
 type Work<Tx> = (tx: Tx) => Promise<unknown>;
 
 /**
- * Connects a database client to a participant. `Tx` is the transaction handle that handlers get.
+ * The adapter through which a participant uses a database client. `Tx` is the client's transaction handle, which is passed to handlers.
  *
  * @example
  * ```ts

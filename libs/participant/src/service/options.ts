@@ -69,8 +69,8 @@ export interface ParticipantOptions {
 }
 
 /**
- * Configures a participant: its name, its keys, how it reaches the coordinator, and its limits. The signing keys (`keys`) are optional if
- * the coordinator runs in the same process.
+ * Configures a participant: its name, the keys with which the coordinator signs calls to it, how it reaches the coordinator, and its
+ * limits. The keys are optional if the coordinator runs in the same process.
  */
 export interface ParticipantSetup extends Omit<ParticipantOptions, 'keys' | 'coordinator'> {
   /**

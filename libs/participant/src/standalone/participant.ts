@@ -66,8 +66,8 @@ export function createParticipant<Tx = never>(options: StandaloneOptions<Tx>): P
 }
 
 /**
- * A participant, as returned by `createParticipant`. It holds the service's branch handlers and serves the coordinator's calls to them.
- * `Tx` is the transaction handle of the service's database client.
+ * A service's participant in global transactions, as returned by `createParticipant`. It holds the service's handlers, such as `try` or
+ * `compensate`, and routes the coordinator's calls to them. `Tx` is the transaction handle of the service's database client.
  */
 export class Participant<Tx = unknown> extends Definitions<Tx> {
   /**

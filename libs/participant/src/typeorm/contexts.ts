@@ -8,8 +8,8 @@ import type { CountedSnapshot } from '../reconciliation/index.js';
 
 /**
  * The context that a branch handler receives as its second argument: the details of the call, such as `gid` and `op`, and the handler's
- * local transaction (`manager`). `Result` is the type of the value that the forward operation (such as `try` or `action`) returned, after a
- * round trip through JSON (so a `Date` becomes a string).
+ * local transaction (`manager`). In `confirm`, `cancel` and `compensate`, the context also holds the value that `try` or `action` returned.
+ * `Result` is the type of that value after a round trip through JSON (so a `Date` becomes a string).
  */
 export interface BranchContext<Result = unknown> extends BranchDetails<Result> {
   /**

@@ -170,9 +170,9 @@ const LOCK_WAIT_TIMEOUT = 1205;
 const IN_USE = 'A migration waits for the end of a long transaction, such as a backup. Start again after it.';
 
 /**
- * Wraps migrations, including your own, so that they can resume after an interruption by skipping the statements that have completed. MySQL
- * and MariaDB commit each CREATE and ALTER separately, and TypeORM records a migration only after its last statement. Without this wrapper,
- * a migration whose process was killed partway through therefore fails at every later startup.
+ * Wraps migrations, including your own, so that they can resume after an interruption. MySQL and MariaDB commit each CREATE and ALTER
+ * separately, and TypeORM records a migration only after its last statement. Without this wrapper, a migration whose process was killed
+ * partway through therefore fails at every later startup.
  *
  * Each statement must either be idempotent or fail when it runs a second time (as CREATE, ALTER and an INSERT with a primary key do). This
  * is because the wrapper runs every statement again, and treats an error such as "already exists" as proof that the statement has

@@ -41,7 +41,10 @@ export type FakeBranch<Payload extends object = object, Result = unknown> =
   | FakeWork<Payload, Result>
   | Readonly<Partial<Record<Op, FakeWork<Payload>>>>;
 
-/** Maps contract names to stubs. Pass the client's type parameter as `C`, so that a wrong payload or result is a compile error. */
+/**
+ * The stubs that replace participants in a test, keyed by the name of the contract (participant interface) that each one implements, such
+ * as `inventory.reserve`. Use the same type `C` as in your `AssentClient<C>`, so that a wrong payload or result is a compile error.
+ */
 export type FakeBranches<C> = {
   readonly [Name in keyof C]: C[Name] extends ContractTypes ? FakeBranch<C[Name]['payload'], ResultOf<C[Name]>> : never;
 };
@@ -64,8 +67,8 @@ class Refused extends Error {
 }
 
 /**
- * Returns a stub that rejects every call with the given code. To reject only some calls, write your own stub function and return the
- * result of `refuses` for those calls.
+ * Creates a test stub for a participant that rejects every call with the error code `code`. A stub that you write yourself can also reject
+ * an individual call, with `return refuses(code)`.
  *
  * @example
  * ```ts

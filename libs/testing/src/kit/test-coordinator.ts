@@ -41,8 +41,8 @@ const FATAL: ReadonlySet<string> = new Set(['protocol_bug', 'poison_row', 'canno
 
 /**
  * A coordinator for tests that runs the real transaction engine on a simulated clock (virtual time). It calls the real branch handlers of
- * every application that is connected to it. For the contracts of other services, it calls the stub functions in `fakes`. It needs no port,
- * key or database of its own.
+ * every application that is connected to it. In place of any other service, it calls the stub functions in `fakes`. It needs no port, key
+ * or database of its own.
  *
  * @example
  * ```ts

@@ -71,9 +71,9 @@ const STANDARD_DEADLINE_MS = 30_000;
 const MUCH_LATER_MS = 400 * 86_400_000 + 3_661_001;
 
 /**
- * Runs a saga function without a coordinator until the saga has committed or aborted. `branches` maps contract names to stub
- * implementations, as for `FakeCoordinator`. The promise rejects if the saga function or a stub throws an unexpected error, or if the saga
- * cannot finish, for example because it would wait forever for a signal. It rejects with `SagaChangedError` if the function is not
+ * Runs a saga that is written as a function, without a coordinator, until it has committed or aborted. `branches` maps the names that the
+ * steps call, such as `payment.charge`, to stubs. The promise rejects if the saga function or a stub throws an unexpected error, or if the
+ * saga cannot finish, for example because it would wait forever for a signal. It rejects with `SagaChangedError` if the function is not
  * deterministic.
  *
  * @example
@@ -90,8 +90,8 @@ export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends
   options?: PlayOptions<NoInfer<SignalName<C, Self>>>,
 ): Promise<PlayedSaga<Awaited<Result>>>;
 /**
- * Runs a saga function without a coordinator, after parsing `payload` with `options.schema`. The saga function receives the schema's
- * output, so `payload` does not need to have the type that the function expects.
+ * Runs a saga that is written as a function, for a test without a coordinator. It first parses `payload` with `options.schema`. The saga
+ * function receives the schema's output, so `payload` does not need to have the type that the function expects.
  */
 export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends ContractName<C> = never>(
   code: SagaFunction<C, Payload, Result, Self>,
