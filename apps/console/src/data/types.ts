@@ -276,19 +276,19 @@ export type Cause = {
 
 export type ChainReport = {
   readonly holds: boolean;
-  /** Number of valid links. */
+  /** Number of valid entries in the hash chain. */
   readonly links: number;
   /** Number of records that are not in the hash chain yet. Adding a record takes about one second. */
   readonly unchained: number;
   /** Ids of records that the coordinator did not write, at most 100. */
   readonly foreign: readonly string[];
-  /** The first invalid link. */
+  /** The first invalid entry in the hash chain. */
   readonly broken: {
     readonly seq: number;
     readonly auditId: string;
     readonly problem: 'changed' | 'row_missing' | 'link_missing';
   } | null;
-  /** The latest link of the hash chain. Store it outside the database to detect a chain that was rebuilt. */
+  /** The latest entry of the hash chain. Store it outside the database to detect a chain that was rebuilt. */
   readonly head: {
     readonly seq: number;
     /** SHA-256, 64 hex digits. */
@@ -353,7 +353,7 @@ export type Finding = {
   readonly state: 'open' | 'accepted' | 'closed';
   readonly participant: string;
   readonly gid: string;
-  /** The branch; for `total_differs` the name of the shared total. */
+  /** The branch; for `total_differs` the name of the control total. */
   readonly branch: string;
   /** What differs, or why the last repair failed. */
   readonly detail?: string;

@@ -171,12 +171,14 @@ export const variables = z.object({
         'Keep the maximum wait below the timeout of any proxy in front of the coordinator, or the proxy responds with 504 first. Many ' +
         'proxies time out after 60 s, and some after 30 s.',
     }),
-  ASSENT_SHUTDOWN_DELAY_MS: wholeNumber(0, 300_000).default(5_000).meta({
-    description: 'Time after SIGTERM during which the node still accepts requests, in milliseconds.',
-    details:
-      '`GET /health/ready` returns 503 during the shutdown delay, so that the load balancer stops sending requests before the node ' +
-      'rejects them. The delay must exceed the interval of the health check times its failure threshold, plus one second.',
-  }),
+  ASSENT_SHUTDOWN_DELAY_MS: wholeNumber(0, 300_000)
+    .default(5_000)
+    .meta({
+      description: 'Time after SIGTERM during which the node still accepts requests, in milliseconds.',
+      details:
+        '`GET /health/ready` returns 503 during the shutdown delay, so that the load balancer stops sending requests before the node ' +
+        'rejects them. The delay must exceed the interval of the health check times its failure threshold, plus one second.',
+    }),
   ASSENT_DRAIN_MS: wholeNumber(0, 300_000)
     .default(10_000)
     .meta({ description: 'Time for calls in flight to finish after the shutdown delay, in milliseconds.' }),
