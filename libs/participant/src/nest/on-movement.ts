@@ -25,7 +25,7 @@ type RecorderDecorator<Entity> = <Method extends Recorder<Entity>>(
 const recorders = shared('movement-recorders.v1', () => new WeakMap<object, { entity: Countable['entity']; method: string }[]>());
 
 /**
- * Declares a method that records the changes that transfers (see `move`) make to this entity's balances, such as stock or money. Use it to
+ * Declares a method that records how each transfer (see `move`) changes this entity's balances, such as stock or money. Use it to
  * write a ledger table, for example.
  *
  * One local transaction can apply a batch of operations, such as several `try` calls. Before the transaction commits, the method is called
