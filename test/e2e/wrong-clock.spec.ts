@@ -3,6 +3,11 @@ import { runCommand } from '../support/coordinator/run-command.js';
 import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
 
 const DAY_MS = 86_400_000;
+/** A node's estimate of the database clock can be off by the duration of a query, which is long if the database stalls. */
+const TOLERANCE_MS = 60_000;
+
+/** The creation time that a UUIDv7 contains. */
+const timeIn = (id: unknown) => new Date(Number.parseInt(String(id).replace('-', '').slice(0, 12), 16)).toISOString();
 
 describe.each([
   ['ahead', 40],
@@ -11,7 +16,8 @@ describe.each([
   const folder = testFolder();
   const rightNow = Date.now.bind(Date);
   const startedMs = rightNow();
-  const isNow = (time: unknown) => Date.parse(String(time)) >= startedMs - 1_000 && Date.parse(String(time)) <= rightNow() + 1_000;
+  const isNow = (time: unknown) =>
+    Date.parse(String(time)) >= startedMs - TOLERANCE_MS && Date.parse(String(time)) <= rightNow() + TOLERANCE_MS;
   const saga = { name: 'order', pattern: 'saga', branches: [{ id: 'pay', contract: 'payment.charge', payload: {} }] };
   const environment = { ASSENT_PARTICIPANTS: 'payment=http://127.0.0.1:9' };
   let assent: TestCoordinator;
@@ -32,8 +38,7 @@ describe.each([
   it('begins a transaction for which the caller has sent no gid', async () => {
     const { status, body } = await assent.post('/v1/transactions', saga);
     expect(status).toBe(202);
-    const timeInGid = Number.parseInt(String(body.gid).replace('-', '').slice(0, 12), 16);
-    expect(isNow(new Date(timeInGid).toISOString())).toBe(true);
+    expect(isNow(timeIn(body.gid))).toBe(true);
   });
 
   it('gives jobs their times at once, and lists their age whatever the clock of the caller says', async () => {
@@ -48,12 +53,14 @@ describe.each([
     }
   });
 
-  it('lists what was done last as the newest entry of the audit log', async () => {
+  it('sorts and dates the entries of the audit log by the clock of the database', async () => {
     expect((await assent.post('/v1/participants/payment/resume', { reason: 'second' })).status).toBe(200);
     expect((await assent.post('/v1/approval-rules', { action: 'force', role: 'operator' })).status).toBe(200);
-    const items = (await assent.get('/v1/audit')).body.items as unknown as readonly { readonly action: string }[];
+    const items = (await assent.get('/v1/audit')).body.items as unknown as readonly { id: string; at: string; action: string }[];
     const actions = items.map(({ action }) => action);
-    expect(actions.at(0)).toBe('approval_demanded');
+    // The log is sorted by the time in its ids. Entries that are milliseconds apart, as these two are, may be listed in either order.
+    expect(actions).toEqual(expect.arrayContaining(['approval_demanded', 'participant_resume']));
+    expect(items.filter(({ id, at }) => !isNow(timeIn(id)) || !isNow(at))).toEqual([]);
     expect(actions.at(-1)).toBe('participant_pause');
   });
 });
