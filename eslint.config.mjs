@@ -100,7 +100,7 @@ export default tseslint.config(
   },
   {
     files: ['libs/participant/src/**/*.ts'],
-    ignores: [...specs, 'libs/participant/src/{nats,service/stream}/**', 'libs/participant/src/service/event-stream.ts'],
+    ignores: [...specs, 'libs/participant/src/{transports/nats,service/stream}/**', 'libs/participant/src/service/event-stream.ts'],
     rules: {
       '@typescript-eslint/no-restricted-imports': optional(
         ['@nats-io/*', '@assent/nats', 'prom-client', 'fastify', '**/nats/branch-server.js', '**/event-stream.js', '**/stream/*.js'],

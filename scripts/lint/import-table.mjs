@@ -31,16 +31,22 @@ export const modules = {
   'libs/database': { libraries: [] },
   'libs/runtime': { libraries: ['protocol'] },
   'libs/store': { libraries: ['protocol', 'engine', 'database/sqlite', 'database/mysql'] },
-  'libs/transport': { libraries: ['protocol', 'engine', 'nats', 'context'] },
+  'libs/transport': { libraries: ['protocol', 'engine', 'nats', 'context', 'embedded'] },
   'libs/nats': { libraries: ['protocol', 'context'] },
   'libs/context': { libraries: ['protocol'] },
+  'libs/saga': { libraries: ['protocol', 'context'] },
+  'libs/embedded': { libraries: ['protocol', 'context'] },
   'libs/observability': { libraries: ['protocol', 'engine', 'runtime/tasks'] },
-  'libs/participant': { libraries: ['protocol', 'database/mysql', 'nats', 'runtime/tasks', 'context', 'runtime/shutdown'] },
-  'libs/client': { libraries: ['protocol', 'context'] },
+  'libs/participant': {
+    libraries: ['protocol', 'database/mysql', 'nats', 'runtime/tasks', 'context', 'saga', 'embedded', 'runtime/shutdown'],
+  },
+  'libs/client': { libraries: ['protocol', 'context', 'saga', 'embedded'] },
   'libs/testing': {
     libraries: [
       'protocol',
       'context',
+      'saga',
+      'embedded',
       'engine',
       'store/rules',
       'transport/api',
@@ -63,6 +69,7 @@ export const modules = {
       'runtime/failpoints',
       'nats',
       'context',
+      'embedded',
       'runtime/tasks',
       'runtime/configuration',
       'runtime/metrics',
@@ -115,21 +122,31 @@ export const rooms = {
   'admin/timeline': [...heart, 'admin/search'],
 };
 
+/** The layers that know no database client, transport or framework. */
+const inner = ['core', 'features', 'service'];
+
 /**
- * Layers of `libs/participant/src` -> their folders and files, the other layers that they may import, and the frameworks that they may
- * know, even as types. Everything that no layer lists belongs to the core.
+ * Layers of `libs/participant/src`, by their folders and from the bottom up -> the other layers that they may import, and the frameworks
+ * that they may know, even as types. A file outside these folders belongs to the core.
  */
 export const participantLayers = {
-  core: { folders: [], layers: [], frameworks: [] },
-  schema: { folders: ['schema'], layers: ['typeorm'], frameworks: ['typeorm'] },
-  pool: { folders: ['pool'], layers: ['core'], frameworks: [] },
-  typeorm: { folders: ['typeorm', 'migrations'], layers: ['core'], frameworks: ['typeorm'] },
-  transports: { folders: ['http', 'nats'], layers: ['core'], frameworks: [] },
-  bindings: { folders: ['bindings'], layers: ['core', 'pool'], frameworks: [] },
-  standalone: { folders: ['standalone'], layers: ['core', 'transports', 'bindings'], frameworks: [] },
-  nest: { folders: ['nest'], layers: ['core', 'transports'], frameworks: ['nest'] },
-  'nest-pool': { folders: ['nest-pool'], layers: ['core', 'nest', 'bindings'], frameworks: ['nest'] },
-  'nest-typeorm': { folders: ['nest-typeorm', 'index.ts'], layers: ['core', 'typeorm', 'nest'], frameworks: ['nest', 'typeorm'] },
+  core: { layers: [], frameworks: [] },
+  features: { layers: ['core'], frameworks: [] },
+  service: { layers: ['core', 'features'], frameworks: [] },
+  'databases/servers': { layers: ['core'], frameworks: [] },
+  'databases/migrations': { layers: [], frameworks: ['typeorm'] },
+  'databases/schema': { layers: ['databases/migrations'], frameworks: ['typeorm'] },
+  'databases/pool': { layers: ['core', 'databases/servers'], frameworks: [] },
+  'databases/typeorm': { layers: [...inner, 'databases/servers', 'databases/migrations'], frameworks: ['typeorm'] },
+  transports: { layers: inner, frameworks: [] },
+  'bindings/shared': { layers: [...inner, 'databases/pool'], frameworks: [] },
+  'bindings/standalone': { layers: [...inner, 'transports', 'bindings/shared'], frameworks: [] },
+  'bindings/nest': { layers: [...inner, 'transports'], frameworks: ['nest'] },
+  'bindings/nest-pool': { layers: [...inner, 'bindings/nest', 'bindings/shared'], frameworks: ['nest'] },
+  'bindings/nest-typeorm': {
+    layers: [...inner, 'databases/typeorm', 'databases/migrations', 'bindings/nest'],
+    frameworks: ['nest', 'typeorm'],
+  },
 };
 
 const frameworkPackages = { nest: /^(@nestjs\/|reflect-metadata$|rxjs)/, typeorm: /^(@nestjs\/)?typeorm(\/|$)/ };
@@ -158,9 +175,10 @@ function problemOfLayers(root, file, source) {
 
 /** The layer of a file of the participant library; `null` for all other files. */
 function layerOf(root, path) {
-  const [first] = relative(join(root, 'libs/participant/src'), path.replace(/\.js$/, '.ts')).split(sep);
+  const [first, second] = relative(join(root, 'libs/participant/src'), path.replace(/\.js$/, '.ts')).split(sep);
   if (first === '..') return null;
-  return Object.keys(participantLayers).find((layer) => participantLayers[layer].folders.includes(first)) ?? 'core';
+  if (first === 'index.ts') return 'bindings/nest-typeorm';
+  return [first, `${first}/${second}`].find((layer) => layer in participantLayers) ?? 'core';
 }
 
 function problemOfLibraryImport(from, source) {

@@ -3,14 +3,14 @@
  * Drizzle behind Hono on MariaDB. It is in this folder because of its packages, and uses the build of the libraries.
  */
 import { createServer } from 'node:http';
-import { schemaStatements } from '../../dist/libs/participant/src/schema/index.js';
 import {
   BusinessRejection,
   createParticipant,
   drizzleDatabase,
   guardPool,
   prismaDatabase,
-} from '../../dist/libs/participant/src/standalone/index.js';
+} from '../../dist/libs/participant/src/bindings/standalone/index.js';
+import { schemaStatements } from '../../dist/libs/participant/src/databases/schema/index.js';
 
 const { WAREHOUSE_NAME: name, WAREHOUSE_PORT: port, WAREHOUSE_DATABASE_URL: url, WAREHOUSE_KEY: keys, WAREHOUSE_STOCK } = process.env;
 

@@ -5,19 +5,9 @@
 import { createHash } from 'node:crypto';
 // Imported, because tests of sagas may replace the global ones.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
-import {
-  BusinessRejection,
-  type CodeStepOptions,
-  errorOf,
-  isErrorOf,
-  resultText,
-  runInContext,
-  runRepeatable,
-  type SagaContext,
-  type SagaFunction,
-  StepRefusedError,
-} from '@assent/context';
+import { BusinessRejection, errorOf, isErrorOf, resultText, runInContext, runRepeatable } from '@assent/context';
 import { depthOf, harmfulContentIn, initiatorBranch, isLegalId, MAX_RESULT_DEPTH, writeFiniteJson } from '@assent/protocol';
+import { type CodeStepOptions, type SagaContext, type SagaFunction, StepRefusedError } from '@assent/saga';
 
 /** A step, value or sleep that has ended. `check`: what the function has sent with the step. */
 interface EndedStep {

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { AssentClient, answerNext, type SagaContext, type SagaFunction } from '@assent/client';
 import { parseMessageId } from '@assent/protocol';
 import fc from 'fast-check';
-import { endOf, interpret, programs, type Requested } from '../../libs/context/test/random-sagas.js';
+import { endOf, interpret, programs, type Requested } from '../../libs/saga/test/random-sagas.js';
 import { startCoordinator, type TestCoordinator, testFolder } from '../e2e/support/coordinators.js';
 import { replay, type SagaHistory } from './released-saga-runner.js';
 

@@ -1,7 +1,7 @@
 /** Calls that coordinators of released builds have sent. Each folder is named after the commit of that build, and never changes. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SignatureVerifier } from '../../libs/participant/src/endpoint/signature.js';
+import { SignatureVerifier } from '../../libs/participant/src/service/endpoint/signature.js';
 
 interface Recorded {
   readonly key: string;

@@ -1,8 +1,8 @@
 /** XA transactions through a whole coordinator, on a MySQL that is killed while it holds prepared branches. */
 import mysql from 'mysql2/promise';
 import { v7 as uuidv7 } from 'uuid';
+import { formatIdOf, xidText } from '../../libs/participant/src/databases/typeorm/xa/mysql-xa.js';
 import { type BranchContext, Prepare, XaBranch, XaMetrics } from '../../libs/participant/src/index.js';
-import { formatIdOf, xidText } from '../../libs/participant/src/typeorm/xa/mysql-xa.js';
 import { migrations, type OpenedDatabase } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { Order, Stage } from '../../libs/participant/test/support/test-service.js';

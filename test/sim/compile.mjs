@@ -10,7 +10,9 @@ import { transformSync } from '@swc/core';
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
 const folders = [
-  ...['protocol', 'engine', 'database', 'store', 'nats', 'context', 'runtime', 'participant'].map((name) => `libs/${name}/src`),
+  ...['protocol', 'engine', 'database', 'store', 'nats', 'context', 'saga', 'embedded', 'runtime', 'participant'].map(
+    (name) => `libs/${name}/src`,
+  ),
   'libs/testing/src/memory',
 ];
 /** What the simulator needs of other tests. */

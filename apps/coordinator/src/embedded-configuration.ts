@@ -1,6 +1,6 @@
 /** Configures an embedded coordinator from the application's variables, plus the defaults and fixed values for embedded mode. */
 import { hostname } from 'node:os';
-import type { LocalParticipant, ThreadData } from '@assent/context';
+import type { LocalParticipant, ThreadData } from '@assent/embedded';
 import { withoutQuotes } from '@assent/runtime/environment';
 import { Fitness, type LocalLink } from '@assent/transport';
 import { LOCAL_ADDRESS } from './calling/local-participants.js';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
-import type { FromThread, ToThread } from '@assent/context';
+import type { FromThread, ToThread } from '@assent/embedded';
 import { EmbeddedThread } from './embedded.js';
 
 it.each(['mysql', 'postgres'])('fails to start, and logs why, if its %s database stays unreachable', async (scheme) => {

@@ -2,16 +2,12 @@
  * Runs a saga function in a service that does not use `assent/participant`, by handling the coordinator's `next` call, and
  * its `run` and `undo` calls for inline steps (docs/code-sagas.md#without-nestjs).
  */
+import { type ContractMap, type ContractName, errorOf, isErrorOf, RepeatableWorkError } from '@assent/context';
 import {
-  type ContractMap,
-  type ContractName,
-  errorOf,
   findInlineStep,
   forbiddenIn,
-  isErrorOf,
   isInlineOp,
   type PayloadSchema,
-  RepeatableWorkError,
   readHistory,
   replay,
   type SagaAnswer,
@@ -19,7 +15,7 @@ import {
   SagaChangedError,
   type SagaFunction,
   type SagaHistory,
-} from '@assent/context';
+} from '@assent/saga';
 
 /**
  * Describes one call from the coordinator to a saga function. Read the values from the request headers: `gid` from the first part of

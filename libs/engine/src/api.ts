@@ -10,7 +10,6 @@ import type {
   Signal,
   TransactionView,
 } from '@assent/protocol';
-import type { Choice } from './commands/index.js';
 import type { DispatchState } from './dispatch/index.js';
 
 export interface BeginRequest {
@@ -146,11 +145,6 @@ export interface EngineState {
   readonly waiters: number;
   /** The number of start requests that were rejected because of overload since this incarnation started. */
   readonly refused: number;
-}
-
-export interface Choices {
-  readonly view: TransactionView;
-  readonly choices: readonly Choice[];
 }
 
 /** Which participants this node can currently call, and why it cannot call the others. */

@@ -14,6 +14,7 @@ export {
   type ActionSpec,
   type BranchContent,
   type Choice,
+  type Choices,
   type OperatorAction,
   type PayloadRead,
   type RefusedByCaller,

@@ -5,13 +5,14 @@
  * `@Invariant` and `@SharedTotal` declare consistency checks that the coordinator runs.
  */
 import type { EntityManager } from 'typeorm';
-import { Barrier as AnyBarrier } from './barrier/index.js';
-import { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './migrations/barrier.migration.js';
-import { AddOutboxUsedIds1767000000300, CreateOutbox1767000000000 } from './migrations/outbox.migration.js';
-import { Outbox as AnyOutbox } from './outbox/index.js';
-import { SqlBarrierStore as AnyBarrierStore } from './sql/index.js';
-import { resumable } from './typeorm/migrations.js';
+import { Barrier as AnyBarrier } from './core/barrier/index.js';
+import { SqlBarrierStore as AnyBarrierStore } from './core/sql/index.js';
+import { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './databases/migrations/barrier.migration.js';
+import { AddOutboxUsedIds1767000000300, CreateOutbox1767000000000 } from './databases/migrations/outbox.migration.js';
+import { resumable } from './databases/typeorm/migrations.js';
+import { Outbox as AnyOutbox } from './features/outbox/index.js';
 
+export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
 export {
   type CodeStepOptions,
   type InlineCall,
@@ -19,60 +20,7 @@ export {
   type SagaContext,
   StepFailedError,
   StepRefusedError,
-} from '@assent/context';
-export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
-export {
-  type BarrierAnswer,
-  /** The former name of `BarrierAnswer`. It is kept for compatibility, as are the event consumer exports below. */
-  type BarrierAnswer as Answer,
-  BarrierBusy,
-  type BarrierCall,
-  type BarrierOptions,
-  type BarrierRows,
-  type BarrierStore,
-  type BranchOutcome,
-  type BranchWork,
-  BusinessRejection,
-  type ForwardEnd,
-  type ForwardState,
-  type HeldRow,
-  type NewRow,
-  type PurgeBounds,
-  type SealReport,
-  type WorkEnd,
-} from './barrier/index.js';
-export type { BranchOp, BranchOptions, Moves } from './contract/declarations.js';
-export type { AnnounceOptions } from './coordinator/announcer.js';
-export type { CoordinatorOptions } from './coordinator/link.js';
-export {
-  CommitFailedError,
-  LockWaitError,
-  OutsideTransactionError,
-  StatementForbiddenError,
-  TooManyWaitingError,
-  TransactionLostError,
-  TransactionOverError,
-  UnfinishedStatementsError,
-  WorkTooLongError,
-  XidInUseError,
-} from './local/index.js';
-export { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './migrations/barrier.migration.js';
-export {
-  type Change,
-  type KeyOf,
-  type Move,
-  type Movement,
-  MovementMetrics,
-  move,
-  type Place,
-  type PlaceName,
-  type Places,
-  type PlacesOptions,
-  placesOf,
-  type Quantity,
-  type Shortage,
-} from './movements/index.js';
-export type { BranchError, NatsAddress, NatsAuthenticator, NatsTls, ParticipantNatsOptions } from './nats-options.js';
+} from '@assent/saga';
 export {
   Action,
   Cancel,
@@ -86,19 +34,19 @@ export {
   type TccOptions,
   Try,
   XaBranch,
-} from './nest/decorators.js';
-export { Invariant, SharedTotal } from './nest/invariants.js';
-export { OnMovement } from './nest/on-movement.js';
-export { OperatorGuard } from './nest/operators.js';
-export type { ParticipantDataSource } from './nest-typeorm/modules.js';
+} from './bindings/nest/decorators.js';
+export { Invariant, SharedTotal } from './bindings/nest/invariants.js';
+export { OnMovement } from './bindings/nest/on-movement.js';
+export { OperatorGuard } from './bindings/nest/operators.js';
+export type { ParticipantDataSource } from './bindings/nest-typeorm/modules.js';
 export {
   type OutboxAsyncOptions,
   type OutboxDataSource,
   OutboxModule,
   type ParticipantAsyncOptions,
   ParticipantModule,
-} from './nest-typeorm/modules.js';
-export { Movements } from './nest-typeorm/movements.js';
+} from './bindings/nest-typeorm/modules.js';
+export { Movements } from './bindings/nest-typeorm/movements.js';
 export {
   type ConsumerLag,
   CreateOutcomeTables1764000000100,
@@ -118,8 +66,65 @@ export {
   type ReplayReport,
   type RetryRule,
   WidenNewestVersion1767000000100,
-} from './nest-typeorm/outcomes.js';
-export { OperatorKey, type ServiceMode } from './operators/index.js';
+} from './bindings/nest-typeorm/outcomes.js';
+export {
+  type BarrierAnswer,
+  /** The former name of `BarrierAnswer`. It is kept for compatibility, as are the event consumer exports below. */
+  type BarrierAnswer as Answer,
+  BarrierBusy,
+  type BarrierCall,
+  type BarrierOptions,
+  type BarrierRows,
+  type BarrierStore,
+  type BranchOutcome,
+  type BranchWork,
+  BusinessRejection,
+  type ForwardEnd,
+  type ForwardState,
+  type HeldRow,
+  type NewRow,
+  type PurgeBounds,
+  type SealReport,
+  type WorkEnd,
+} from './core/barrier/index.js';
+export type { AnnounceOptions } from './core/coordinator/announcer.js';
+export type { CoordinatorOptions } from './core/coordinator/link.js';
+export {
+  CommitFailedError,
+  LockWaitError,
+  OutsideTransactionError,
+  StatementForbiddenError,
+  TooManyWaitingError,
+  TransactionLostError,
+  TransactionOverError,
+  UnfinishedStatementsError,
+  WorkTooLongError,
+  XidInUseError,
+} from './core/local/index.js';
+export type { BranchError, NatsAddress, NatsAuthenticator, NatsTls, ParticipantNatsOptions } from './core/nats-options.js';
+export { OperatorKey, type ServiceMode } from './core/operators/index.js';
+export { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './databases/migrations/barrier.migration.js';
+export type { BranchContext, InvariantContext, MovementCause, TotalContext } from './databases/typeorm/contexts.js';
+export { LocalTransactions } from './databases/typeorm/local-transactions.js';
+export { openDataSource, resumable } from './databases/typeorm/migrations.js';
+export { countOpenReservations } from './databases/typeorm/tables.js';
+export { XaMetrics } from './databases/typeorm/xa/in-doubt-resolver.js';
+export { XaBarrier, type XaDatabase } from './databases/typeorm/xa/xa-barrier.js';
+export {
+  type Change,
+  type KeyOf,
+  type Move,
+  type Movement,
+  MovementMetrics,
+  move,
+  type Place,
+  type PlaceName,
+  type Places,
+  type PlacesOptions,
+  placesOf,
+  type Quantity,
+  type Shortage,
+} from './features/movements/index.js';
 export {
   type BeginOptions,
   type BuiltTransaction,
@@ -128,7 +133,7 @@ export {
   OutboxError,
   OutboxMetrics,
   type PublishOptions,
-} from './outbox/index.js';
+} from './features/outbox/index.js';
 export {
   branchesOf,
   type Difference,
@@ -136,15 +141,10 @@ export {
   type SharedTotalOptions,
   stateOf,
   type TotalOfName,
-} from './reconciliation/index.js';
+} from './features/reconciliation/index.js';
+export type { BranchOp, BranchOptions, Moves } from './service/contract/declarations.js';
 export type { ParticipantOptions, ParticipantSetup } from './service/options.js';
 export type { OutboxOptions } from './service/outbox-service.js';
-export type { BranchContext, InvariantContext, MovementCause, TotalContext } from './typeorm/contexts.js';
-export { LocalTransactions } from './typeorm/local-transactions.js';
-export { openDataSource, resumable } from './typeorm/migrations.js';
-export { countOpenReservations } from './typeorm/tables.js';
-export { XaMetrics } from './typeorm/xa/in-doubt-resolver.js';
-export { XaBarrier, type XaDatabase } from './typeorm/xa/xa-barrier.js';
 
 /**
  * The migrations that create the deduplication table, in which a participant records the coordinator's calls. Add them to the `migrations`

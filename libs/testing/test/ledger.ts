@@ -1,5 +1,5 @@
 /** A participant without the library, whose handwritten barrier can be given one bug. Its contracts book an amount, and reverse it. */
-import type { LocalCall, LocalParticipant, LocalResponse } from '@assent/context';
+import type { LocalCall, LocalParticipant, LocalResponse } from '@assent/embedded';
 
 export type Bug =
   | 'refunds what was never booked'

@@ -1,5 +1,5 @@
 /** Mutants of the participants' barrier. */
-const barrier = 'libs/participant/src/barrier';
+const barrier = 'libs/participant/src/core/barrier';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const barrierMutants = [
@@ -125,34 +125,34 @@ export const barrierMutants = [
   },
   {
     name: 'inserts the barrier row outside the local transaction of a real database',
-    file: 'libs/participant/src/sql/sql-barrier-store.ts',
+    file: 'libs/participant/src/core/sql/sql-barrier-store.ts',
     original: 'await insertRow(this.transaction, this.dialect, row);',
     mutated: 'await insertRow(this.dialect.outside, this.dialect, row);',
-    suite: 'libs/participant/src/barrier/failpoints.spec.ts',
+    suite: 'libs/participant/src/core/barrier/failpoints.spec.ts',
   },
   {
     name: 'runs the handler outside the local transaction of a real database',
-    file: 'libs/participant/src/sql/sql-barrier-store.ts',
+    file: 'libs/participant/src/core/sql/sql-barrier-store.ts',
     original: 'return this.transaction.work(work,',
     mutated: 'return this.transaction.work((manager) => work(manager.connection.manager),',
-    suite: 'libs/participant/src/barrier/failpoints.spec.ts',
+    suite: 'libs/participant/src/core/barrier/failpoints.spec.ts',
   },
   {
     name: 'passes the failpoint before-commit after the commit',
     file: `${barrier}/barrier.ts`,
     original: "      if (ended.end === 'commit') this.failpoints.hit('barrier.before-commit');\n      return ended;\n    }, prepareAs);",
     mutated: "      return ended;\n    }, prepareAs).finally(() => this.failpoints.hit('barrier.before-commit'));",
-    suite: 'libs/participant/src/barrier/failpoints.spec.ts',
+    suite: 'libs/participant/src/core/barrier/failpoints.spec.ts',
   },
   {
     name: 'answers no to a check-back although the local transaction has committed',
-    file: 'libs/participant/src/barrier/decide.ts',
+    file: 'libs/participant/src/core/barrier/decide.ts',
     original: "if (op === CHECK && first.op === VOUCHED) return { kind: 'succeeded', result: null };",
     mutated: '',
   },
   {
     name: 'keeps no row when it answers no to a check-back',
-    file: 'libs/participant/src/barrier/barrier.ts',
+    file: 'libs/participant/src/core/barrier/barrier.ts',
     original: 'return this.inTransaction((rows) => this.storeRefusal(rows, call, error));',
     mutated:
       "if (call.op === CHECK) return { kind: 'rejected', code: error.code, message: '' };\n      return this.inTransaction((rows) => this.storeRefusal(rows, call, error));",

@@ -1,7 +1,7 @@
 /** Mutants of operator actions: seals, edits, policies, resolutions. */
 const protocol = 'libs/protocol/src';
 const engine = 'libs/engine/src';
-const barrier = 'libs/participant/src/barrier/barrier.ts';
+const barrier = 'libs/participant/src/core/barrier/barrier.ts';
 const sealing = 'libs/engine/src/commands/seal-branch.ts';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
@@ -94,14 +94,14 @@ export const byHandMutants = [
     file: barrier,
     original: "return commit({ kind: 'sealed', report: sealReport(op, row, null) });",
     mutated: "return undo({ kind: 'sealed', report: sealReport(op, row, null) });",
-    suite: 'libs/participant/src/barrier/barrier.spec.ts',
+    suite: 'libs/participant/src/core/barrier/barrier.spec.ts',
   },
   {
     name: 'stores no row for a sealed end op',
     file: barrier,
     original: "return commit({ kind: 'sealed', report: sealReport(op, row, first) });",
     mutated: "return undo({ kind: 'sealed', report: sealReport(op, row, first) });",
-    suite: 'libs/participant/src/barrier/barrier.spec.ts',
+    suite: 'libs/participant/src/core/barrier/barrier.spec.ts',
   },
   {
     name: 'resolves an op that could not be sealed',

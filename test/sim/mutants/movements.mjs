@@ -1,5 +1,5 @@
 /** Mutants of declared movements and their groups. */
-const movements = 'libs/participant/src/movements';
+const movements = 'libs/participant/src/features/movements';
 const random = `${movements}/random-branches.spec.ts`;
 const groups = `${movements}/groups.spec.ts`;
 

@@ -1,5 +1,5 @@
 /** Mutants of the outbox of participants. It has a simulation of its own, `event-worlds.spec.ts`. */
-const outbox = 'libs/participant/src/outbox';
+const outbox = 'libs/participant/src/features/outbox';
 const worlds = `${outbox}/event-worlds.spec.ts`;
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */

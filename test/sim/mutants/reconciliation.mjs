@@ -27,10 +27,10 @@ export const reconciliationMutants = [
   },
   {
     name: 'splits a branch at the end of a page',
-    file: 'libs/participant/src/reconciliation/reconciliation.ts',
+    file: 'libs/participant/src/features/reconciliation/reconciliation.ts',
     original: 'if (!isComplete) read.pop();',
     mutated: '',
-    suite: 'libs/participant/src/reconciliation/reconciliation.spec.ts',
+    suite: 'libs/participant/src/features/reconciliation/reconciliation.spec.ts',
   },
   {
     name: 'skips the last millisecond of a range',

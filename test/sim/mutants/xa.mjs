@@ -1,38 +1,38 @@
 /** Mutants of XA branches. */
 const participant = 'libs/participant/src';
-const onMysql = `${participant}/typeorm/xa/xa-branches.spec.ts`;
+const onMysql = `${participant}/databases/typeorm/xa/xa-branches.spec.ts`;
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const xaMutants = [
   {
     name: 'answers before XA PREPARE has returned',
-    file: `${participant}/typeorm/xa/mysql-xa.ts`,
+    file: `${participant}/databases/typeorm/xa/mysql-xa.ts`,
     original: '() => this.prepare(session)]',
     mutated: 'async () => void this.prepare(session).catch(() => undefined)]',
-    suite: `${participant}/typeorm/xa/xa-boundary.spec.ts`,
+    suite: `${participant}/databases/typeorm/xa/xa-boundary.spec.ts`,
   },
   {
     name: 'writes the barrier row outside the XA branch',
-    file: `${participant}/barrier/barrier.ts`,
+    file: `${participant}/core/barrier/barrier.ts`,
     original: ', work), call.op === PREPARE ? call : undefined);',
     mutated:
       ", async (_, forward) => call.op !== PREPARE ? work(_, forward) : this.store.inTransaction(async (own) => ({ end: 'commit', value: await own.work((tx) => work(tx, forward)) }), call)));",
   },
   {
     name: 'takes a missing XA branch for a committed one',
-    file: `${participant}/typeorm/xa/xa-barrier.ts`,
+    file: `${participant}/databases/typeorm/xa/xa-barrier.ts`,
     original: '(await this.commit(call))) return',
     mutated: '((await this.commit(call)) || true)) return',
   },
   {
     name: 'leaves no row behind the rollback of a missing XA branch',
-    file: `${participant}/typeorm/xa/xa-barrier.ts`,
+    file: `${participant}/databases/typeorm/xa/xa-barrier.ts`,
     original: "if (call.op === 'rollback') await this.database.rollBack(call);",
     mutated: "if (call.op === 'rollback') return this.database.rollBack(call).then(() => ({ kind: 'succeeded', result: null }));",
   },
   {
     name: 'takes a locked row for a finished rollback',
-    file: `${participant}/typeorm/xa/xa-barrier.ts`,
+    file: `${participant}/databases/typeorm/xa/xa-barrier.ts`,
     original: 'return this.barrier.answer(call, nothing);',
     mutated:
       "const answer = await this.barrier.answer(call, nothing);\n    return answer.kind === 'busy' ? { kind: 'succeeded', result: null } : answer;",
@@ -41,13 +41,13 @@ export const xaMutants = [
   },
   {
     name: 'prepares an XA branch again by rolling the first one back',
-    file: `${participant}/typeorm/xa/xa-barrier.ts`,
+    file: `${participant}/databases/typeorm/xa/xa-barrier.ts`,
     original: 'const row = (await this.database.isPrepared(call)) ? await this.database.readUncommitted(call) : null;',
     mutated: 'await this.database.rollBack(call);\n      return this.barrier.answer(call, work);\n      const row = null;',
   },
   {
     name: 'takes an active XA branch for a prepared one',
-    file: `${participant}/typeorm/xa/xa-barrier.ts`,
+    file: `${participant}/databases/typeorm/xa/xa-barrier.ts`,
     original: '(await this.database.isPrepared(call)) ? await this.database.readUncommitted(call) : null',
     mutated: 'await this.database.readUncommitted(call)',
     // Only a second process of a participant can meet an active branch; the simulator has one.
@@ -55,30 +55,30 @@ export const xaMutants = [
   },
   {
     name: 'waits again for a lock that a prepared branch holds',
-    file: `${participant}/local/transactions.ts`,
+    file: `${participant}/core/local/transactions.ts`,
     original: " && this.dialect.name !== 'sqlite' && this.boundary === null)",
     mutated: " && this.dialect.name !== 'sqlite')",
     suite: onMysql,
   },
   {
     name: 'accepts the rollback of a committed XA branch',
-    file: `${participant}/barrier/barrier.ts`,
+    file: `${participant}/core/barrier/barrier.ts`,
     original: "    if (isCommittedXa(first)) return undo(refusal('already_committed'));\n",
     mutated: '',
     suite: onMysql,
   },
   {
     name: 'gives the XA branches of all participants one format id',
-    file: `${participant}/typeorm/xa/mysql-xa.ts`,
+    file: `${participant}/databases/typeorm/xa/mysql-xa.ts`,
     original: '.digest().readUInt32BE(0) >>> 1',
     mutated: '.digest().length',
     suite: onMysql,
   },
   {
     name: 'rolls back the XA branch of an unknown transaction',
-    file: `${participant}/typeorm/xa/in-doubt-resolver.ts`,
+    file: `${participant}/databases/typeorm/xa/in-doubt-resolver.ts`,
     original: "return this.report(branch, 'the coordinator does not know its transaction');",
     mutated: "return this.end(branch, 'rollback');",
-    suite: `${participant}/typeorm/xa/in-doubt-resolver.spec.ts`,
+    suite: `${participant}/databases/typeorm/xa/in-doubt-resolver.spec.ts`,
   },
 ];

@@ -1,5 +1,5 @@
 /** `assent/client/nest` integrates the client into a Nest application. Import `AssentModule`, which also installs the interceptors. */
-export { COORDINATOR } from '@assent/context';
+export { COORDINATOR } from '@assent/embedded';
 export {
   AssentModule,
   type AssentModuleAsyncOptions,

@@ -17,6 +17,6 @@ export {
   unappliedAuditId,
 } from './operator-action.js';
 export { type ActionResult, type BranchContent, OperatorActions, type PayloadRead } from './operator-actions.js';
-export { type ActionPreview, type Choice, choicesOf } from './previews.js';
+export { type ActionPreview, type Choice, type Choices, choicesOf } from './previews.js';
 export { CommandRecorder } from './recorder.js';
 export { type SealOutcome, type SealReport, seal, verdictOf } from './seal-branch.js';

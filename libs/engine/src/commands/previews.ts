@@ -123,6 +123,11 @@ export interface Choice {
   readonly effect: ActionEffect | null;
 }
 
+export interface Choices {
+  readonly view: TransactionView;
+  readonly choices: readonly Choice[];
+}
+
 type Attempt = Pick<Choice, 'refusal'> & { readonly target: Choice['targets'][number] | null };
 
 const NO_BRANCHES = { code: 'unknown_branch', detail: 'The transaction has no branches.' };

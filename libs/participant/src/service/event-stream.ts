@@ -9,7 +9,7 @@ import {
   serviceEvents,
 } from '@assent/nats';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { type Delivery, EVENT_KEY_HEADER, type OutboxEvent, writeServiceEvent } from '../outbox/index.js';
+import { type Delivery, EVENT_KEY_HEADER, type OutboxEvent, writeServiceEvent } from '../features/outbox/index.js';
 
 const kinds = { away: 'away', refused: 'failed', forbidden: 'held' } as const;
 

@@ -1,8 +1,8 @@
 /** Stands in for the database of a participant that only hosts saga functions. */
 
-import { type Dialect, defaultLimits, Transactions } from '../local/index.js';
-import { LentCommits } from '../outbox/index.js';
-import type { TableGroup } from '../sql/index.js';
+import { type Dialect, defaultLimits, Transactions } from '../core/local/index.js';
+import type { TableGroup } from '../core/sql/index.js';
+import { LentCommits } from '../features/outbox/index.js';
 import type { Storage } from './ports.js';
 
 export function needsDatabase(what: string): Error {

@@ -1,13 +1,13 @@
 /** Invalid options must fail at the start, not at the first call. */
 
-import { COORDINATOR } from '@assent/context';
+import { COORDINATOR } from '@assent/embedded';
 import type { FactoryProvider } from '@nestjs/common';
 import { openDataSource, openSqlite } from '../../test/support/data-sources.js';
 import { KEY } from '../../test/support/running-service.js';
+import { consumerOf, OnOutcome, outcomesOf } from '../bindings/nest/on-event.js';
+import { OutcomesModule } from '../bindings/nest-typeorm/modules.js';
+import { handlerOf } from '../features/outcomes/handler.js';
 import { LocalTransactions, ParticipantModule } from '../index.js';
-import { consumerOf, OnOutcome, outcomesOf } from '../nest/on-event.js';
-import { OutcomesModule } from '../nest-typeorm/modules.js';
-import { handlerOf } from '../outcomes/handler.js';
 
 /** Runs the module's provider of options as at boot, and that of the coordinator, which asks for the key. */
 async function readAtBoot(module: { readonly providers?: readonly unknown[] }): Promise<unknown> {

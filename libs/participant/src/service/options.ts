@@ -1,5 +1,5 @@
 /** The options of a participant, with their defaults and checks. */
-import { checkEmbeddedOptions, type EmbeddedOptions, isEmbeddedOptions, isLocalCoordinator, type LocalCoordinator } from '@assent/context';
+import { checkEmbeddedOptions, type EmbeddedOptions, isEmbeddedOptions, isLocalCoordinator, type LocalCoordinator } from '@assent/embedded';
 import {
   checkOptions,
   credential,
@@ -13,11 +13,11 @@ import {
   textLike,
   wholeNumberFrom,
 } from '@assent/protocol';
-import { DEFAULT_RETENTION_MS, retentionRule } from '../barrier/index.js';
-import { type AnnounceOptions, checkAnnounceOptions } from '../coordinator/announcer.js';
-import { type CoordinatorOptions, checkCoordinatorOptions } from '../coordinator/link.js';
-import { localTransactionRules } from '../local/index.js';
-import { checkNatsOptions, type ParticipantNatsOptions } from '../nats-options.js';
+import { DEFAULT_RETENTION_MS, retentionRule } from '../core/barrier/index.js';
+import { type AnnounceOptions, checkAnnounceOptions } from '../core/coordinator/announcer.js';
+import { type CoordinatorOptions, checkCoordinatorOptions } from '../core/coordinator/link.js';
+import { localTransactionRules } from '../core/local/index.js';
+import { checkNatsOptions, type ParticipantNatsOptions } from '../core/nats-options.js';
 
 export interface ParticipantOptions {
   /** The name under which the coordinator knows the participant. Its contract names start with this name and a dot. */

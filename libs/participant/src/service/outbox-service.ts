@@ -6,11 +6,11 @@
 import { randomUUID } from 'node:crypto';
 import { checkOptions, credential, noFailpoints, nullOr, optionGroup } from '@assent/protocol';
 import { type LoopClock, PeriodicTask } from '@assent/runtime/tasks';
-import type { CoordinatorLink } from '../coordinator/link.js';
-import type { Transactions } from '../local/index.js';
-import { checkNatsAddress, type NatsAddress } from '../nats-options.js';
-import { type ServiceMode, serviceMode } from '../operators/index.js';
-import { loadWith, natsPackages } from '../optional-packages.js';
+import type { CoordinatorLink } from '../core/coordinator/link.js';
+import type { Transactions } from '../core/local/index.js';
+import { checkNatsAddress, type NatsAddress } from '../core/nats-options.js';
+import { type ServiceMode, serviceMode } from '../core/operators/index.js';
+import { loadWith, natsPackages } from '../core/optional-packages.js';
 import {
   type Appended,
   beginTransaction,
@@ -22,7 +22,7 @@ import {
   type RelayLog,
   TransactionRelay,
   TransactionRows,
-} from '../outbox/index.js';
+} from '../features/outbox/index.js';
 import type { EventStream } from './event-stream.js';
 import type { ParticipantSetup } from './options.js';
 import type { Log, Storage } from './ports.js';

@@ -2,9 +2,9 @@
 
 import type { NatsClient } from '@assent/nats';
 import { PeriodicTask } from '@assent/runtime/tasks';
-import type { NatsAddress } from '../nats-options.js';
-import { loadWith, natsPackages } from '../optional-packages.js';
-import type { ServiceEvent } from '../outbox/index.js';
+import type { NatsAddress } from '../core/nats-options.js';
+import { loadWith, natsPackages } from '../core/optional-packages.js';
+import type { ServiceEvent } from '../features/outbox/index.js';
 import {
   ConsumerRecords,
   DEFAULT_INBOX_RETENTION_MS,
@@ -20,7 +20,7 @@ import {
   OutcomeMetrics,
   OutcomeProcessor,
   type OutcomesOptions,
-} from '../outcomes/index.js';
+} from '../features/outcomes/index.js';
 import type { Log, Storage } from './ports.js';
 import type { OutcomeSubscription } from './stream/subscription.js';
 

@@ -1,6 +1,6 @@
 /** Turns the option `coordinator` of a participant into the coordinator that it uses (docs/embedding.md). */
-import { EmbeddedCoordinator, isEmbeddedOptions, type LocalCoordinator, type LogLine } from '@assent/context';
-import type { CoordinatorOptions } from '../coordinator/link.js';
+import { EmbeddedCoordinator, isEmbeddedOptions, type LocalCoordinator, type LogLine } from '@assent/embedded';
+import type { CoordinatorOptions } from '../core/coordinator/link.js';
 import { type ParticipantSetup, requireKey } from './options.js';
 import type { Log } from './ports.js';
 

@@ -1,20 +1,21 @@
 /** A running participant, independent of the framework. It checks its declarations and tables, serves calls, and purges barrier rows. */
 
-import { errorOf, isLocalCoordinator, type LocalCoordinator, type LocalParticipant } from '@assent/context';
+import { errorOf } from '@assent/context';
+import { isLocalCoordinator, type LocalCoordinator, type LocalParticipant } from '@assent/embedded';
 import { PeriodicTask } from '@assent/runtime/tasks';
-import { Barrier, rollingBack } from '../barrier/index.js';
-import type { DeclaredContract } from '../contract/declarations.js';
-import { ContractRegistry } from '../contract/registry.js';
-import { type AnnounceOptions, Announcer, schemaHashOf } from '../coordinator/announcer.js';
-import { CoordinatorLink, type CoordinatorLinkParts } from '../coordinator/link.js';
-import { pollRequester } from '../coordinator/polls.js';
-import { recentAt } from '../coordinator/recent-transactions.js';
-import { BranchEndpoint, type OnUnexpected } from '../endpoint/branch-endpoint.js';
-import { localResponderOf } from '../endpoint/responses.js';
-import { SignatureVerifier } from '../endpoint/signature.js';
-import { Groups, MovementMetrics, type Mover } from '../movements/index.js';
-import { type DeclaredCheck, DeclaredReads, Reconciliation } from '../reconciliation/index.js';
-import { SqlBarrierStore } from '../sql/index.js';
+import { Barrier, rollingBack } from '../core/barrier/index.js';
+import { type AnnounceOptions, Announcer, schemaHashOf } from '../core/coordinator/announcer.js';
+import { CoordinatorLink, type CoordinatorLinkParts } from '../core/coordinator/link.js';
+import { pollRequester } from '../core/coordinator/polls.js';
+import { recentAt } from '../core/coordinator/recent-transactions.js';
+import { SqlBarrierStore } from '../core/sql/index.js';
+import { Groups, MovementMetrics, type Mover } from '../features/movements/index.js';
+import { type DeclaredCheck, DeclaredReads, Reconciliation } from '../features/reconciliation/index.js';
+import type { DeclaredContract } from './contract/declarations.js';
+import { ContractRegistry } from './contract/registry.js';
+import { BranchEndpoint, type OnUnexpected } from './endpoint/branch-endpoint.js';
+import { localResponderOf } from './endpoint/responses.js';
+import { SignatureVerifier } from './endpoint/signature.js';
 import { needsDatabase } from './no-database.js';
 import { barrierOptions, DEFAULT_MAX_BODY_BYTES, DEFAULT_MAX_CONCURRENT_CALLS, keysOf, type ParticipantSetup } from './options.js';
 import type { OwnCoordinator } from './own-coordinator.js';

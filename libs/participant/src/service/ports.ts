@@ -1,12 +1,12 @@
 /** The interfaces that a framework binding provides to a running service: a database, transports and a log. */
 
-import type { Barrier, BarrierOptions } from '../barrier/index.js';
-import type { CoordinatorAnswer, CoordinatorLink, NatsRequest } from '../coordinator/link.js';
-import type { BranchEndpoint, CallFields, OnUnexpected } from '../endpoint/branch-endpoint.js';
-import type { Transactions } from '../local/index.js';
-import type { ParticipantNatsOptions } from '../nats-options.js';
-import type { Appended, Commits } from '../outbox/index.js';
-import type { TableGroup } from '../sql/index.js';
+import type { Barrier, BarrierOptions } from '../core/barrier/index.js';
+import type { CoordinatorAnswer, CoordinatorLink, NatsRequest } from '../core/coordinator/link.js';
+import type { Transactions } from '../core/local/index.js';
+import type { ParticipantNatsOptions } from '../core/nats-options.js';
+import type { TableGroup } from '../core/sql/index.js';
+import type { Appended, Commits } from '../features/outbox/index.js';
+import type { BranchEndpoint, CallFields, OnUnexpected } from './endpoint/branch-endpoint.js';
 
 /** The service's database, as seen through its client. */
 export interface Storage<Tx = unknown> {

@@ -9,8 +9,8 @@ import {
   type EventRelayParts,
   type OutboxEvent,
   type PublishedEvent,
-} from '../../src/outbox/event-relay.js';
-import type { Delivery } from '../../src/outbox/message.js';
+} from '../../src/features/outbox/event-relay.js';
+import type { Delivery } from '../../src/features/outbox/message.js';
 
 interface Row {
   readonly event: Omit<OutboxEvent, 'isBehind'>;

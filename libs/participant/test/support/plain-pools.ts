@@ -3,8 +3,8 @@ import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { DataSource } from 'typeorm';
 import type { TestServer } from '../../../../test/support/databases.js';
+import { type Database, guardPool, poolDatabase } from '../../src/bindings/standalone/index.js';
 import { outboxMigrations, outcomeMigrations } from '../../src/index.js';
-import { type Database, guardPool, poolDatabase } from '../../src/standalone/index.js';
 import { migrations } from './data-sources.js';
 import { type Answered, bodyOf, type CallWords, messageIdOf, signedHeaders } from './running-service.js';
 

@@ -2,8 +2,8 @@
 import { DataSource, type DataSourceOptions } from 'typeorm';
 import type { TestServer } from '../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../test/support/tcp-proxy.js';
+import { XaBranches } from '../../src/databases/typeorm/xa/xa-branches.js';
 import { XaMetrics } from '../../src/index.js';
-import { XaBranches } from '../../src/typeorm/xa/xa-branches.js';
 import { DAY_MS, NOW_MS } from './barriers.js';
 import { migrations } from './data-sources.js';
 

@@ -1,5 +1,5 @@
 /** Fakes: test functions that stand in for participants in `TestCoordinator`, `FakeCoordinator` and `playSaga`. */
-import type { LocalCall, LocalResponse } from '@assent/context';
+import type { LocalCall, LocalResponse } from '@assent/embedded';
 import type { Op } from '@assent/protocol';
 
 /** A call to a participant, as the real coordinator would send it. */

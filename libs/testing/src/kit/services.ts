@@ -1,5 +1,5 @@
 /** Delivers `TestCoordinator`'s calls to the test's applications and fakes, and applies the injected faults to them. */
-import type { LocalCall, LocalParticipant, LocalResponse } from '@assent/context';
+import type { LocalCall, LocalParticipant, LocalResponse } from '@assent/embedded';
 import type { BranchInvoker, Clock } from '@assent/engine';
 import { participantOfContract } from '@assent/protocol';
 import { LocalBranchInvoker } from '@assent/transport/local';

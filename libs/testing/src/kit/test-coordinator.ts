@@ -1,5 +1,5 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/testing.md). */
-import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/context';
+import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
 import type { StoredTransaction, WaitRequest } from '@assent/engine';
 import {
   checkOptions,

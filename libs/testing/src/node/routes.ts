@@ -3,7 +3,8 @@
  * the same code as in production.
  */
 import { randomUUID } from 'node:crypto';
-import { type LocalRequest, type LocalResponse, readSigningKey, signatureOf } from '@assent/context';
+import { readSigningKey, signatureOf } from '@assent/context';
+import type { LocalRequest, LocalResponse } from '@assent/embedded';
 import { type Engine, EngineError, type WaitRequest } from '@assent/engine';
 import {
   type BeginExtra,

@@ -1,5 +1,5 @@
 /** One node of a test coordinator: an engine's lifetime from its start to its crash. The database outlives the node. */
-import type { LocalRequest, LocalResponse } from '@assent/context';
+import type { LocalRequest, LocalResponse } from '@assent/embedded';
 import { type BranchInvoker, type Clock, Engine, type EngineOptions, type Monitor } from '@assent/engine';
 import { MemoryTransactionStore } from '../memory/index.js';
 import { type RouteParts, Routes } from './routes.js';

@@ -2,7 +2,7 @@
  * Runs a saga that is written as code (docs/code-sagas.md#test-it) with functions in place of participants. The coordinator's real state
  * machine drives it on a virtual clock, so races, limits, signals and compensation behave as they do in production.
  */
-import type { ContractMap, ContractName, PayloadSchema, SagaFunction, SignalName } from '@assent/context';
+import type { ContractMap, ContractName, SignalName } from '@assent/context';
 import {
   type Definition,
   historyOf,
@@ -14,6 +14,7 @@ import {
   type Transaction,
   unreadSignals,
 } from '@assent/protocol';
+import type { PayloadSchema, SagaFunction } from '@assent/saga';
 import type { FakeBranch, FakeBranches } from '../fake/fake-branch.js';
 import { contractOf, type PlayedFunction, PlayedServices } from './played-services.js';
 import { replaySaga } from './replay-saga.js';

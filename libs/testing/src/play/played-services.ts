@@ -1,23 +1,18 @@
 /** Handles the calls that `playSaga` makes, by running the saga functions themselves and the test's fakes in place of participants. */
+import { BusinessRejection, errorOf, isErrorOf, RepeatableWorkError, ResultError, resultText } from '@assent/context';
+import { type Invoke, type Outcome, parentDecisionOf, type Transaction } from '@assent/protocol';
 import {
-  BusinessRejection,
-  errorOf,
   findInlineStep,
   forbiddenIn,
-  isErrorOf,
   isInlineOp,
   type PayloadSchema,
-  RepeatableWorkError,
-  ResultError,
   readHistory,
   replay,
-  resultText,
   type SagaAnswer,
   type SagaCall,
   SagaChangedError,
   type SagaFunction,
-} from '@assent/context';
-import { type Invoke, type Outcome, parentDecisionOf, type Transaction } from '@assent/protocol';
+} from '@assent/saga';
 import type { FakeBranch } from '../fake/fake-branch.js';
 import type { Reply } from './virtual-coordinator.js';
 

@@ -1,14 +1,7 @@
 /** Checks before a deployment that a changed saga function still matches sagas that have already run. */
-import {
-  type ContractMap,
-  type ContractName,
-  checkHistory,
-  type PayloadSchema,
-  readHistory,
-  SagaChangedError,
-  type SagaFunction,
-} from '@assent/context';
+import type { ContractMap, ContractName } from '@assent/context';
 import { memberTexts } from '@assent/protocol';
+import { checkHistory, type PayloadSchema, readHistory, SagaChangedError, type SagaFunction } from '@assent/saga';
 import { RUN_MS } from './played-services.js';
 
 /** The fields in the output of `assent history`, apart from `history` itself. */

@@ -1,5 +1,5 @@
 /** Runs the common suite of the transports on an application in the same process (see `rig.ts`). */
-import type { LocalResponse } from '@assent/context';
+import type { LocalResponse } from '@assent/embedded';
 import { formatMessageId } from '@assent/protocol';
 import { LocalBranchInvoker, type LocalLink } from '../../src/index.js';
 import { realClock } from '../callers.js';

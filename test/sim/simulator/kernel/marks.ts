@@ -97,7 +97,7 @@ const reached = {
 
 /**
  * Every failpoint of a kill, and the moment between a flush and its acknowledgement. Outboxes have a simulation of their own
- * (`libs/participant/src/outbox/event-worlds.spec.ts`).
+ * (`libs/participant/src/features/outbox/event-worlds.spec.ts`).
  */
 const killedAt = Object.keys(failpoints)
   .filter((point) => point !== 'writer.after-fence' && !point.startsWith('outbox.'))

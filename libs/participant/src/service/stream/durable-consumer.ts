@@ -18,7 +18,7 @@ import {
   type StreamInfo,
 } from '@nats-io/jetstream';
 import { nanos } from '@nats-io/transport-node';
-import { type AnyEvent, type ConsumerRecords, idOf, type OutcomeHandler, readEvent } from '../../outcomes/index.js';
+import { type AnyEvent, type ConsumerRecords, idOf, type OutcomeHandler, readEvent } from '../../features/outcomes/index.js';
 
 /** The server redelivers an event that is unacknowledged for this long. It exceeds a local transaction's time limit (60 s). */
 const ACKNOWLEDGE_MS = 90_000;

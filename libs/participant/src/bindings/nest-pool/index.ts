@@ -1,0 +1,30 @@
+/**
+ * `assent/participant/nest` lets a NestJS service that does not use TypeORM take part in global transactions (`docs/standalone.md`). It has
+ * the same decorators as `assent/participant`. Handlers receive the transaction handle of the service's own database client as `tx`.
+ */
+export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
+export { OperatorKey } from '../../core/operators/index.js';
+export { MovementMetrics } from '../../features/movements/index.js';
+export { OutboxMetrics } from '../../features/outbox/index.js';
+export { OutcomeMetrics } from '../../features/outcomes/index.js';
+export { OutcomeLags } from '../../service/outcomes-service.js';
+export {
+  Action,
+  Cancel,
+  Compensate,
+  Confirm,
+  Saga,
+  SagaStep,
+  type SagaStepOptions,
+  TccBranch,
+  type TccOptions,
+  Try,
+} from '../nest/decorators.js';
+export { Invariant, SharedTotal } from '../nest/invariants.js';
+export { OnMessage, OnOutcome } from '../nest/on-event.js';
+export { OnMovement } from '../nest/on-movement.js';
+export { OperatorGuard } from '../nest/operators.js';
+export type { FactoryOptions } from '../nest/providers.js';
+export * from '../shared/public.js';
+export { OutboxModule, OutcomesModule, ParticipantModule } from './modules.js';
+export { Mover, Transactions } from './providers.js';

@@ -1,0 +1,106 @@
+/** The Nest modules for a service that uses Prisma, Drizzle, Kysely, a plain driver, or no database at all. */
+
+import { type DynamicModule, Module } from '@nestjs/common';
+import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
+import { Mover as MovementRunner } from '../../features/movements/index.js';
+import type { OutcomesOptions } from '../../features/outcomes/index.js';
+import type { OutboxOptions } from '../../service/outbox-service.js';
+import { OutboxLifecycle, outboxModule } from '../nest/outbox-module.js';
+import { OutcomesLifecycle, outcomesModule } from '../nest/outcomes-module.js';
+import {
+  CLIENT_PARTS,
+  type ClientParts,
+  movementDeclarations,
+  PARTICIPANT_OPTIONS,
+  ParticipantLifecycle,
+  participantExports,
+  participantProviders,
+} from '../nest/participant-module.js';
+import { checkedOptions, type FactoryOptions } from '../nest/providers.js';
+import { type ClientOptions, checkClientOptions, storageFor, tablesIn } from '../shared/client-options.js';
+import { Mover, Transactions } from './providers.js';
+
+/**
+ * Makes a Nest application a participant. Import it once in the root module. It serves the providers that are decorated with `@TccBranch`
+ * or `@SagaStep`, or that have a `@Saga` method, and makes `Barrier`, `Transactions` and `Mover` injectable in every module.
+ *
+ * @example
+ * ```ts
+ * import { ParticipantModule } from 'assent/participant/nest';
+ * import { Pool } from 'pg';
+ *
+ * const database = poolDatabase(guardPool(new Pool()));
+ * const imports = [ParticipantModule.forRoot({ name: 'inventory', keys: process.env.INVENTORY_KEY ?? '', database })];
+ * ```
+ */
+@Module({})
+export class ParticipantModule extends ParticipantLifecycle {
+  static forRoot<Tx>(options: ClientOptions<Tx>): DynamicModule {
+    return ParticipantModule.forRootAsync({ useFactory: () => options });
+  }
+
+  static forRootAsync<Tx>(options: FactoryOptions<ClientOptions<Tx>>): DynamicModule {
+    return {
+      module: ParticipantModule,
+      global: true,
+      imports: [DiscoveryModule, ...(options.imports ?? [])],
+      providers: [
+        checkedOptions(PARTICIPANT_OPTIONS, options, (given) => checkClientOptions(given, 'ParticipantModule')),
+        { provide: CLIENT_PARTS, inject: [PARTICIPANT_OPTIONS, DiscoveryService], useFactory: clientParts },
+        { provide: Transactions, inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts): Transactions => storage.transactions },
+        { provide: Mover, inject: [CLIENT_PARTS], useFactory: ({ movements }: ClientParts): Mover => movements },
+        ...participantProviders,
+      ],
+      exports: [...participantExports, Transactions, Mover],
+    };
+  }
+}
+
+function clientParts(options: ClientOptions, discovery: DiscoveryService): ClientParts {
+  const storage = storageFor(options);
+  return {
+    storage,
+    movements: new MovementRunner(
+      storage.transactions,
+      movementDeclarations(discovery, () => tablesIn(options, storage)),
+    ),
+  };
+}
+
+const participantStorage = { inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts) => storage };
+
+/**
+ * Makes `Outbox` injectable in every module, and serves the outbox's admin endpoints under `/assent/outbox`. Import it once, together with
+ * `ParticipantModule`, whose `database` and `coordinator` it uses.
+ *
+ * @example
+ * const imports = [OutboxModule.forRoot({ nats: { servers: ['nats:4222'] } })];
+ */
+@Module({})
+export class OutboxModule extends OutboxLifecycle {
+  static forRoot(options: OutboxOptions = {}): DynamicModule {
+    return OutboxModule.forRootAsync({ useFactory: () => options });
+  }
+
+  static forRootAsync(options: FactoryOptions<OutboxOptions>): DynamicModule {
+    return outboxModule(OutboxModule, options, participantStorage);
+  }
+}
+
+/**
+ * Delivers events from NATS to the methods that are decorated with `@OnOutcome` or `@OnMessage`. Import it once, together with
+ * `ParticipantModule`, whose `database` it uses.
+ *
+ * @example
+ * const imports = [OutcomesModule.forRoot({ name: 'order', nats: { servers: ['nats:4222'] } })];
+ */
+@Module({})
+export class OutcomesModule extends OutcomesLifecycle {
+  static forRoot(options: OutcomesOptions): DynamicModule {
+    return OutcomesModule.forRootAsync({ useFactory: () => options });
+  }
+
+  static forRootAsync(options: FactoryOptions<OutcomesOptions>): DynamicModule {
+    return outcomesModule(OutcomesModule, options, participantStorage);
+  }
+}

@@ -1,0 +1,49 @@
+/** The injection tokens of `ParticipantModule`. They declare only the methods that are meant for applications. */
+import type { Cause, Move, Shortage } from '../../features/movements/index.js';
+
+/**
+ * Runs local database transactions, with the same deadlock retries and time limits on every database. Use it for writes outside of branch
+ * handlers. `Tx` is the transaction handle of your database client. `ParticipantModule` provides it for injection.
+ *
+ * @example
+ * ```ts
+ * await transactions.run((tx) => tx.query('DELETE FROM cart'));
+ * ```
+ */
+export abstract class Transactions<Tx = unknown> {
+  /**
+   * Runs `work` in one local transaction, and returns its value after the COMMIT has completed. After a deadlock, `work` runs again (at
+   * most three times), so it must write only through the transaction handle that it receives. The handle is invalid once `work` has
+   * finished.
+   *
+   * If `work` throws, its error is rethrown after the ROLLBACK. This method also throws:
+   * - `UnfinishedStatementsError` if `work` did not await its statements.
+   * - `CommitFailedError` if the outcome of the commit is unknown.
+   * - `LockWaitError` or `TooManyWaitingError` if the transaction would have to wait too long.
+   * - `WorkTooLongError` if `work` exceeds its time limit.
+   */
+  abstract run<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
+
+  /** Like `run`, but reads from a single snapshot, and throws `WorkTooLongError` after `limitMs`. */
+  abstract read<T>(limitMs: number, read: (tx: Tx) => Promise<T>): Promise<T>;
+}
+
+/**
+ * Updates balances in the database, such as stock or money, by applying transfers that were created with `move`. Use it in a branch handler
+ * or in any other local transaction. `ParticipantModule` provides it for injection.
+ *
+ * @example
+ * ```ts
+ * await movements.make(branch, move(2, available('tea'), reserved('tea')));
+ * ```
+ */
+export abstract class Mover<Tx = unknown> {
+  /**
+   * Applies the transfers atomically in the local transaction `cause.tx`.
+   *
+   * If a balance would become negative, this method throws the `BusinessRejection` that is configured in `placesOf`, which the caller may
+   * catch and continue. To throw another error instead, pass a `refuse` callback that creates it. If another program keeps a row locked,
+   * the method throws `BarrierBusy`.
+   */
+  abstract make(cause: Cause & { readonly tx: Tx }, moves: Move | readonly Move[], refuse?: (shortage: Shortage) => Error): Promise<void>;
+}

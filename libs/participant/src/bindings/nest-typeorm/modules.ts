@@ -1,0 +1,161 @@
+/** The Nest modules for a service that uses TypeORM. */
+
+import { type DynamicModule, Module } from '@nestjs/common';
+import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
+import { getDataSourceToken } from '@nestjs/typeorm';
+import type { DataSource } from 'typeorm';
+import { withPromClient } from '../../core/metrics.js';
+import { LocalTransactions } from '../../databases/typeorm/local-transactions.js';
+import { storageOf } from '../../databases/typeorm/storage.js';
+import { locateTables } from '../../databases/typeorm/tables.js';
+import { XaMetrics } from '../../databases/typeorm/xa/in-doubt-resolver.js';
+import { XaBranches } from '../../databases/typeorm/xa/xa-branches.js';
+import type { OutcomesOptions } from '../../features/outcomes/index.js';
+import { checkParticipantOptions, type ParticipantOptions, type ParticipantSetup } from '../../service/options.js';
+import type { OutboxOptions } from '../../service/outbox-service.js';
+import { OutboxLifecycle, outboxModule } from '../nest/outbox-module.js';
+import { OutcomesLifecycle, outcomesModule } from '../nest/outcomes-module.js';
+import {
+  CLIENT_PARTS,
+  type ClientParts,
+  PARTICIPANT_OPTIONS,
+  ParticipantLifecycle,
+  participantExports,
+  participantProviders,
+} from '../nest/participant-module.js';
+import { type AsyncOptions, checkedOptions, type ModuleDataSource } from '../nest/providers.js';
+import { Movements } from './movements.js';
+
+/** Selects the TypeORM data source that contains the deduplication table. */
+export type ParticipantDataSource = ModuleDataSource;
+export type ParticipantAsyncOptions = AsyncOptions<ParticipantOptions>;
+
+/**
+ * Makes a Nest application a participant. Import it once in the root module, together with `TypeOrmModule.forRoot`.
+ *
+ * It discovers the providers that are decorated with `@TccBranch`, `@SagaStep` or `@XaBranch`, or that have a `@Saga` method, and serves
+ * them at `POST /assent/:contract/:op` and, if configured, on the NATS subjects `assent.{contract}.*`. It also makes `Barrier`,
+ * `LocalTransactions` and `Movements` injectable in every module.
+ *
+ * @example
+ * ```ts
+ * @Module({
+ *   imports: [
+ *     TypeOrmModule.forRoot({ ...databaseOptions, migrations: [...participantMigrations], migrationsRun: true }),
+ *     ParticipantModule.forRoot({ name: 'inventory', keys: process.env.INVENTORY_KEY ?? '' }),
+ *   ],
+ *   providers: [ReserveStock],
+ * })
+ * export class InventoryModule {}
+ * ```
+ */
+@Module({})
+export class ParticipantModule extends ParticipantLifecycle {
+  static forRoot(options: ParticipantSetup & ParticipantDataSource): DynamicModule {
+    return ParticipantModule.forRootAsync({ dataSource: options.dataSource, useFactory: () => options });
+  }
+
+  static forRootAsync(options: AsyncOptions<ParticipantSetup>): DynamicModule {
+    const token = getDataSourceToken(options.dataSource);
+    return {
+      module: ParticipantModule,
+      global: true,
+      imports: [DiscoveryModule, ...(options.imports ?? [])],
+      providers: [
+        checkedOptions<ParticipantSetup>(PARTICIPANT_OPTIONS, options, checkParticipantOptions),
+        { provide: LocalTransactions, inject: [token, PARTICIPANT_OPTIONS], useFactory: openTransactions },
+        {
+          provide: XaMetrics,
+          inject: [PARTICIPANT_OPTIONS],
+          useFactory: ({ name }: ParticipantOptions) => withPromClient(new XaMetrics(name)),
+        },
+        {
+          provide: Movements,
+          inject: [token, DiscoveryService, LocalTransactions],
+          useFactory: (...parts: ConstructorParameters<typeof Movements>) => new Movements(...parts),
+        },
+        { provide: CLIENT_PARTS, inject: [token, Movements, XaMetrics, LocalTransactions], useFactory: clientParts },
+        ...participantProviders,
+      ],
+      exports: [...participantExports, LocalTransactions, Movements, XaMetrics],
+    };
+  }
+}
+
+async function openTransactions(dataSource: DataSource, { lockWaitMs, workMs }: ParticipantOptions): Promise<LocalTransactions> {
+  const transactions = LocalTransactions.of(dataSource, { lockWaitMs, workMs });
+  // Ignore errors here, because the service repeats this lookup at startup and reports them then.
+  await locateTables(dataSource).catch(() => undefined);
+  return transactions;
+}
+
+function clientParts(dataSource: DataSource, movements: Movements, metrics: XaMetrics): ClientParts {
+  return { storage: storageOf(dataSource), movements, openXa: (setup) => XaBranches.open(dataSource, { ...setup, metrics }) };
+}
+
+/** Injects `LocalTransactions` so that `ParticipantModule` creates it first, because the first use of a data source fixes its limits. */
+function storageIn({ dataSource }: ModuleDataSource) {
+  return { inject: [getDataSourceToken(dataSource), { token: LocalTransactions, optional: true }], useFactory: storageOf };
+}
+
+/** Selects the TypeORM data source that contains the outbox tables. */
+export type OutboxDataSource = ModuleDataSource;
+export type OutboxAsyncOptions = AsyncOptions<OutboxOptions>;
+
+/**
+ * Makes `Outbox` injectable in every module, and serves the outbox's admin endpoints under `/assent/outbox`. Import it once, together with
+ * `ParticipantModule`, whose `coordinator` option it uses.
+ *
+ * @example
+ * ```ts
+ * @Module({
+ *   imports: [
+ *     TypeOrmModule.forRoot({ ...databaseOptions, migrations: [...participantMigrations, ...outboxMigrations], migrationsRun: true }),
+ *     ParticipantModule.forRoot({ name: 'order', keys: [], coordinator: { urls: ['http://assent:4100'], key } }),
+ *     OutboxModule.forRoot({ nats: { servers: ['nats:4222'] } }),
+ *   ],
+ * })
+ * export class OrderModule {}
+ * ```
+ */
+@Module({})
+export class OutboxModule extends OutboxLifecycle {
+  static forRoot(options: OutboxOptions & OutboxDataSource = {}): DynamicModule {
+    return OutboxModule.forRootAsync({ dataSource: options.dataSource, useFactory: () => options });
+  }
+
+  static forRootAsync(options: OutboxAsyncOptions): DynamicModule {
+    return outboxModule(OutboxModule, options, storageIn(options));
+  }
+}
+
+/** Selects the TypeORM data source that contains the inbox tables. */
+export type OutcomesDataSource = ModuleDataSource;
+export type OutcomesAsyncOptions = AsyncOptions<OutcomesOptions>;
+
+/**
+ * Delivers events from NATS to the methods that are decorated with `@OnOutcome` or `@OnMessage`. Import it once, together with
+ * `TypeOrmModule.forRoot`.
+ *
+ * @example
+ * ```ts
+ * @Module({
+ *   imports: [
+ *     TypeOrmModule.forRoot({ ...databaseOptions, migrations: [...outcomeMigrations], migrationsRun: true }),
+ *     OutcomesModule.forRoot({ name: 'order', nats: { servers: ['nats:4222'] } }),
+ *   ],
+ *   providers: [OrderProgress],
+ * })
+ * export class OrderModule {}
+ * ```
+ */
+@Module({})
+export class OutcomesModule extends OutcomesLifecycle {
+  static forRoot(options: OutcomesOptions & OutcomesDataSource): DynamicModule {
+    return OutcomesModule.forRootAsync({ dataSource: options.dataSource, useFactory: () => options });
+  }
+
+  static forRootAsync(options: OutcomesAsyncOptions): DynamicModule {
+    return outcomesModule(OutcomesModule, options, storageIn(options));
+  }
+}

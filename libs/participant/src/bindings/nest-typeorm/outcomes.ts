@@ -1,0 +1,44 @@
+/**
+ * `assent/participant/outcomes` lets a service subscribe to the outcomes of transactions and to the events of other services
+ * (`docs/events.md`). Methods with `@OnOutcome` or `@OnMessage` handle each event in a local transaction, and duplicates are ignored.
+ * `OutcomesModule` subscribes these methods to NATS. `DeadLetterService` manages the events that could not be handled, and `OutcomeMetrics`
+ * and `OutcomeLags` report the consumer lag.
+ */
+
+import {
+  AddEventSources1767000000200,
+  CreateOutcomeTables1764000000100,
+  WidenNewestVersion1767000000100,
+} from '../../databases/migrations/outcomes.migration.js';
+import { resumable } from '../../databases/typeorm/migrations.js';
+
+export type { Status, TransactionEvent } from '@assent/protocol';
+export type { NatsAddress, NatsTls } from '../../core/nats-options.js';
+export type { OutcomeContext } from '../../databases/typeorm/contexts.js';
+export type { ServiceEvent } from '../../features/outbox/index.js';
+export type {
+  DeadLetter,
+  DeadLetterState,
+  FormerRetryRule,
+  OnMessageOptions,
+  OnOutcomeOptions,
+  OutcomesOptions,
+  RetryRule,
+} from '../../features/outcomes/index.js';
+export { DeadLetterService, OutcomeMetrics, type ReplayReport } from '../../features/outcomes/index.js';
+export { type ConsumerLag, OutcomeLags } from '../../service/outcomes-service.js';
+export { OnMessage, OnOutcome } from '../nest/on-event.js';
+export type { OutcomesDataSource } from './modules.js';
+export { type OutcomesAsyncOptions, OutcomesModule } from './modules.js';
+
+export { CreateOutcomeTables1764000000100, WidenNewestVersion1767000000100 };
+
+/**
+ * The migrations that create the inbox (deduplication) and dead letter tables for event handlers. Add them to the data source that holds
+ * the service's business tables.
+ */
+export const outcomeMigrations = resumable([
+  CreateOutcomeTables1764000000100,
+  WidenNewestVersion1767000000100,
+  AddEventSources1767000000200,
+]);

@@ -1,0 +1,54 @@
+/** Reads the branches and saga functions that the providers of an application declare with decorators. */
+
+import type { SagaFunction } from '@assent/saga';
+import type { DiscoveryService } from '@nestjs/core';
+import type { DeclaredContract, Handler, HandlerRole } from '../../service/contract/declarations.js';
+import { type ContractRegistry, permittedRoles } from '../../service/contract/registry.js';
+import { contractsDeclaredFor, declarationOf, decoratorOf, methodOf, ownRolesOf, sagasOf } from './decorators.js';
+import { type BranchClass, boundMethod, staticProviders } from './providers.js';
+
+/** Finds all declared branches and saga functions. Throws if Nest cannot instantiate one of their classes. */
+export function findContracts(discovery: DiscoveryService): DeclaredContract[] {
+  const declaring = staticProviders(discovery, 'is a branch', (type) => declarationOf(type) !== undefined || sagasOf(type).length > 0);
+  return declaring.flatMap(({ type, instance, isInjected }) => {
+    if (!isInjected)
+      throw new Error(`${type.name} has a @Saga method, but its constructor got no arguments. Add @Injectable() to the class.`);
+    return contractsOf(type, instance);
+  });
+}
+
+/** Returns the contracts that one class declares. Throws if the class has a handler that would never be called. */
+export function contractsOf(type: BranchClass, instance: object): DeclaredContract[] {
+  const by = type.name;
+  const sagas = sagasOf(type).map(
+    ({ method, ...saga }): DeclaredContract => ({ ...saga, by, pattern: 'code', code: boundMethod<SagaFunction>(instance, method) }),
+  );
+  const declaration = declarationOf(type);
+  if (declaration === undefined) return sagas;
+  const roles = permittedRoles[declaration.pattern];
+  const uncalled = ownRolesOf(type).find((role) => !roles.includes(role));
+  if (uncalled !== undefined)
+    throw new Error(
+      `${by} declares "${declaration.contract}" and has a ${nameOf(uncalled)}, which its pattern never calls. Remove the method.`,
+    );
+  const handlers: Partial<Record<HandlerRole, Handler>> = {};
+  for (const role of roles) {
+    const method = methodOf(type, role);
+    if (method !== undefined) handlers[role] = boundMethod(instance, method);
+  }
+  return [{ ...declaration, by, handlers, nameOf }, ...sagas];
+}
+
+function nameOf(role: HandlerRole): string {
+  return `${decoratorOf(role)} method`;
+}
+
+/** Describes the declared branch classes that no module provides. This is not an error, because a service may omit one on purpose. */
+export function findUnprovided(participant: string, registry: ContractRegistry): string[] {
+  return [...contractsDeclaredFor(participant)]
+    .filter(([contract]) => registry.get(contract) === undefined)
+    .map(([contract, type]) => {
+      const problem = `${type} declares "${contract}", but calls of it will fail: no module provides the class`;
+      return `${problem}. Add it to "providers", unless you left it out on purpose.`;
+    });
+}

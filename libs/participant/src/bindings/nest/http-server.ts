@@ -1,0 +1,48 @@
+/** Adds the route `POST /assent/:contract/:op` to a Nest application's server, bypassing its body parsers. */
+
+import type { RequestListener, Server } from 'node:http';
+import type { HttpServer } from '@nestjs/common';
+import type { FastifyInstance } from 'fastify';
+import { type CallPath, type Respond, send } from '../../transports/http/route.js';
+
+/** Mounts the route, and must be called before the server listens. Throws if the application's HTTP adapter is not supported. */
+export async function serveOn(adapter: HttpServer, respond: Respond): Promise<void> {
+  // Fastify opens one Node server for each address of "localhost", so only its own router sees all requests.
+  if (adapter.getType() === 'fastify') await addFastifyRoute(adapter.getInstance() as FastifyInstance, respond);
+  else addServerRoute(adapter.getHttpServer() as Server, adapter.getInstance() as RequestListener, respond);
+}
+
+/** Matches a branch call. Contract names contain a dot, whereas the other routes under `/assent/` do not. */
+const CALL = /^\/assent\/([^/?]+\.[^/?]+)\/([^/?]+)(?:\?|$)/;
+
+/** For Express and similar: sends branch calls to `respond`, and the rest to `framework`, whose body parser would lose the raw bytes. */
+export function addServerRoute(server: Server, framework: RequestListener, respond: Respond): void {
+  if (!server.listeners('request').includes(framework))
+    throw new Error('ParticipantModule cannot receive branch calls through this HTTP adapter. Use the one for Express or Fastify.');
+  server.removeListener('request', framework);
+  server.on('request', (request, response) => {
+    const path = request.method === 'POST' ? pathOf(request.url ?? '') : null;
+    if (path === null) framework(request, response);
+    else void respond(request, path).then((answer) => send(response, answer));
+  });
+}
+
+function pathOf(url: string): CallPath | null {
+  const [, contract, op] = CALL.exec(url) ?? [];
+  return contract === undefined || op === undefined ? null : { contract, op };
+}
+
+/** Adds a Fastify route without body parsers, because the signature covers the raw bytes. Call it before the server listens. */
+export async function addFastifyRoute(server: FastifyInstance, respond: Respond): Promise<void> {
+  await server.register(async (scope) => {
+    scope.removeAllContentTypeParsers();
+    scope.addContentTypeParser('*', (_request, _body, done) => done(null));
+    scope.post<{ Params: CallPath }>('/assent/:contract/:op', async ({ raw, params }, reply) => {
+      const { status, headers, body } = await respond(raw, params);
+      return reply
+        .code(status)
+        .headers(headers)
+        .send(body === '' ? undefined : body);
+    });
+  });
+}

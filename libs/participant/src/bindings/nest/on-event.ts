@@ -1,0 +1,68 @@
+/** `@OnOutcome` and `@OnMessage`, which declare the event handlers of a service. They only store metadata, which is read at boot. */
+
+import { shared } from '@assent/context';
+import type { DiscoveryService } from '@nestjs/core';
+import type { DeclaredConsumer, OnMessageOptions, OnOutcomeOptions, OutcomeDeclaration } from '../../features/outcomes/index.js';
+import { boundMethod, declaredIn, findProviders } from './providers.js';
+
+/** The declared handlers, keyed by class prototype. All copies of this library in the process share the map. */
+const declarations = shared('outcome-declarations.v1', () => new WeakMap<object, OutcomeDeclaration[]>());
+
+/**
+ * Subscribes a method to the status events of global transactions. The argument `transaction` selects the transactions by name, and `*`
+ * selects all of them. The method runs in a local transaction, and the event is acknowledged after the COMMIT. If the method throws, its
+ * writes are rolled back and the event is redelivered later.
+ *
+ * @example
+ * ```ts
+ * @OnOutcome('checkout', { consumer: 'order-progress', takes: 'newest' })
+ * async follow(event: TransactionEvent, { manager }: OutcomeContext) {
+ *   await manager.update(Order, { gid: event.gid }, { progress: event.status });
+ * }
+ * ```
+ */
+export function OnOutcome(transaction: string, options: OnOutcomeOptions = {}): MethodDecorator {
+  return declare({ transaction, options });
+}
+
+/**
+ * Subscribes a method to the events that services publish under `topic` with `Outbox.publish`. The method receives a `ServiceEvent` and
+ * runs in a local transaction; if it throws, its writes are rolled back and the event is redelivered later.
+ *
+ * @example
+ * ```ts
+ * @OnMessage('order.placed', { consumer: 'warehouse' })
+ * async pack({ payload }: ServiceEvent<{ id: string }>, { manager }: OutcomeContext) {
+ *   await manager.insert(PackingJob, { orderId: payload.id });
+ * }
+ * ```
+ */
+export function OnMessage(topic: string, options: OnMessageOptions = {}): MethodDecorator {
+  return declare({ topic, options });
+}
+
+function declare(declaration: Omit<OutcomeDeclaration, 'method'>): MethodDecorator {
+  return (prototype, method) => {
+    const present = declarations.get(prototype) ?? [];
+    declarations.set(prototype, [...present, { method: String(method), ...declaration }]);
+  };
+}
+
+export function outcomesOf(type: { readonly prototype?: object }): readonly OutcomeDeclaration[] {
+  return declaredIn(declarations, type);
+}
+
+export function consumerOf(declaration: OutcomeDeclaration, instance: object): DeclaredConsumer {
+  const { method } = declaration;
+  const isOnlyDeclaration = outcomesOf(instance.constructor).filter((other) => other.method === method).length <= 1;
+  return { ...declaration, type: instance.constructor.name, isOnlyDeclaration, handle: boundMethod(instance, method) };
+}
+
+export function findConsumers(discovery: DiscoveryService): DeclaredConsumer[] {
+  return findProviders(discovery).flatMap(({ type, instance, isStatic }) =>
+    outcomesOf(type).map((declaration) => {
+      if (!isStatic) throw new Error(`${type.name} consumes events and cannot be request-scoped`);
+      return consumerOf(declaration, instance);
+    }),
+  );
+}

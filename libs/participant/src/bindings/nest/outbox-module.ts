@@ -1,0 +1,78 @@
+/** The client-independent part of `OutboxModule`, which provides the outbox, and starts and stops it with the application. */
+
+import {
+  type DynamicModule,
+  type FactoryProvider,
+  Inject,
+  Logger,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+  type Type,
+} from '@nestjs/common';
+import { CoordinatorLink } from '../../core/coordinator/link.js';
+import { withPromClient } from '../../core/metrics.js';
+import { MessageRows, Outbox, OutboxMetrics, outboxRoutes } from '../../features/outbox/index.js';
+import type { ParticipantSetup } from '../../service/options.js';
+import { checkOutboxOptions, type OutboxOptions, OutboxService } from '../../service/outbox-service.js';
+import { ParticipantService } from '../../service/participant-service.js';
+import type { Storage } from '../../service/ports.js';
+import { controllerOf, guardProviders } from './operators.js';
+import { PARTICIPANT_OPTIONS } from './participant-module.js';
+import { type AsyncOptions, checkedOptions } from './providers.js';
+
+/** The injection token of the checked options. */
+const OUTBOX_OPTIONS = Symbol('OutboxOptions');
+const STORAGE = Symbol('OutboxStorage');
+
+const OutboxController = controllerOf('OutboxController', MessageRows, outboxRoutes);
+
+export function outboxModule(
+  module: Type,
+  options: AsyncOptions<OutboxOptions>,
+  storage: Omit<FactoryProvider<Storage>, 'provide'>,
+): DynamicModule {
+  return {
+    module,
+    global: true,
+    imports: options.imports ?? [],
+    controllers: [OutboxController],
+    providers: [
+      checkedOptions(OUTBOX_OPTIONS, options, checkOutboxOptions),
+      ...guardProviders(OUTBOX_OPTIONS),
+      { ...storage, provide: STORAGE },
+      { provide: OutboxService, inject: [OUTBOX_OPTIONS, PARTICIPANT_OPTIONS, STORAGE, CoordinatorLink], useFactory: openService },
+      { provide: Outbox, inject: [OutboxService], useFactory: ({ outbox }: OutboxService) => outbox },
+      { provide: MessageRows, inject: [OutboxService], useFactory: ({ messages }: OutboxService) => messages },
+      { provide: OutboxMetrics, inject: [OutboxService], useFactory: ({ metrics }: OutboxService) => withPromClient(metrics) },
+    ],
+    exports: [Outbox, OutboxMetrics],
+  };
+}
+
+function openService(options: OutboxOptions, participant: ParticipantSetup, storage: Storage, coordinator: CoordinatorLink): OutboxService {
+  return new OutboxService(options, { owner: 'OutboxModule', participant, storage, coordinator, logger: new Logger('Outbox') });
+}
+
+export class OutboxLifecycle implements OnApplicationBootstrap, OnApplicationShutdown {
+  private stopping: Promise<void> | null = null;
+
+  /** Nest starts an embedded coordinator before the outbox and stops it after the outbox, regardless of the order of the module imports. */
+  constructor(
+    @Inject(OutboxService) private readonly service: OutboxService,
+    @Inject(ParticipantService) private readonly participant: ParticipantService,
+  ) {
+    participant.flushOutboxWith(() => service.flush());
+    participant.closeAfter(() => this.onApplicationShutdown());
+  }
+
+  async onApplicationBootstrap(): Promise<void> {
+    await this.participant.open();
+    await this.service.start();
+  }
+
+  /** Stops the outbox. Nest calls this after the last response has been sent, so messages of the last requests are included. */
+  onApplicationShutdown(): Promise<void> {
+    this.stopping ??= this.service.stop();
+    return this.stopping;
+  }
+}

@@ -1,0 +1,76 @@
+/** The client-independent part of `OutcomesModule`, which finds the event handlers, and starts and stops them with the application. */
+
+import {
+  type DynamicModule,
+  type FactoryProvider,
+  Inject,
+  Logger,
+  type OnApplicationBootstrap,
+  type OnModuleDestroy,
+  type Type,
+} from '@nestjs/common';
+import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
+import { withPromClient } from '../../core/metrics.js';
+import {
+  checkOutcomesOptions,
+  consumerRoutes,
+  DeadLetterService,
+  deadLetterRoutes,
+  OutcomeMetrics,
+  type OutcomesOptions,
+} from '../../features/outcomes/index.js';
+import { OutcomeLags, OutcomesService } from '../../service/outcomes-service.js';
+import type { Storage } from '../../service/ports.js';
+import { findConsumers } from './on-event.js';
+import { controllerOf, guardProviders } from './operators.js';
+import { type AsyncOptions, checkedOptions } from './providers.js';
+
+/** The injection token of the checked options. */
+const OUTCOMES_OPTIONS = Symbol('OutcomesOptions');
+const STORAGE = Symbol('OutcomesStorage');
+
+const DeadLetterController = controllerOf('DeadLetterController', DeadLetterService, deadLetterRoutes);
+const ConsumersController = controllerOf('ConsumersController', OutcomesService, consumerRoutes);
+
+export function outcomesModule(
+  module: Type,
+  options: AsyncOptions<OutcomesOptions>,
+  storage: Omit<FactoryProvider<Storage>, 'provide'>,
+): DynamicModule {
+  return {
+    module,
+    global: true,
+    imports: [DiscoveryModule, ...(options.imports ?? [])],
+    controllers: [DeadLetterController, ConsumersController],
+    providers: [
+      checkedOptions(OUTCOMES_OPTIONS, options, checkOutcomesOptions),
+      ...guardProviders(OUTCOMES_OPTIONS),
+      { ...storage, provide: STORAGE },
+      { provide: OutcomesService, inject: [OUTCOMES_OPTIONS, STORAGE], useFactory: openService },
+      { provide: DeadLetterService, inject: [OutcomesService], useFactory: ({ deadLetters }: OutcomesService) => deadLetters },
+      { provide: OutcomeLags, inject: [OutcomesService], useFactory: (service: OutcomesService) => new OutcomeLags(service) },
+      { provide: OutcomeMetrics, inject: [OutcomesService], useFactory: ({ metrics }: OutcomesService) => withPromClient(metrics) },
+    ],
+    exports: [DeadLetterService, OutcomeLags, OutcomeMetrics],
+  };
+}
+
+function openService(options: OutcomesOptions, storage: Storage): OutcomesService {
+  return new OutcomesService(options, { owner: 'OutcomesModule', storage, logger: new Logger('Outcomes') });
+}
+
+export class OutcomesLifecycle implements OnApplicationBootstrap, OnModuleDestroy {
+  constructor(
+    @Inject(OutcomesService) private readonly service: OutcomesService,
+    @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
+  ) {}
+
+  /** Runs after every module has been initialized, because event handlers may depend on any part of the application. */
+  async onApplicationBootstrap(): Promise<void> {
+    await this.service.start(findConsumers(this.discovery));
+  }
+
+  onModuleDestroy(): Promise<void> {
+    return this.service.stop();
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * The client-independent part of `ParticipantModule`, which finds the decorated providers, and starts and stops the participant with the
+ * application.
+ */
+
+import { COORDINATOR } from '@assent/embedded';
+import { OptionError } from '@assent/protocol';
+import {
+  Inject,
+  type InjectionToken,
+  Logger,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+  type OnModuleDestroy,
+  type OnModuleInit,
+  type Provider,
+} from '@nestjs/common';
+import { DiscoveryService, HttpAdapterHost } from '@nestjs/core';
+import { Barrier } from '../../core/barrier/index.js';
+import { CoordinatorLink } from '../../core/coordinator/link.js';
+import { withPromClient } from '../../core/metrics.js';
+import { type MovementDeclarations, MovementMetrics } from '../../features/movements/index.js';
+import type { ParticipantSetup } from '../../service/options.js';
+import { coordinatorOf, type OwnCoordinator } from '../../service/own-coordinator.js';
+import { type ParticipantParts, ParticipantService } from '../../service/participant-service.js';
+import type { Transports } from '../../service/ports.js';
+import { responderOf } from '../../transports/http/route.js';
+import { openNats } from '../../transports/nats/open-nats.js';
+import { findContracts, findUnprovided } from './contracts.js';
+import { serveOn } from './http-server.js';
+import { findChecks } from './invariants.js';
+import { findRecorders } from './on-movement.js';
+import { withoutStack } from './providers.js';
+
+/** The injection token of the checked options. */
+export const PARTICIPANT_OPTIONS = Symbol('ParticipantOptions');
+
+/** The injection token of the parts that depend on the database client. */
+export const CLIENT_PARTS = Symbol('ClientParts');
+
+export type ClientParts = Pick<ParticipantParts<unknown>, 'storage' | 'movements' | 'openXa'>;
+
+/** The providers for a participant. The module that uses them must also provide `PARTICIPANT_OPTIONS` and `CLIENT_PARTS`. */
+export const participantProviders: readonly Provider[] = [
+  { provide: COORDINATOR, inject: [PARTICIPANT_OPTIONS], useFactory: openCoordinator },
+  { provide: ParticipantService, inject: [PARTICIPANT_OPTIONS, CLIENT_PARTS, HttpAdapterHost, COORDINATOR], useFactory: openService },
+  { provide: Barrier, inject: [ParticipantService], useFactory: ({ barrier }: ParticipantService) => barrier },
+  { provide: CoordinatorLink, inject: [ParticipantService], useFactory: ({ coordinator }: ParticipantService) => coordinator },
+  {
+    provide: MovementMetrics,
+    inject: [ParticipantService],
+    useFactory: ({ movementMetrics }: ParticipantService) => withPromClient(movementMetrics),
+  },
+];
+
+export const participantExports: readonly InjectionToken[] = [
+  Barrier,
+  MovementMetrics,
+  CoordinatorLink,
+  ParticipantService,
+  COORDINATOR,
+  PARTICIPANT_OPTIONS,
+  CLIENT_PARTS,
+];
+
+function openCoordinator(options: ParticipantSetup): OwnCoordinator {
+  try {
+    return coordinatorOf(options, 'ParticipantModule', new Logger('Coordinator'));
+  } catch (error) {
+    throw error instanceof OptionError ? withoutStack(error) : error;
+  }
+}
+
+function openService(
+  options: ParticipantSetup,
+  parts: ClientParts,
+  host: HttpAdapterHost,
+  coordinator: OwnCoordinator,
+): ParticipantService {
+  const http: Transports['http'] = async (endpoint, responding) => {
+    const httpAdapter = host.httpAdapter as HttpAdapterHost['httpAdapter'] | null | undefined;
+    // An application context (a script) or a microservice has no HTTP server.
+    if (httpAdapter !== null && httpAdapter !== undefined) await serveOn(httpAdapter, responderOf(endpoint, responding));
+  };
+  const transports = { http, nats: openNats };
+  return new ParticipantService(options, {
+    ...parts,
+    owner: 'ParticipantModule',
+    transports,
+    coordinator,
+    logger: new Logger('Participant'),
+  });
+}
+
+export function movementDeclarations(discovery: DiscoveryService, tables: MovementDeclarations['tables']): MovementDeclarations {
+  return { tables, recorders: () => findRecorders(discovery), warn: (message) => new Logger('Participant').warn(message) };
+}
+
+export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
+  constructor(
+    @Inject(ParticipantService) private readonly service: ParticipantService,
+    @Inject(PARTICIPANT_OPTIONS) private readonly options: ParticipantSetup,
+    @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
+  ) {}
+
+  async onModuleInit(): Promise<void> {
+    await this.service.start({
+      contracts: findContracts(this.discovery),
+      checks: findChecks(this.discovery),
+      review: (registry) => findUnprovided(this.options.name, registry),
+    });
+  }
+
+  onApplicationBootstrap(): Promise<void> {
+    return this.service.open();
+  }
+
+  onModuleDestroy(): Promise<void> {
+    return this.service.stop();
+  }
+
+  onApplicationShutdown(): Promise<void> {
+    return this.service.close();
+  }
+}

@@ -1,0 +1,64 @@
+/** The options and setup with which the two entry points without TypeORM use the service's own database client (docs/standalone.md). */
+
+import { checkOptions, OptionError, optionGroup, withDefaults } from '@assent/protocol';
+import { defaultLimits, Transactions } from '../../core/local/index.js';
+import { findDatabaseRisks } from '../../core/sql/index.js';
+import { type Database, openPool } from '../../databases/pool/index.js';
+import { modelOfPlaces, type TableModel } from '../../features/movements/index.js';
+import { LentCommits } from '../../features/outbox/index.js';
+import { noStorage } from '../../service/no-database.js';
+import { checkParticipantOptions, type ParticipantSetup } from '../../service/options.js';
+import type { Storage } from '../../service/ports.js';
+import { checkTables } from './table-checks.js';
+
+/**
+ * Configures a participant that uses Prisma, Drizzle, Kysely or a plain driver as its database client. It extends `ParticipantSetup` with
+ * the adapter for that client, and with the tables whose balances (such as stock or money) the participant updates with `move`. `Tx` is the
+ * client's transaction handle.
+ */
+export interface ClientOptions<Tx = unknown> extends ParticipantSetup {
+  /** The adapter for the service's database client. Without it, the participant can only declare saga functions. */
+  readonly database?: Database<Tx> | undefined;
+  /**
+   * The tables whose balances (quantity columns) this participant changes with `move`. Pass the value that `placesOf` returned for each.
+   */
+  readonly places?: readonly object[] | undefined;
+}
+
+/** Returns the options. Throws `OptionError` if one is invalid, with a message that begins with `owner`. */
+export function checkClientOptions<Options extends Omit<ClientOptions, 'database'> & { readonly database?: object | undefined }>(
+  given: Options,
+  owner: string,
+): Options {
+  const options = checkParticipantOptions(given, owner);
+  checkOptions(owner, { database: options.database }, { database: optionGroup });
+  if (options.database !== undefined && typeof Reflect.get(options.database, 'transaction') !== 'function')
+    throw new OptionError(`${owner}: database must be an adapter with "pool" and "transaction", such as prismaDatabase(prisma, pool).`);
+  if (options.places !== undefined && !Array.isArray(options.places))
+    throw new OptionError(`${owner}: places must be an array of results of placesOf.`);
+  return options;
+}
+
+export function storageFor<Tx>({ database, lockWaitMs, workMs }: ClientOptions<Tx>): Storage<Tx> {
+  if (database === undefined) return noStorage();
+  const limits = withDefaults(defaultLimits, { lockWaitMs, workMs });
+  const dialect = openPool(database, limits);
+  const transactions = new Transactions(dialect, limits);
+  return {
+    database: 'present',
+    transactions,
+    isOpen: () => true,
+    async requireTables(group) {
+      await dialect.locateTables();
+      await checkTables(transactions, group);
+      // Run an empty transaction to detect a client that uses a different pool, before any handler's writes can bypass the barrier.
+      if (group === 'barrier') await transactions.run(() => Promise.resolve());
+    },
+    findRisks: () => findDatabaseRisks(dialect),
+    watchCommits: (committed) => new LentCommits(committed),
+  };
+}
+
+export function tablesIn<Tx>({ places = [] }: ClientOptions<Tx>, { transactions }: Storage<Tx>): TableModel[] {
+  return places.map((table) => modelOfPlaces(transactions.dialect.name, table));
+}

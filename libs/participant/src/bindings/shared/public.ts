@@ -1,0 +1,77 @@
+/** The exports that `assent/participant/standalone` and `assent/participant/nest` have in common. */
+
+export type { Status, TransactionEvent } from '@assent/protocol';
+export {
+  type CodeStepOptions,
+  type InlineCall,
+  type InlineOptions,
+  type SagaContext,
+  StepFailedError,
+  StepRefusedError,
+} from '@assent/saga';
+export { Barrier, BarrierBusy, type BranchOutcome, BusinessRejection, type ForwardState } from '../../core/barrier/index.js';
+export type { AnnounceOptions } from '../../core/coordinator/announcer.js';
+export type { CoordinatorOptions } from '../../core/coordinator/link.js';
+export {
+  CommitFailedError,
+  LockWaitError,
+  NoLocalTransactionError,
+  OutsideTransactionError,
+  StatementForbiddenError,
+  TransactionLostError,
+  TransactionOverError,
+  UnfinishedStatementsError,
+  WorkTooLongError,
+} from '../../core/local/index.js';
+export type { NatsAddress, NatsAuthenticator, NatsTls, ParticipantNatsOptions } from '../../core/nats-options.js';
+export type { ServiceMode } from '../../core/operators/index.js';
+export {
+  type Database,
+  drizzleDatabase,
+  type GuardPoolOptions,
+  guardPool,
+  kyselyDatabase,
+  poolDatabase,
+  prismaDatabase,
+} from '../../databases/pool/index.js';
+export {
+  type Cause,
+  type Change,
+  type Move,
+  type Movement,
+  move,
+  type Place,
+  placesOfTable as placesOf,
+  type Quantity,
+  type Shortage,
+  type TableKey,
+  type TablePlaces,
+  type TablePlacesOptions,
+  type TableRow,
+} from '../../features/movements/index.js';
+export {
+  type BeginOptions,
+  type BuiltTransaction,
+  type NewEvent,
+  type NewTransaction,
+  Outbox,
+  OutboxError,
+  type PublishOptions,
+  type ServiceEvent,
+} from '../../features/outbox/index.js';
+export {
+  type DeadLetter,
+  DeadLetterService,
+  type DeadLetterState,
+  type EventContext,
+  type OnMessageOptions,
+  type OnOutcomeOptions,
+  type OutcomesOptions,
+  type ReplayReport,
+  type RetryRule,
+} from '../../features/outcomes/index.js';
+export type { CountedSnapshot, Difference, SharedTotalOptions, Snapshot, TotalOfName } from '../../features/reconciliation/index.js';
+export type { Branch, BranchOp, BranchOptions, Moves } from '../../service/contract/declarations.js';
+export type { OutboxOptions } from '../../service/outbox-service.js';
+export type { ConsumerLag } from '../../service/outcomes-service.js';
+export type { ClientOptions } from './client-options.js';

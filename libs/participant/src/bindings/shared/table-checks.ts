@@ -1,0 +1,38 @@
+/** Checks tables that the application has created with its own migration tool. The library never runs DDL on this path. */
+
+import { queryOwn, type Statements, Transactions } from '../../core/local/index.js';
+import { findMissing, isInserted, probeTables, type TableGroup, tableProbes } from '../../core/sql/index.js';
+
+/** The id columns of each table group, which must be case-sensitive. */
+const ID_COLUMNS: Readonly<Record<TableGroup, readonly string[]>> = {
+  barrier: ['branch_barrier.gid', 'branch_barrier.branch'],
+  outbox: ['outbox_message.id', 'outbox_used_id.id'],
+  outcomes: ['outcome_inbox.gid', 'outcome_newest.gid', 'dead_letter.id'],
+};
+
+const CASE_INSENSITIVE = `SELECT CONCAT(TABLE_NAME, '.', COLUMN_NAME) AS name FROM information_schema.COLUMNS
+WHERE TABLE_SCHEMA = DATABASE() AND RIGHT(COLLATION_NAME, 3) = '_ci' AND CONCAT(TABLE_NAME, '.', COLUMN_NAME) IN`;
+
+const INSERT_LEASE = { sql: "INSERT INTO outbox_relay (name, holder, held_until) VALUES ('events', '', 0)", key: 'name' };
+
+/** Throws if the tables are missing or unsuitable. The one-line message names the command that prints their definitions. */
+export async function checkTables(transactions: Transactions, group: TableGroup): Promise<void> {
+  const { dialect } = transactions;
+  const command = `"npx assent schema ${dialect.name}"`;
+  await probeTables(dialect, group, `Add the output of ${command} to the migrations of your service.`);
+  const { late, missing } = tableProbes[group];
+  const cause = late === null ? null : await findMissing(dialect.outside, late);
+  if (cause !== null) throw new Error(`${missing} or outdated. Compare them with the output of ${command}.`, { cause });
+  // A schema that was generated from ORM models lacks the binary collations and the lease row.
+  if (dialect.name === 'mysql') await requireCaseSensitiveIds(dialect.outside, ID_COLUMNS[group], command);
+  if (group === 'outbox' && (await queryOwn<unknown[]>(dialect.outside, "SELECT 1 FROM outbox_relay WHERE name = 'events'")).length === 0)
+    await transactions.execute((statements) => isInserted(statements, dialect, INSERT_LEASE, []));
+}
+
+async function requireCaseSensitiveIds(statements: Statements, columns: readonly string[], command: string): Promise<void> {
+  const [found] = await statements.query<{ name: string }[]>(`${CASE_INSENSITIVE} (${columns.map(() => '?').join(', ')})`, [...columns]);
+  if (found !== undefined)
+    throw new Error(
+      `The column ${found.name} ignores case, so different ids would count as one. Define it as in the output of ${command}.`,
+    );
+}

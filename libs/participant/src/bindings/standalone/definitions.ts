@@ -1,0 +1,256 @@
+/** The methods with which a standalone participant declares what it does. Each corresponds to a decorator of the Nest entry points. */
+
+import type { TransactionEvent } from '@assent/protocol';
+import type { SagaContext, SagaFunction } from '@assent/saga';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import {
+  type DeclaredRecorder,
+  declarationOfPlaces,
+  type Movement,
+  type TablePlaces,
+  type TableRow,
+} from '../../features/movements/index.js';
+import type { ServiceEvent } from '../../features/outbox/index.js';
+import type {
+  DeclaredConsumer,
+  EventContext,
+  OnMessageOptions,
+  OnOutcomeOptions,
+  OutcomeDeclaration,
+} from '../../features/outcomes/index.js';
+import type {
+  CountedSnapshot,
+  DeclaredCheck,
+  Difference,
+  SharedTotalOptions,
+  Snapshot,
+  TotalOfName,
+} from '../../features/reconciliation/index.js';
+import {
+  type Branch,
+  type BranchOptions,
+  type Declaration,
+  type DeclaredContract,
+  type Handler,
+  type HandlerRole,
+  type Moves,
+  plannedMoves,
+  requireSchema,
+  undoIn,
+} from '../../service/contract/declarations.js';
+import { permittedRoles } from '../../service/contract/registry.js';
+
+/**
+ * Handles one operation of a branch. Its result must be JSON. A `try` or `action` can reject the branch by throwing a `BusinessRejection`.
+ */
+export type BranchHandler<Schema extends StandardSchemaV1, Tx> = (
+  payload: StandardSchemaV1.InferOutput<Schema>,
+  branch: Branch<Tx>,
+) => unknown;
+
+type Without<Name extends string> = { readonly [Absent in Name]?: never };
+
+/**
+ * Defines a TCC branch. Provide either the handlers `try`, `confirm` and `cancel`, or `moves`, which declares transfers between balances
+ * such as stock or money (see `move`). The library applies these transfers, and reverses those of `try` on `cancel`.
+ */
+export type TccDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
+  (
+    | (Readonly<Record<'try' | 'confirm' | 'cancel', BranchHandler<Schema, Tx>>> & Without<'moves'>)
+    | ({ readonly moves: { readonly try: Moves<Schema>; readonly confirm?: Moves<Schema> } } & Without<'try' | 'confirm' | 'cancel'>)
+  );
+
+/**
+ * Defines a saga step in one of three ways:
+ * - An `action` handler and a `compensate` handler. Use `compensate: 'none'` if the step needs no compensation.
+ * - An `action` handler and `pivot: true`, if the step cannot be compensated.
+ * - `moves`, which declares transfers between balances such as stock or money (see `move`). Compensation reverses them.
+ */
+export type StepDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
+  (
+    | ({ readonly action: BranchHandler<Schema, Tx>; readonly compensate: BranchHandler<Schema, Tx> | 'none' } & Without<'pivot' | 'moves'>)
+    | ({ readonly action: BranchHandler<Schema, Tx>; readonly pivot: true } & Without<'compensate' | 'moves'>)
+    | ({ readonly moves: { readonly action: Moves<Schema> }; readonly compensate?: 'none'; readonly pivot?: true } & Without<'action'>)
+  );
+
+type Rows<Row> = PromiseLike<readonly Row[]>;
+
+/** Everything that has been declared. */
+export interface Declared {
+  readonly contracts: DeclaredContract[];
+  readonly checks: DeclaredCheck[];
+  readonly recorders: DeclaredRecorder[];
+  readonly consumers: DeclaredConsumer[];
+}
+
+export class Definitions<Tx> {
+  private readonly declared: Declared = { contracts: [], checks: [], recorders: [], consumers: [] };
+  private isClosed = false;
+
+  /**
+   * Declares a TCC (try, confirm, cancel) branch. `name` names the contract, the interface (payload and operations) through which
+   * transactions call this branch. A name without a dot is expanded to `<participant>.<name>`.
+   *
+   * @example
+   * ```ts
+   * participant.tcc('reserve', {
+   *   payload: z.object({ sku: z.string(), quantity: z.int() }),
+   *   moves: {
+   *     try: ({ sku, quantity }) => move(quantity, available(sku), reserved(sku)),
+   *     confirm: ({ sku, quantity }) => move(quantity, reserved(sku), sold(sku)),
+   *   },
+   * });
+   * ```
+   */
+  tcc<Schema extends StandardSchemaV1>(name: string, definition: TccDefinition<Schema, Tx>): void {
+    const { moves } = definition;
+    this.addBranch('tcc', name, definition, { pattern: 'tcc', undo: 'handler', ...plannedMoves(moves?.try, moves?.confirm) });
+  }
+
+  /**
+   * Declares a saga step. A step with an `action` needs a `compensate` handler, `compensate: 'none'` or `pivot: true` (the step cannot be
+   * compensated).
+   *
+   * @example
+   * ```ts
+   * participant.step('book', {
+   *   payload: z.object({ seat: z.string() }),
+   *   async action({ seat }, { tx, gid }) {
+   *     await tx.query('INSERT INTO booking (seat, gid) VALUES ($1, $2)', [seat, gid]);
+   *   },
+   *   async compensate(_booking, { tx, gid }) {
+   *     await tx.query('DELETE FROM booking WHERE gid = $1', [gid]);
+   *   },
+   * });
+   * ```
+   */
+  step<Schema extends StandardSchemaV1>(name: string, definition: StepDefinition<Schema, Tx>): void {
+    this.addBranch('step', name, definition, {
+      pattern: 'saga',
+      undo: undoIn(definition),
+      ...plannedMoves(definition.moves?.action, undefined),
+    });
+  }
+
+  /**
+   * Declares a saga function (docs/code-sagas.md). It is replayed from the start after each step, so it may read data but must not change
+   * any.
+   *
+   * @example
+   * ```ts
+   * participant.saga('checkout', { payload: z.object({ seat: z.string() }) }, async ({ seat }, saga) => {
+   *   await saga.step('shop.book', { seat });
+   * });
+   * ```
+   */
+  saga<Schema extends StandardSchemaV1, Context = SagaContext>(
+    name: string,
+    { payload }: BranchOptions<Schema>,
+    code: (payload: StandardSchemaV1.InferOutput<Schema>, saga: Context) => unknown,
+  ): void {
+    const { contracts } = this.open('saga', code);
+    requireSchema('saga()', name, payload);
+    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, code: code as SagaFunction });
+  }
+
+  /**
+   * Declares a function that records quantity changes (see `move`), for example in a ledger table. Before a local transaction commits, the
+   * function is called with one `Movement` for each operation in that transaction that has changed rows of this table. The function's
+   * writes through `tx` are part of the same transaction, which may be retried.
+   */
+  onMovement<Column extends string, Payload = unknown>(
+    places: TablePlaces<Column>,
+    record: (movements: readonly Movement<TableRow<Column>, Payload>[], tx: Tx) => PromiseLike<unknown>,
+  ): void {
+    const { entity } = declarationOfPlaces(places);
+    this.open('onMovement', record).recorders.push({ by: 'onMovement()', entity, record: record as DeclaredRecorder['record'] });
+  }
+
+  /** Declares a consistency rule. The coordinator calls the function periodically, and the function returns one row for each violation. */
+  invariant(name: string, read: (snapshot: Snapshot<Tx>) => Rows<Difference>): void {
+    this.open('invariant', read).checks.push({ kind: 'invariant', name, by: 'invariant()', isPart: false, read: asRead(read) });
+  }
+
+  /**
+   * Declares totals that must be equal in all participants that declare this name. The function must add up only the rows that match the
+   * SQL condition `counted`, which it receives in its argument.
+   */
+  sharedTotal(name: string, ...rest: WithOptions<SharedTotalOptions, (snapshot: CountedSnapshot<Tx>) => Rows<TotalOfName>>): void {
+    const [{ part = false }, read] = split(rest);
+    this.open('sharedTotal', read).checks.push({ kind: 'shared total', name, by: 'sharedTotal()', isPart: part, read: asRead(read) });
+  }
+
+  /**
+   * Subscribes to the status events of global transactions with this name, or of all transactions for `*`. The handler runs in a local
+   * transaction, and takes effect only once per event. If it throws, its writes are rolled back and the event is redelivered later.
+   */
+  onOutcome(
+    transaction: string,
+    ...rest: WithOptions<OnOutcomeOptions, (event: TransactionEvent, context: EventContext<Tx>) => unknown>
+  ): void {
+    const [options, handle] = split(rest);
+    this.addConsumer('onOutcome', { transaction, options }, handle);
+  }
+
+  /** Subscribes to the events that services publish under this topic. Otherwise it behaves like `onOutcome`. */
+  onMessage<Payload = unknown>(
+    topic: string,
+    ...rest: WithOptions<OnMessageOptions, (event: ServiceEvent<Payload>, context: EventContext<Tx>) => unknown>
+  ): void {
+    const [options, handle] = split(rest);
+    this.addConsumer('onMessage', { topic, options }, handle);
+  }
+
+  /** Returns the declarations, and makes any later declaration throw. */
+  protected close(): Declared {
+    this.isClosed = true;
+    return this.declared;
+  }
+
+  private open(method: string, ...functions: readonly unknown[]): Declared {
+    if (this.isClosed)
+      throw new Error(`${method}() was called after the participant had started. Declare everything before the first call or start().`);
+    if (functions.some((given) => typeof given !== 'function')) throw new TypeError(`The last argument of ${method}() must be a function.`);
+    return this.declared;
+  }
+
+  private addBranch(
+    method: string,
+    contract: string,
+    definition: BranchOptions,
+    declaration: Omit<Declaration, 'contract' | 'payload'>,
+  ): void {
+    const { contracts } = this.open(method);
+    const by = `${method}()`;
+    requireSchema(by, contract, definition.payload);
+    const handlers: Partial<Record<HandlerRole, Handler>> = {};
+    for (const role of permittedRoles[declaration.pattern]) {
+      const handler: unknown = Reflect.get(definition, role);
+      if (typeof handler === 'function') handlers[role] = (handler as Handler).bind(definition);
+    }
+    contracts.push({ ...declaration, by, contract, payload: definition.payload, handlers, nameOf: (role) => `handler "${role}"` });
+  }
+
+  /** Adds a consumer. Its default name must not depend on the name of its function, because bundlers change that. */
+  private addConsumer(type: string, events: Omit<OutcomeDeclaration, 'method'>, handle: (event: never, context: never) => unknown): void {
+    const { consumers } = this.open(type, handle);
+    const isUnnamedTwin = ({ transaction, topic, options }: typeof events) =>
+      options.consumer === undefined && transaction === events.transaction && topic === events.topic;
+    if (isUnnamedTwin(events) && consumers.some(isUnnamedTwin))
+      throw new Error(
+        `${type}() is called twice for "${events.topic ?? events.transaction}". Set the option "consumer" of one of the handlers.`,
+      );
+    consumers.push({ ...events, type, method: 'handle', isOnlyDeclaration: false, handle: handle as DeclaredConsumer['handle'] });
+  }
+}
+
+type WithOptions<Options, Callback> = [callback: Callback] | [options: Options, callback: Callback];
+
+function split<Options, Callback>(rest: WithOptions<Options, Callback>): [Partial<Options>, Callback] {
+  return rest.length === 1 ? [{}, rest[0]] : rest;
+}
+
+/** Casts a check's function. `Reconciliation` validates each row at runtime, because TypeScript cannot check SQL results. */
+function asRead(read: (snapshot: never) => Rows<object>): DeclaredCheck['read'] {
+  return read as DeclaredCheck['read'];
+}

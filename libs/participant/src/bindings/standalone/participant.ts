@@ -1,0 +1,330 @@
+/**
+ * A participant that needs no framework. It starts the service's components, and handles requests from any HTTP server
+ * (docs/standalone.md).
+ */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import { isLocalCoordinator, type LocalCoordinator } from '@assent/embedded';
+import { checkOptions, optionGroup } from '@assent/protocol';
+import { Barrier } from '../../core/barrier/index.js';
+import { withPromClient } from '../../core/metrics.js';
+import { OperatorKey, type OperatorRoutes } from '../../core/operators/index.js';
+import type { MetricRegistry } from '../../core/optional-packages.js';
+import { ProblemError } from '../../core/problems.js';
+import { type Cause, type Move, Mover, type Shortage } from '../../features/movements/index.js';
+import { Outbox, outboxRoutes } from '../../features/outbox/index.js';
+import {
+  checkOutcomesOptions,
+  consumerRoutes,
+  DeadLetterService,
+  deadLetterRoutes,
+  type OutcomesOptions,
+} from '../../features/outcomes/index.js';
+import { callFields } from '../../service/endpoint/branch-endpoint.js';
+import { errorAnswer, type HttpAnswer } from '../../service/endpoint/responses.js';
+import { needsDatabase } from '../../service/no-database.js';
+import { checkOutboxOptions, type OutboxOptions, OutboxService } from '../../service/outbox-service.js';
+import { type ConsumerLag, OutcomesService } from '../../service/outcomes-service.js';
+import { coordinatorOf } from '../../service/own-coordinator.js';
+import { ParticipantService } from '../../service/participant-service.js';
+import type { Storage, Transports } from '../../service/ports.js';
+import { type RawRequest, type Respond, responderOf, send } from '../../transports/http/route.js';
+import { notFound, type OperatorResponder, operatorResponder, type Target, targetOf } from '../../transports/http/targets.js';
+import { openNats } from '../../transports/nats/open-nats.js';
+import { type ClientOptions, checkClientOptions, storageFor, tablesIn } from '../shared/client-options.js';
+import { Definitions } from './definitions.js';
+import { logTo, type ParticipantLogger } from './logger.js';
+
+export interface StandaloneOptions<Tx = unknown> extends ClientOptions<Tx> {
+  /** The options of the outbox. The outbox runs if you set this option, or if the participant has both a `database` and a `coordinator`. */
+  readonly outbox?: OutboxOptions | undefined;
+  /** The options of the event consumers. They are required for `onOutcome` and `onMessage`. */
+  readonly outcomes?: Omit<OutcomesOptions, 'name' | 'formerly'> | undefined;
+  /** Receives the library's log messages. Defaults to `console`. */
+  readonly logger?: ParticipantLogger | undefined;
+}
+
+const OWNER = 'createParticipant';
+
+/**
+ * Creates a participant for a service that uses any HTTP server and its own database client. Declare the participant's branches, add one of
+ * its request handlers (`listener` for Express, Fastify or `node:http`, or `fetch` for the Fetch API) to your server, and call `start`.
+ * Throws `OptionError` if an option is invalid.
+ *
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { Pool } from 'pg';
+ *
+ * const pool = guardPool(new Pool({ connectionString: process.env.DATABASE_URL }));
+ * const shop = createParticipant({ name: 'shop', keys: process.env.SHOP_KEY ?? '', database: poolDatabase(pool) });
+ * shop.step('greet', { action: (_payload, { tx }) => tx.query('SELECT 1').then(() => 'hello'), compensate: 'none' });
+ * await shop.start();
+ * createServer(shop.listener).listen(3000);
+ * ```
+ */
+export function createParticipant<Tx = never>(options: StandaloneOptions<Tx>): Participant<Tx> {
+  const checked = checkClientOptions(options, OWNER);
+  checkOptions(OWNER, { outbox: checked.outbox, outcomes: checked.outcomes }, { outbox: optionGroup, outcomes: optionGroup });
+  return new Participant(checked);
+}
+
+/**
+ * A service's participant in global transactions, as returned by `createParticipant`. It holds the service's handlers, such as `try` or
+ * `compensate`, and routes the coordinator's calls to them. `Tx` is the transaction handle of the service's database client.
+ */
+export class Participant<Tx = unknown> extends Definitions<Tx> {
+  /**
+   * Deduplicates calls from the coordinator. Use it to complete or reject pending (asynchronous) operations, and to send a transactional
+   * message, which is delivered only if your local transaction commits.
+   */
+  readonly barrier: Barrier<Tx>;
+  /**
+   * The transactional outbox. It stores events, signals, and requests to start global transactions as part of a local transaction, and
+   * sends them after the commit.
+   */
+  readonly outbox: Outbox<Tx>;
+  /** Lists, replays and discards the events that a handler has failed to process. */
+  readonly deadLetters: DeadLetterService;
+  /** `null` unless the coordinator runs in this process. */
+  private readonly local: LocalCoordinator | null;
+  private readonly storage: Storage<Tx>;
+  private readonly mover: Mover<Tx>;
+  private readonly service: ParticipantService<Tx>;
+  private readonly outboxService: OutboxService<Tx>;
+  private readonly outcomesService: OutcomesService;
+  /** The startup steps that have not succeeded yet. */
+  private readonly startSteps: (() => Promise<void>)[];
+  private starting: Promise<void> | null = null;
+  private stopping: Promise<void> | null = null;
+  /** Handles branch calls. It is `null` before startup, and if the participant serves no branches over HTTP. */
+  private respondToCall: Respond | null = null;
+  private readonly operatorRoutes = new Map<string, OperatorResponder>();
+  private readonly inProgress = new Set<Promise<HttpAnswer>>();
+  /** Background work must not inherit the context of the request that happens to start it. */
+  private readonly outside = AsyncLocalStorage.snapshot();
+
+  constructor(private readonly options: StandaloneOptions<Tx>) {
+    super();
+    const { name, formerly, now, outbox = {}, outcomes = { nats: null } } = options;
+    const logger = logTo(options.logger ?? console);
+    const storage = storageFor(options);
+    const movements = new Mover(storage.transactions, {
+      tables: () => tablesIn(options, storage),
+      recorders: () => this.close().recorders,
+      warn: (message) => logger.warn(message),
+    });
+    const http: Transports['http'] = async (endpoint, responding) => {
+      this.respondToCall = responderOf(endpoint, responding);
+    };
+    const own = coordinatorOf(options, OWNER, logger);
+    this.local = isLocalCoordinator(own) ? own : null;
+    const transports = { http, nats: openNats };
+    this.service = new ParticipantService(options, { owner: OWNER, storage, movements, transports, coordinator: own, logger });
+    const { barrier, coordinator } = this.service;
+    const [ofOutbox, ofOutcomes] = [`outbox of ${OWNER}`, `outcomes of ${OWNER}`];
+    this.outboxService = new OutboxService(checkOutboxOptions(outbox, ofOutbox), {
+      owner: ofOutbox,
+      participant: options,
+      storage,
+      coordinator,
+      logger,
+    });
+    this.service.flushOutboxWith(() => this.outboxService.flush());
+    const consuming = checkOutcomesOptions({ now, ...outcomes, name, formerly }, ofOutcomes);
+    this.outcomesService = new OutcomesService(consuming, { owner: ofOutcomes, storage, logger });
+    this.storage = storage;
+    this.mover = movements;
+    this.barrier = barrier;
+    this.outbox = this.outboxService.outbox;
+    this.deadLetters = this.outcomesService.deadLetters;
+    this.startSteps = [
+      () => this.service.start(this.close()),
+      // The outbox and the consumers may send requests to an in-process coordinator immediately, so it has to start first.
+      ...(this.local === null ? [] : [() => this.service.open()]),
+      () => this.startOutbox(),
+      () => this.startConsumers(),
+      () => this.service.open(),
+    ];
+  }
+
+  /**
+   * The embedded coordinator or `TestCoordinator`, which you can pass to `AssentClient`. That client's first request starts the
+   * participant. Throws if the participant's `coordinator` option does not specify an in-process coordinator.
+   *
+   * @example
+   * ```ts
+   * const shop = createParticipant({ name: 'shop', coordinator: { database: 'sqlite:.assent/coordinator.sqlite' } });
+   * const client = new AssentClient({ coordinator: shop.coordinator });
+   * ```
+   */
+  get coordinator(): LocalCoordinator {
+    const { local } = this;
+    if (local === null) throw new Error(`This participant has no coordinator in its process. Pass coordinator: { database } to ${OWNER}.`);
+    return {
+      environment: local.environment,
+      start: (participant) => local.start(participant),
+      send: async (request) => {
+        if (this.stopping === null) await this.start();
+        return local.send(request);
+      },
+      stop: () => this.stop(),
+    };
+  }
+
+  /**
+   * Validates the declarations and the database tables, and starts the background tasks. If you do not call it, the participant starts on
+   * its first request. If the start fails, the next call tries again.
+   */
+  start(): Promise<void> {
+    if (this.stopping !== null) return Promise.reject(new Error('The participant has been stopped'));
+    this.close();
+    this.starting ??= this.outside(() => this.runStartSteps()).catch((error: unknown) => {
+      this.starting = null;
+      throw error;
+    });
+    return this.starting;
+  }
+
+  /** Waits for running handlers and ends the background work. Later requests receive 503. Close your pool afterwards. */
+  stop(): Promise<void> {
+    this.stopping ??= this.stopParts();
+    return this.stopping;
+  }
+
+  /**
+   * Runs `work` in a local transaction, and returns its value after the commit. After a deadlock, `work` runs again, so it must write only
+   * through `tx`. You can pass this `tx` to the outbox, to `move`, and to `barrier.vouch` (for a transactional message, which is delivered
+   * only if `tx` commits).
+   *
+   * @example
+   * ```ts
+   * await participant.transaction((tx) => participant.outbox.publish(tx, 'order.placed', { id: order.id }));
+   * ```
+   */
+  async transaction<T>(work: (tx: Tx) => PromiseLike<T>): Promise<T> {
+    if (this.storage.database === 'absent') throw needsDatabase('transaction()');
+    // Requests that are still in flight may write after `stop` has been called.
+    if (this.stopping === null) await this.start();
+    return this.storage.transactions.run(async (tx) => work(tx));
+  }
+
+  /**
+   * Applies quantity transfers atomically in the local transaction `cause.tx`, which comes from a handler's second argument or from
+   * `transaction()`.
+   *
+   * If a balance would become negative, this method throws the `BusinessRejection` that is configured in `placesOf`, which the caller may
+   * catch and continue. To throw another error instead, pass a `refuse` callback that creates it.
+   */
+  move(cause: Cause & { readonly tx: Tx }, moves: Move | readonly Move[], refuse?: (shortage: Shortage) => Error): Promise<void> {
+    return this.mover.make(cause, moves, refuse);
+  }
+
+  /** Returns how far each event consumer is lagging behind, or nothing while NATS is unavailable. */
+  lags(): Promise<readonly ConsumerLag[]> {
+    return this.outcomesService.lags();
+  }
+
+  /** Adds the metrics for quantity transfers, the outbox and event consumers to a prom-client registry. Call it only once. */
+  async registerMetrics(registry: MetricRegistry): Promise<void> {
+    (await withPromClient(this.service.movementMetrics)).registerIn(registry);
+    if (this.hasOutbox) this.outboxService.metrics.registerIn(registry);
+    if (this.options.outcomes !== undefined) this.outcomesService.metrics.registerIn(registry);
+  }
+
+  /**
+   * A request listener that serves the participant's routes in Express, Fastify and `node:http`. It passes other requests to `next`, or
+   * responds with 404 if there is no `next`. Mount it before any body parser, because it needs the raw body to verify the signature.
+   */
+  readonly listener = (request: IncomingMessage, response: ServerResponse, next?: () => void): void => {
+    // Express removes the path under which a middleware is mounted from `url`.
+    const { originalUrl = request.url ?? '' } = request as { readonly originalUrl?: string };
+    const target = targetOf(request.method, originalUrl);
+    if (target !== null) void this.respond(request, target, request.socket.remoteAddress).then((answer) => send(response, answer));
+    else if (next === undefined) send(response, notFound);
+    else next();
+  };
+
+  /** Serves the participant's routes for Hono, Next.js and other servers that use the Fetch API. Other requests receive 404. */
+  readonly fetch = async (request: Request): Promise<Response> => {
+    const { pathname, search } = new URL(request.url);
+    const target = targetOf(request.method, pathname + search);
+    const answer = target === null ? notFound : await this.respond(rawRequestOf(request, pathname), target, undefined);
+    return new Response(answer.body === '' ? null : answer.body, answer);
+  };
+
+  private get hasOutbox(): boolean {
+    const { outbox, coordinator, database } = this.options;
+    return outbox !== undefined || (coordinator !== undefined && database !== undefined);
+  }
+
+  private async runStartSteps(): Promise<void> {
+    const [consumer] = this.close().consumers;
+    if (consumer !== undefined && this.storage.database === 'absent') throw needsDatabase(`${consumer.type}()`);
+    if (consumer !== undefined && this.options.outcomes === undefined)
+      throw new Error(`${consumer.type}() needs the option "outcomes" of ${OWNER}.`);
+    for (const step of [...this.startSteps]) {
+      await step();
+      this.startSteps.shift();
+    }
+  }
+
+  private async startOutbox(): Promise<void> {
+    if (!this.hasOutbox) return;
+    await this.outboxService.start();
+    this.serveOperators(outboxRoutes, this.outboxService.messages, this.options.outbox ?? {});
+  }
+
+  private async startConsumers(): Promise<void> {
+    const { outcomes } = this.options;
+    if (outcomes === undefined) return;
+    await this.outcomesService.start(this.close().consumers);
+    this.serveOperators(deadLetterRoutes, this.deadLetters, outcomes);
+    this.serveOperators(consumerRoutes, this.outcomesService, outcomes);
+  }
+
+  private serveOperators<Subject>(
+    routes: OperatorRoutes<Subject>,
+    subject: Subject,
+    { operatorKey, mode }: Omit<OutboxOptions, 'nats'>,
+  ): void {
+    this.operatorRoutes.set(routes.base, operatorResponder(routes, subject, new OperatorKey(operatorKey, mode)));
+  }
+
+  /** Stops the components. The outbox stops last, because handlers that are still running may append messages. */
+  private async stopParts(): Promise<void> {
+    await this.starting?.catch(() => undefined);
+    await Promise.all([this.service.stop(), this.outcomesService.stop(), ...this.inProgress]);
+    if (this.operatorRoutes.has(outboxRoutes.base)) await this.outboxService.stop();
+    await this.service.close();
+  }
+
+  /** Handles a branch call or an operator request. Never rejects. */
+  private async respond(request: RawRequest, target: Target, peer: string | undefined): Promise<HttpAnswer> {
+    if (this.stopping !== null) return errorAnswer(new ProblemError('overloaded', 'The participant is stopping'));
+    const answered = this.answer(request, target, peer).catch((error: unknown) => {
+      if (!(error instanceof ProblemError))
+        this.service.onUnexpected(error, `${request.method} ${request.url}`, callFields(request.headers));
+      return errorAnswer(error);
+    });
+    this.inProgress.add(answered);
+    const answer = await answered;
+    this.inProgress.delete(answered);
+    return answer;
+  }
+
+  private async answer(request: RawRequest, target: Target, peer: string | undefined): Promise<HttpAnswer> {
+    await this.start();
+    if (target.kind === 'operator') return this.operatorRoutes.get(target.base)?.(request, target, peer) ?? notFound;
+    return this.respondToCall?.(request, { contract: target.contract, op: target.op }) ?? notFound;
+  }
+}
+
+function rawRequestOf({ body, bodyUsed, method, headers }: Request, url: string): RawRequest {
+  const stream = body === null || bodyUsed ? Readable.from([]) : Readable.fromWeb(body);
+  // Without a listener, an error on a body that is never read would crash the process.
+  stream.on('error', () => undefined);
+  return Object.assign(stream, { method, url, headers: Object.fromEntries(headers), bodyUsed });
+}

@@ -1,0 +1,58 @@
+import type { DataSource } from 'typeorm';
+import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
+import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
+import { LocalTransactions } from '../../index.js';
+import { recentAt } from '../coordinator/recent-transactions.js';
+
+describeOnEachDatabase('the purge beside a saga that has run for longer than the retention', (open) => {
+  const begunAtMs = NOW_MS - 40 * DAY_MS;
+  let dataSource: DataSource;
+  let close: () => Promise<void>;
+
+  beforeAll(async () => {
+    ({ dataSource, close } = await openDataSource(open));
+  });
+  afterAll(() => close());
+
+  /** A barrier with old rows of `long` and of 450 later transactions. The coordinator has reported that `long` is unfinished. */
+  async function arranged() {
+    const later = Array.from({ length: 450 }, (_, n) => `('g-${n}', 'b', 1, 'action', 'succeeded', NULL, ${begunAtMs + 1}, ${begunAtMs})`);
+    await LocalTransactions.of(dataSource).run(async (manager) => {
+      await manager.query('DELETE FROM branch_barrier');
+      await manager.query(`INSERT INTO branch_barrier VALUES ${later.join(',')}`);
+    });
+    await answer(newBarrier(dataSource, begunAtMs), aCall('action', 'long', { begunAtMs }));
+    const barrier = newBarrier(dataSource);
+    await answer(barrier, aCall('action', 'new', { endedBeforeMs: begunAtMs }));
+    return barrier;
+  }
+
+  it('deletes the rows of all other transactions, and asks about the saga only once in each retention period', async () => {
+    const barrier = await arranged();
+    const findRecent = jest.fn(async (gids: readonly string[], _cutoffMs: number) => gids.filter((gid) => gid === 'long'));
+    expect(await barrier.purge()).toBe(0);
+    expect(await barrier.purge(NOW_MS, findRecent)).toBe(450);
+    expect(findRecent.mock.calls.map(([, cutoffMs]) => cutoffMs)).toEqual(Array(3).fill(NOW_MS - 30 * DAY_MS));
+    expect(await barrier.purge(NOW_MS + DAY_MS, findRecent)).toBe(0);
+    expect(findRecent).toHaveBeenCalledTimes(3);
+    expect(await heldRows(dataSource, 'long')).toHaveLength(1);
+  });
+
+  it('still runs new steps of the saga, but no repair of a transaction whose rows are gone', async () => {
+    const barrier = await arranged();
+    await barrier.purge(NOW_MS, async () => ['long']);
+    expect((await answer(barrier, aCall('compensate', 'long', { begunAtMs }))).kind).toBe('succeeded');
+    const repair = aCall('action', 'g-1', { begunAtMs: begunAtMs + 1, isRepair: true });
+    expect(await answer(barrier, repair)).toMatchObject({ code: 'barrier_expired' });
+  });
+
+  it.each([
+    [{ status: 200, body: { recent: [] }, isSigned: false }, 'is not signed'],
+    [{ status: 404, body: { code: 'not_found' }, isSigned: false }, '404 not_found'],
+  ])('deletes nothing after the response %j', async (response, message) => {
+    const barrier = await arranged();
+    const findRecent = recentAt({ sendSigned: async (_route, _body, _timeoutMs, read) => read(response) }, 'bank');
+    await expect(barrier.purge(NOW_MS, findRecent)).rejects.toThrow(message);
+    expect(await heldRows(dataSource, 'g-1')).toHaveLength(1);
+  });
+});

@@ -1,0 +1,158 @@
+/**
+ * Sends a participant's requests to the coordinator: registrations, status queries for prepared XA branches, and transactions from the
+ * outbox. Requests use REST, and fail over to the next URL after an error. If no URL is configured, registrations and status queries use
+ * the NATS connection over which the participant serves its branches.
+ */
+import { randomUUID } from 'node:crypto';
+import { fetchService, isSigned, readSigningKey, signatureOf } from '@assent/context';
+import { isLocalCoordinator, type LocalCoordinator } from '@assent/embedded';
+import { baseUrl, checkOptions, credential, header, listOf, networkProblem, required } from '@assent/protocol';
+import { configure } from 'safe-stable-stringify';
+
+export interface CoordinatorLinkParts {
+  /** How to reach the coordinator. If it is `undefined`, only signed requests over NATS are possible. */
+  readonly coordinator: CoordinatorOptions | LocalCoordinator | undefined;
+  /** The participant's key for signing requests. It is a function if an embedded coordinator supplies the key when it starts. */
+  readonly signingKey: string | (() => string);
+  /** Sends a request over the participant's NATS connection. Throws if there is no connection or no response. */
+  readonly overNats: (request: NatsRequest) => Promise<CoordinatorAnswer>;
+}
+
+export interface NatsRequest {
+  readonly subject: string;
+  readonly text: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly timeoutMs: number;
+}
+
+export interface CoordinatorAnswer {
+  readonly status: number;
+  /** The parsed JSON body, or `null` if the body is not JSON. */
+  readonly body: unknown;
+}
+
+/** The response to a signed request. */
+export interface SignedAnswer extends CoordinatorAnswer {
+  /** True if the response body has a `signature` that was made for this request with the participant's key. */
+  readonly isSigned: boolean;
+}
+
+/** The address of a signed request. */
+export interface SignedRoute {
+  /** The path to use over REST. */
+  readonly path: string;
+  /** The subject to use over NATS. */
+  readonly subject: string;
+  /** The prefix of each request id, which has the form `<kind>-<UUID>`. */
+  readonly kind: string;
+}
+
+/** Converts a response for the caller. Throws if it is unusable, for example because a different server is listening at the address. */
+type Read<T, Answer = CoordinatorAnswer> = (answer: Answer) => T;
+
+/** Serializes to canonical JSON with sorted keys (RFC 8785). Signatures cover this form, so transports need not preserve the bytes. */
+export const canonicalText = configure({ deterministic: true });
+
+export class CoordinatorLink {
+  /** The index of the URL in use. */
+  private current = 0;
+
+  constructor(private readonly parts: CoordinatorLinkParts) {}
+
+  /**
+   * Sends `body`, signed with the participant's key or with the key for one of its former names, and returns the result of `read`. Throws
+   * if there is no response or if `read` throws.
+   */
+  async sendSigned<T>(
+    { path, subject, kind }: SignedRoute,
+    body: object,
+    timeoutMs: number,
+    read: Read<T, SignedAnswer>,
+    key = typeof this.parts.signingKey === 'string' ? this.parts.signingKey : this.parts.signingKey(),
+  ): Promise<T> {
+    const text = canonicalText(body) ?? '';
+    const signature = this.signatureOf(kind, text, key);
+    const verify = (answer: CoordinatorAnswer) => read({ ...answer, isSigned: this.isSigned(answer.body, signature, key) });
+    if (this.parts.coordinator !== undefined) return this.post(path, text, signature, timeoutMs, verify);
+    return verify(await this.parts.overNats({ subject, text, headers: signature, timeoutMs }));
+  }
+
+  /** Sends a request that is authenticated with the API key, over REST only. Throws in the same cases as `sendSigned`. */
+  send<T>(path: string, text: string, timeoutMs: number, read: Read<T>, headers: Readonly<Record<string, string>> = {}): Promise<T> {
+    const { coordinator } = this.parts;
+    const key = isLocalCoordinator(coordinator) ? undefined : coordinator?.key;
+    return this.post(path, text, { ...headers, ...(key !== undefined && { authorization: `Bearer ${key}` }) }, timeoutMs, read);
+  }
+
+  private async post<T>(
+    path: string,
+    text: string,
+    headers: Readonly<Record<string, string>>,
+    timeoutMs: number,
+    read: Read<T>,
+  ): Promise<T> {
+    const { coordinator } = this.parts;
+    if (isLocalCoordinator(coordinator)) {
+      const { status, body } = await coordinator.send({ method: 'POST', path, headers, body: text, timeoutMs });
+      return read({ status, body: readJson(body) });
+    }
+    const urls = coordinator?.urls ?? [];
+    const used = this.current;
+    try {
+      return read(await post(`${(urls[used] ?? '').replace(/\/+$/, '')}${path}`, text, headers, timeoutMs));
+    } catch (error) {
+      // Concurrent requests fail for the same reason: only the first moves on to the next URL.
+      if (this.current === used) this.current = (used + 1) % urls.length;
+      throw error;
+    }
+  }
+
+  /** Verifies the response's `signature`, which covers its other fields and the request's id and timestamp, with the participant's key. */
+  private isSigned(body: unknown, sent: Readonly<Record<string, string>>, key: string): boolean {
+    const { signature, ...content } = (body ?? {}) as { readonly signature?: unknown };
+    if (typeof signature !== 'string') return false;
+    const covered = { id: sent[header.id] ?? '', timestamp: sent[header.timestamp] ?? '' };
+    return isSigned([readSigningKey(key)], covered, canonicalText(content) ?? '', signature);
+  }
+
+  private signatureOf(kind: string, text: string, key: string): Readonly<Record<string, string>> {
+    const id = `${kind}-${randomUUID()}`;
+    const timestamp = String(Math.floor(Date.now() / 1_000));
+    const signature = signatureOf(readSigningKey(key), { id, timestamp }, text);
+    return { [header.id]: id, [header.timestamp]: timestamp, [header.signature]: signature };
+  }
+}
+
+async function post(url: string, text: string, headers: Readonly<Record<string, string>>, timeoutMs: number): Promise<CoordinatorAnswer> {
+  const response = await fetchService(url, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: text,
+    redirect: 'manual',
+    signal: AbortSignal.timeout(timeoutMs),
+  }).catch((cause: unknown) => {
+    throw new Error(`${new URL(url).origin}: ${networkProblem(cause)}`, { cause });
+  });
+  return { status: response.status, body: readJson(await response.text()) };
+}
+
+function readJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+/** The `coordinator` option of `ParticipantModule`, which gives the coordinator's URLs and the service's API key. */
+export interface CoordinatorOptions {
+  /** The base URLs of the coordinators, which are tried in order. */
+  readonly urls: readonly string[];
+  /** The API key or token of this service. It is required for starting transactions if the coordinator has access control enabled. */
+  readonly key?: string | undefined;
+}
+
+/** Validates the `coordinator` option. Throws `OptionError` if it is invalid. */
+export function checkCoordinatorOptions(options: CoordinatorOptions, owner: string): void {
+  checkOptions(`coordinator of ${owner}`, options, { urls: required(listOf(baseUrl, 1)), key: credential });
+}

@@ -1,0 +1,193 @@
+/** The `Dialect` of a guarded pool. The library takes a connection, begins the transaction, and sends its own SQL directly to the driver. */
+import {
+  type Dialect,
+  type Gate,
+  type LocalTransactionLimits,
+  NoAnswerError,
+  type OwnTables,
+  type Session,
+  type Statements,
+  type TransactionBoundary,
+  withinMs,
+} from '../../core/local/index.js';
+import { kindOfMysqlError, kindOfPostgresError, MAX_CONNECTIONS_TRIED, postgresSettings, silenceMsOf } from '../servers/index.js';
+import { type Database, ISOLATION_LEVELS, type IsolationLevel } from './adapters.js';
+import type { Connection } from './driver.js';
+import { guardOf } from './guard-pool.js';
+import { PoolSession, type SessionParts } from './pool-session.js';
+import { SharedPool } from './shared-pool.js';
+
+/** A transaction on a connection. A `TransactionBoundary` can change its settings before it begins. */
+interface Begun {
+  readonly connection: Connection;
+  workMs: number;
+  isolation: IsolationLevel | undefined;
+}
+
+/** Creates the dialect without doing any I/O. Call `locateTables` when the service starts. */
+export function openPool<Tx>(database: Database<Tx>, limits: LocalTransactionLimits): Dialect<Tx> & { locateTables(): Promise<void> } {
+  const guard = guardOf(database.pool);
+  if (typeof database.transaction !== 'function') throw new TypeError('database.transaction must be a function');
+  if (database.isolationLevel !== undefined && !ISOLATION_LEVELS.includes(database.isolationLevel))
+    throw new TypeError(`database.isolationLevel must be one of ${ISOLATION_LEVELS.join(', ')}`);
+  guard.opened ??= new SharedPool(guard, limits);
+  return new PoolDialect({ guard, pool: guard.opened, database }, limits);
+}
+
+const TABLE_NAMES = /\b(?:branch_barrier|outbox_(?:message|relay|used_id)|outcome_(?:inbox|newest)|dead_letter)\b/g;
+
+const FIND_SCHEMA = "SELECT relnamespace::regnamespace::text AS name FROM pg_class WHERE oid = to_regclass('branch_barrier')";
+
+class PoolDialect<Tx> implements Dialect<Tx, Begun> {
+  readonly name: 'mysql' | 'postgres';
+  readonly handleName = 'tx';
+  readonly kindOf: Dialect['kindOf'];
+  readonly tables: OwnTables = { qualify: (sql) => this.qualify(sql) };
+  readonly outside: Statements = {
+    tables: this.tables,
+    query: (sql, parameters) => this.alone(silenceMsOf(this.limits), (statements) => statements.query(sql, parameters)),
+    changedRows: (sql, parameters) => this.alone(silenceMsOf(this.limits), (statements) => statements.changedRows(sql, parameters)),
+  };
+  /** The quoted schema of the library's tables on PostgreSQL. */
+  private schema: string | undefined;
+
+  constructor(
+    private readonly parts: SessionParts<Tx>,
+    private readonly limits: LocalTransactionLimits,
+  ) {
+    const { driver, schema } = parts.guard;
+    this.name = driver.database;
+    this.kindOf = driver.database === 'mysql' ? kindOfMysqlError : kindOfPostgresError;
+    this.schema = schema === undefined ? undefined : `"${schema.replaceAll('"', '""')}"`;
+  }
+
+  /** Finds the schema of the library's tables. The first result is kept, as the application may later change a connection's search path. */
+  async locateTables(): Promise<void> {
+    if (this.name === 'postgres') this.schema ??= (await this.outside.query<{ name: string }[]>(FIND_SCHEMA))[0]?.name;
+  }
+
+  async begin(replace?: (begun: Begun) => void): Promise<Begun> {
+    const { pool } = this.parts;
+    await pool.takeSlot();
+    try {
+      return await this.beginOnAnyConnection(replace);
+    } catch (error) {
+      pool.returnSlot();
+      throw error;
+    }
+  }
+
+  sessionOn(begun: Begun, gate: Gate, boundary: TransactionBoundary<Begun> | null): Session<Tx> {
+    return new PoolSession(this.parts, begun.connection, gate, async () => boundary?.interrupt(begun));
+  }
+
+  async readWithin<T>(limitMs: number, read: (statements: Statements) => Promise<T>): Promise<T> {
+    try {
+      return await withinMs(limitMs, this.alone(limitMs, read));
+    } catch (error) {
+      // The other connections of the pool may have been dropped silently, too.
+      this.renew();
+      throw error;
+    }
+  }
+
+  guard<T>(work: () => Promise<T>): Promise<T> {
+    return this.parts.guard.inside.run(work, { pool: this.parts.pool });
+  }
+
+  readOnly<T>(work: () => Promise<T>): Promise<T> {
+    return this.guard(work);
+  }
+
+  lastRefusal(): Error | undefined {
+    return this.parts.guard.inside.value?.refusal;
+  }
+
+  limited(workMs: number): TransactionBoundary<Begun> {
+    return this.boundary({ workMs, isolation: this.parts.database.isolationLevel });
+  }
+
+  snapshot(workMs: number): TransactionBoundary<Begun> {
+    return this.boundary({ workMs, isolation: 'REPEATABLE READ' });
+  }
+
+  /** Recognizes the error with which pg rejects a statement on a connection that was already lost. */
+  isUnsent(error: unknown): boolean {
+    return this.kindOf(error) === 'over' && /is not queryable$/.test((error as Error).message);
+  }
+
+  endOfSession({ connection }: Begun): Error | undefined {
+    return this.parts.pool.connections.endOf?.(connection);
+  }
+
+  renew(): void {
+    this.parts.pool.connections.renew();
+  }
+
+  private qualify(sql: string): string {
+    const { schema } = this;
+    return schema === undefined ? sql : sql.replace(TABLE_NAMES, (table) => `${schema}.${table}`);
+  }
+
+  private async beginOnAnyConnection(replace?: (begun: Begun) => void): Promise<Begun> {
+    const { pool, database } = this.parts;
+    for (let tried = 1; ; tried += 1) {
+      const begun = { connection: await pool.take(), workMs: this.limits.workMs, isolation: database.isolationLevel };
+      try {
+        replace?.(begun);
+        await withinMs(this.limits.answerMs, this.start(begun));
+        return begun;
+      } catch (error) {
+        // A firewall or the server may have dropped the idle connection. Nothing has run yet, so it is safe to retry on another one.
+        begun.connection.end('destroy');
+        this.renew();
+        if (tried === MAX_CONNECTIONS_TRIED) throw error;
+      }
+    }
+  }
+
+  private start({ connection, workMs, isolation }: Begun): Promise<unknown> {
+    if (this.name === 'postgres')
+      return connection.query(`START ${postgresSettings({ lockWaitMs: this.limits.lockWaitMs, workMs, isolation })}`);
+    if (isolation === undefined) return connection.query('START TRANSACTION');
+    return connection.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`).then(() => connection.query('START TRANSACTION'));
+  }
+
+  private boundary(settings: Omit<Begun, 'connection'>): TransactionBoundary<Begun> {
+    return {
+      replace: (begun) => void Object.assign(begun, settings),
+      workMs: () => settings.workMs,
+      interrupt: async ({ connection }) => {
+        const { connections } = this.parts.pool;
+        if (connections.interrupt === undefined) return;
+        await this.withConnection(this.limits.answerMs, async (other) => connections.interrupt?.(connection, other));
+      },
+    };
+  }
+
+  /** Runs statements without a transaction. */
+  private alone<T>(limitMs: number, use: (statements: Statements) => Promise<T>): Promise<T> {
+    return this.withConnection(limitMs, (connection) =>
+      use({
+        tables: this.tables,
+        query: async <Rows>(sql: string, parameters?: unknown[]) => (await connection.query(sql, parameters)).rows as Rows,
+        changedRows: async (sql, parameters) => (await connection.query(sql, parameters)).changedRows,
+      }),
+    );
+  }
+
+  /** Runs `use` on a pooled connection. `limitMs` applies separately to the checkout and to `use`. */
+  private async withConnection<T>(limitMs: number, use: (connection: Connection) => Promise<T>): Promise<T> {
+    const connection = await this.parts.pool.take(limitMs);
+    try {
+      return await withinMs(limitMs, use(connection));
+    } catch (error) {
+      const kind = this.kindOf(error);
+      if (kind === 'unfit') this.renew();
+      if (error instanceof NoAnswerError || kind === 'over' || kind === 'unfit') connection.end('destroy');
+      throw error;
+    } finally {
+      connection.end('release');
+    }
+  }
+}

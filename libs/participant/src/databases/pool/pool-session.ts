@@ -1,0 +1,186 @@
+/**
+ * The `Session` on a guarded pool (docs/database-clients.md#how-it-works). The library begins the real transaction. When the client opens
+ * its own, it gets a proxy for the same connection, which intercepts its BEGIN, COMMIT and ROLLBACK instead of sending them.
+ */
+import {
+  type Gate,
+  type Session,
+  StatementForbiddenError,
+  TransactionOverError,
+  UnfinishedStatementsError,
+} from '../../core/local/index.js';
+import type { Database } from './adapters.js';
+import type { Connection, Driver } from './driver.js';
+import { type Guard, notingRefusals, type SharedPool } from './shared-pool.js';
+import { BEGIN, COMMIT, ROLLBACK, standIn } from './stand-in.js';
+
+export interface SessionParts<Tx> {
+  readonly guard: Guard;
+  readonly pool: SharedPool;
+  readonly database: Database<Tx>;
+}
+
+export class PoolSession<Tx> implements Session<Tx> {
+  /** `null` unless the client has opened a transaction. */
+  private loan: Loan<Tx, unknown> | null = null;
+
+  constructor(
+    private readonly parts: SessionParts<Tx>,
+    private readonly connection: Connection,
+    private readonly gate: Gate,
+    readonly interrupt: () => Promise<void>,
+  ) {}
+
+  async query<T>(sql: string, parameters?: unknown[]): Promise<T> {
+    return (await this.connection.query(sql, parameters)).rows as T;
+  }
+
+  async changedRows(sql: string, parameters: unknown[]): Promise<number> {
+    return (await this.connection.query(sql, parameters)).changedRows;
+  }
+
+  lend<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
+    const { guard, database } = this.parts;
+    const current = guard.inside.value;
+    if (current === undefined) return Promise.reject(new TransactionOverError());
+    const loan = new Loan(guard.driver, this.gate, work);
+    this.loan = loan;
+    current.offer = standIn(guard.driver, this.connection, notingRefusals(current, loan.gate));
+    return loan.run(database);
+  }
+
+  async commit(): Promise<void> {
+    await this.connection.query('COMMIT');
+    this.loan?.end('committed');
+  }
+
+  async rollBack(): Promise<void> {
+    await this.connection.query('ROLLBACK');
+  }
+
+  async discard(): Promise<void> {
+    this.connection.end('destroy');
+  }
+
+  async release(): Promise<void> {
+    this.loan?.end('rolled back');
+    try {
+      this.connection.end('release');
+    } finally {
+      this.parts.pool.returnSlot();
+    }
+  }
+}
+
+/** Knex sends this on the first connection that it gets. */
+const READ_VERSION = /^\s*SELECT\s+version\(\)\s*;?\s*$/i;
+
+/** In `flushing`, the work has returned, but an ORM's unit of work may still flush its writes. In `over`, the result is settled. */
+type Phase = 'new' | 'begun' | 'working' | 'flushing' | 'over';
+
+/** The transaction that the database client believes it has opened, which runs inside the library's real transaction. */
+class Loan<Tx, T> {
+  private phase: Phase = 'new';
+  private value: T | undefined;
+  private unfinished = 0;
+  private readonly result = settleable<T>();
+  /** Settles when the real transaction has ended, and rejects unless it has committed. */
+  private readonly committed = settleable<void>();
+  private hasEnded = false;
+
+  constructor(
+    private readonly driver: Driver,
+    private readonly gateOfWork: Gate,
+    private readonly work: (tx: Tx) => Promise<T>,
+  ) {
+    this.committed.promise.catch(() => undefined);
+  }
+
+  /** Runs the work in the client's transaction. Resolves at the client's COMMIT, or rejects with the work's original, unwrapped error. */
+  run(database: Database<Tx>): Promise<T> {
+    const transaction = async () => database.transaction((tx) => this.runWork(tx));
+    transaction().then(
+      () => this.phase === 'over' || this.fail(new Error('database.transaction has returned without committing its transaction')),
+      (error: unknown) => this.fail(error),
+    );
+    return this.result.promise;
+  }
+
+  end(outcome: 'committed' | 'rolled back'): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    if (outcome === 'committed') this.committed.resolve();
+    else this.committed.reject(new TransactionOverError());
+  }
+
+  readonly gate: Gate = async (sql, parameters, send) => {
+    const { phase } = this;
+    if (phase === 'new' && BEGIN.test(sql)) this.phase = 'begun';
+    else if (phase === 'flushing' && COMMIT.test(sql)) await this.commit();
+    else if (phase === 'working' || !ROLLBACK.test(sql)) return this.pass(sql, parameters, send);
+    return this.driver.emptyResponse();
+  };
+
+  private async pass(sql: string, parameters: unknown, send: () => Promise<unknown>): Promise<unknown> {
+    if (this.phase === 'over') throw new TransactionOverError();
+    // Reject transaction options, because ignoring one such as an isolation level would silently weaken the transaction.
+    if ((this.phase === 'new' && !READ_VERSION.test(sql)) || this.phase === 'begun') {
+      const error = new StatementForbiddenError(
+        `"${sql}"`,
+        'Open the transaction without options, and set database.isolationLevel instead.',
+      );
+      this.fail(error);
+      throw error;
+    }
+    this.unfinished += 1;
+    try {
+      return await this.gateOfWork(sql, parameters, send);
+    } finally {
+      this.unfinished -= 1;
+    }
+  }
+
+  /** Handles the client's COMMIT. It waits for the real one, so that after-commit hooks run neither early nor after a rollback. */
+  private commit(): Promise<void> {
+    if (this.unfinished > 0) this.fail(new UnfinishedStatementsError(this.unfinished));
+    this.phase = 'over';
+    this.result.resolve(this.value as T);
+    return this.committed.promise;
+  }
+
+  private async runWork(tx: Tx): Promise<void> {
+    try {
+      if (this.phase !== 'begun')
+        throw new Error(
+          'database.transaction must begin one transaction on database.pool. Give the result of guardPool to the database client.',
+        );
+      this.phase = 'working';
+      // The client must not wait for a handler that hangs after the time limit has rolled the transaction back.
+      this.value = (await Promise.race([this.work(tx), this.committed.promise])) as T;
+      if (this.phase === 'working') this.phase = 'flushing';
+    } catch (error) {
+      this.fail(error);
+      throw error;
+    }
+  }
+
+  private fail(error: unknown): void {
+    this.phase = 'over';
+    this.result.reject(error);
+  }
+}
+
+interface Settleable<T> {
+  readonly promise: Promise<T>;
+  resolve(value: T): void;
+  reject(error: unknown): void;
+}
+
+/** `Promise.withResolvers`, which Node 20 lacks. */
+function settleable<T>(): Settleable<T> {
+  let settlers: Omit<Settleable<T>, 'promise'> | undefined;
+  const promise = new Promise<T>((resolve, reject) => {
+    settlers = { resolve, reject };
+  });
+  return { promise, ...(settlers as Omit<Settleable<T>, 'promise'>) };
+}

@@ -1,0 +1,96 @@
+/** A stand-in is a proxy for a driver connection, through which the library sees every statement and controls the connection's release. */
+import { type Gate, StatementForbiddenError } from '../../core/local/index.js';
+import { type Connection, type Driver, type Method, type Methods, throwAsDriverError, viaCallback } from './driver.js';
+
+/** The object form of a statement in any of the drivers. `submit` marks a pg cursor or stream. */
+interface StatementOptions {
+  readonly text?: string;
+  readonly sql?: string;
+  readonly values?: unknown;
+  readonly submit?: unknown;
+  readonly callback?: unknown;
+}
+
+/** Sends a statement with one of the driver's `senders`. With the style `callbacks`, it returns the list of the callback's results. */
+export type Sender = (method: string, statement: Statement) => Promise<unknown>;
+
+export interface Statement {
+  readonly sql: string;
+  readonly values: unknown;
+  /** The arguments of the call, without the callback. */
+  readonly call: readonly unknown[];
+}
+
+export const BEGIN = /^\s*(?:BEGIN|START\s+TRANSACTION)\s*;?\s*$/i;
+export const COMMIT = /^\s*COMMIT\s*;?\s*$/i;
+export const ROLLBACK = /^\s*ROLLBACK\s*;?\s*$/i;
+
+const TRANSACTION_METHODS = { beginTransaction: 'BEGIN', commit: 'COMMIT', rollback: 'ROLLBACK' };
+
+/** These methods would bypass the gate, or change the session. */
+const FORBIDDEN_METHODS = ['prepare', 'queryStream', 'importFile', 'changeUser', 'reset'];
+
+/** Returns a connection proxy whose statements pass through `gate`. Releasing or closing it only calls `released`. */
+export function standIn(driver: Driver, connection: Connection, gate: Gate, released?: () => void): object {
+  const send = senderOn(driver, connection, gate);
+  const release = (callback?: unknown) => {
+    released?.();
+    if (typeof callback === 'function') (callback as Method)();
+    return Promise.resolve();
+  };
+  const own: Methods = { release, end: release, destroy: release, close: release };
+  for (const method of driver.senders) own[method] = (...call) => inCallersStyle(driver, method, call, send);
+  for (const [method, sql] of Object.entries(TRANSACTION_METHODS))
+    own[method] = (...call) => inCallersStyle(driver, 'query', [sql, ...call], send);
+  for (const method of FORBIDDEN_METHODS) {
+    own[method] = () => {
+      throw new StatementForbiddenError(`${method}()`, 'Use query() or execute().');
+    };
+  }
+  return overlay(connection.raw, own);
+}
+
+export function senderOn(driver: Driver, connection: Connection, gate: Gate): Sender {
+  const raw = connection.raw as Methods;
+  return (method, { sql, values, call }) =>
+    gate(sql, values, async () => {
+      connection.beforeStatement?.(sql, method);
+      const response = driver.style === 'callbacks' ? viaCallback((done) => raw[method]?.(...call, done)) : raw[method]?.(...call);
+      return (response as Promise<unknown>).catch(throwAsDriverError);
+    });
+}
+
+/** Forwards a call of a query method to `send`, and responds through the caller's callback if any. Throws for cursors and streams. */
+export function inCallersStyle(driver: Driver, method: string, parameters: readonly unknown[], send: Sender): unknown {
+  const [first, ...rest] = parameters;
+  const options = (typeof first === 'string' ? { sql: first } : (first ?? {})) as StatementOptions;
+  const sql = options.text ?? options.sql;
+  const done = (typeof rest.at(-1) === 'function' ? rest.pop() : options.callback) as Method | undefined;
+  if (sql === undefined || options.submit !== undefined || (done === undefined && driver.style === 'callbacks'))
+    throw new StatementForbiddenError('A cursor or stream', 'Read in pages.');
+  const call = [options.callback === undefined ? first : { ...options, callback: undefined }, ...rest];
+  const response = send(method, { sql, values: rest[0] ?? options.values, call });
+  if (done === undefined) return response;
+  response.then((result) => done(null, ...(driver.style === 'callbacks' ? (result as unknown[]) : [result])), done);
+  return undefined;
+}
+
+/** Returns `target` with some methods replaced. The others run on `target` itself, which may have private fields or call its own methods. */
+export function overlay<T extends object>(target: T, own: Methods): T {
+  const proxy: T = new Proxy(target, {
+    get(_, name) {
+      const value: unknown = Reflect.get(target, name);
+      if (typeof value !== 'function') return value;
+      if (Object.hasOwn(own, name)) return own[name as string];
+      // Leave these unbound: mysql2's `promise()` has to wrap the overlay, and a pg pool stores classes in `Client` and `Promise`.
+      if (name === 'constructor' || name === 'promise' || /^[A-Z]/.test(String(name))) return value;
+      return (...parameters: unknown[]) => {
+        const result = (value as Method).apply(target, parameters);
+        return result === target ? proxy : result;
+      };
+    },
+    // Instrumentation that wraps a method of the overlay must not replace the one that the overlay calls.
+    set: (_, name, value) => Reflect.set(Object.hasOwn(own, name) ? own : target, name, value),
+  });
+  return proxy;
+}

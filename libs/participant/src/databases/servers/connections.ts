@@ -1,0 +1,34 @@
+/** The rules for pooled connections that are the same on all database servers. */
+import { MAX_TIMER_MS } from '@assent/protocol';
+import { driverErrorOf, type LocalTransactionLimits } from '../../core/local/index.js';
+
+/**
+ * The maximum number of connections to try for one transaction. After a failure the pool replaces all of its connections, so the next
+ * attempt gets a new one.
+ */
+export const MAX_CONNECTIONS_TRIED = 3;
+
+/** How long a statement outside of local transactions may take, in milliseconds. */
+const MAX_STATEMENT_MS = 60_000;
+
+/** `workMs` raises the statement timeout if it is longer than the default of one minute. */
+export type SessionLimits = Pick<LocalTransactionLimits, 'lockWaitMs'> & Partial<Pick<LocalTransactionLimits, 'workMs'>>;
+
+/**
+ * Returns how long a statement may go without network traffic before its connection is closed. This is longer than the time limit of a
+ * transaction plus one lock wait.
+ */
+export function silenceMsOf({ lockWaitMs, workMs = 0 }: SessionLimits): number {
+  return Math.min(MAX_TIMER_MS, Math.max(MAX_STATEMENT_MS, workMs) + lockWaitMs);
+}
+
+/** Detects a locking read. On a separate connection, it could deadlock with the local transaction whose code is awaiting it. */
+export function isLockingRead(sql: string): boolean {
+  return /\b(?:FOR\s+(?:NO\s+KEY\s+|KEY\s+)?(?:UPDATE|SHARE)|LOCK\s+IN\s+SHARE\s+MODE)\b/i.test(sql);
+}
+
+/** True for the errors with which MySQL and PostgreSQL reject a SELECT that calls a function that writes. */
+export function isWriteInReadOnlyTransaction(error: unknown): boolean {
+  const failure = driverErrorOf(error);
+  return failure?.errno === 1792 || failure?.code === '25006';
+}

@@ -1,0 +1,73 @@
+/**
+ * Classifies MySQL and MariaDB errors, and defines the session variables on which local transactions rely. The variables are set on each
+ * pooled connection before its first use, and connections to a server that has become unusable are replaced.
+ */
+import { GROUP_NOT_READY, isConflict, openSession, replaceUnfitConnections, SESSION_DEFAULTS, setUpSession } from '@assent/database/mysql';
+import type { Pool, PoolConnection } from 'mysql2';
+import { driverErrorOf, type ErrorKind } from '../../core/local/index.js';
+import { type SessionLimits, silenceMsOf } from './connections.js';
+
+/**
+ * Classifies the error numbers that `isConflict` does not cover (https://mariadb.com/kb/en/mariadb-error-code-reference/). 1020 comes from
+ * MariaDB's snapshot isolation. After 1206 (no memory for locks), InnoDB rolls back the whole transaction. `unfit` means that the server is
+ * shutting down (1053), is read-only after a failover (1290, 1792, 1836), or that its cluster rejects the statement (1047, 3100).
+ */
+const kinds: Readonly<Record<number, ErrorKind>> = {
+  1020: 'conflict',
+  1047: 'unfit',
+  1053: 'unfit',
+  1062: 'duplicate',
+  1205: 'lock_wait',
+  1206: 'over',
+  1290: 'unfit',
+  1792: 'unfit',
+  1836: 'unfit',
+  3100: 'unfit',
+  ...Object.fromEntries(GROUP_NOT_READY.map((errno) => [errno, 'unfit'] as const)),
+};
+
+export function kindOfMysqlError(error: unknown): ErrorKind {
+  const failure = driverErrorOf(error);
+  if (failure?.fatal === true) return 'over';
+  return isConflict(failure) ? 'conflict' : (kinds[failure?.errno ?? 0] ?? 'other');
+}
+
+export interface MysqlSessions {
+  /** Sets a connection's session variables, unless they have already been set. */
+  prepare(connection: PoolConnection): void;
+  /** Makes the pool replace all connections that are open now. */
+  readonly renew: () => void;
+}
+
+/** Prepares all connections of these pools. */
+export function prepareMysqlPools(pools: readonly Pool[], limits: SessionLimits, access?: 'READ ONLY'): MysqlSessions {
+  const prepared = new WeakSet<PoolConnection>();
+  const prepare = (connection: PoolConnection) => {
+    if (prepared.has(connection)) return;
+    prepared.add(connection);
+    // The server then reports statements that change the session, so that the pool can replace the connection.
+    openSession(
+      connection,
+      `SET SESSION ${sessionVariables(limits.lockWaitMs, '@@SESSION.sql_mode', 'session_track_state_change = ON, ')}`,
+    );
+    if (access === 'READ ONLY') setUpSession(connection, 'SET SESSION TRANSACTION READ ONLY');
+  };
+  const renewables = pools.map((pool) => replaceUnfitConnections(pool, { silenceMs: silenceMsOf(limits), opened: prepare }));
+  return {
+    prepare,
+    renew: () => {
+      for (const pool of renewables) pool.renew();
+    },
+  };
+}
+
+/**
+ * Returns the assignments that follow `SET SESSION`. `lock_wait_timeout` applies to metadata locks, such as those of ALTER TABLE, and
+ * defaults to a year. Strict mode is added to the SQL expression `baseMode`, because the server would otherwise coerce invalid values with
+ * only a warning, so that negative stock would become zero.
+ */
+export function sessionVariables(lockWaitMs: number, baseMode: string, further = ''): string {
+  const mode = `CONCAT(${baseMode}, ',STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO')`;
+  const lockWaitS = Math.max(1, Math.ceil(lockWaitMs / 1_000));
+  return `innodb_lock_wait_timeout = ${lockWaitS}, lock_wait_timeout = ${lockWaitS}, ${further}sql_mode = ${mode}, ${SESSION_DEFAULTS}`;
+}

@@ -1,0 +1,82 @@
+import type { DataSource } from 'typeorm';
+import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
+import { LocalTransactions, OutsideTransactionError } from '../../index.js';
+import { prepareSessions } from './mysql-sessions.js';
+
+describeOnEachServer('sessions of local transactions', (server) => {
+  let dataSource: DataSource;
+  let transactions: LocalTransactions;
+  let close: () => Promise<void>;
+
+  beforeAll(async () => {
+    ({ dataSource, close } = await openDataSource(openOn(server), { poolSize: 1 }));
+    transactions = LocalTransactions.of(dataSource);
+  });
+  afterAll(() => close());
+
+  it('are reset after use, on the same connection unless the work changed it', async () => {
+    await dataSource.query("CREATE PROCEDURE change_zone() SET time_zone = '+05:00'");
+    await dataSource.query("CREATE PROCEDURE take_seat() INSERT INTO seat (name) VALUES ('middle')");
+    const sessionAfter = async (sql: string) => {
+      await transactions.run((manager) => manager.query(sql));
+      const read = 'SELECT CONNECTION_ID() AS id, @@time_zone AS zone';
+      return (await transactions.run((manager) => manager.query<{ id: unknown; zone: string }[]>(read)))[0];
+    };
+    let before = await sessionAfter('SELECT 1');
+    expect(await sessionAfter('CALL take_seat()')).toEqual(before);
+    for (const change of ["SET time_zone = '+05:00'", 'CALL change_zone()', 'CREATE TEMPORARY TABLE seat (name INT)']) {
+      const after = await sessionAfter(change);
+      expect(after).toEqual({ id: expect.anything() as unknown, zone: before?.zone });
+      expect(after?.id).not.toBe(before?.id);
+      before = after;
+    }
+  });
+
+  it('reject plain reads that write through a function, because a rollback would not undo it', async () => {
+    await dataSource.query(`CREATE FUNCTION seat_for(guest VARCHAR(80)) RETURNS INT MODIFIES SQL DATA
+      BEGIN INSERT INTO seat (name) VALUES (guest); RETURN 1; END`);
+    const beside = transactions.run(() => dataSource.query("SELECT seat_for('ada')"));
+    await expect(beside).rejects.toThrow(OutsideTransactionError);
+    expect(await dataSource.query("SELECT name FROM seat WHERE name = 'ada'")).toEqual([]);
+  });
+});
+
+describeOnEachServer('sessions of a service whose data source has another character set', (server) => {
+  it.each(['latin1', 'cp1251'])('keep every letter with %s', async (charset) => {
+    const { dataSource, close } = await openDataSource(openOn(server), { charset });
+    const transactions = LocalTransactions.of(dataSource);
+    const names = ['Łódź', 'Għaxaq', '北京', 'Zürich', 'tea 🍵'];
+    await transactions.run(async (manager) => {
+      for (const name of names) await manager.query('INSERT INTO seat (name) VALUES (?)', [name]);
+    });
+    const read = 'SELECT name FROM seat';
+    const within = await transactions.run((manager) => manager.query<{ name: string }[]>(read));
+    const outside = await dataSource.query<{ name: string }[]>(read);
+    for (const rows of [within, outside]) expect(rows.map(({ name }) => name).sort()).toEqual([...names].sort());
+    await close();
+  });
+});
+
+describeOnEachServer('local transactions that read before they update the same row', (server) => {
+  it('wait for each other, and none is repeated', async () => {
+    const { dataSource, close } = await openDataSource(openOn(server), { poolSize: 20 });
+    const transactions = LocalTransactions.of(dataSource);
+    await dataSource.query("INSERT INTO effect VALUES ('tea', 'stock', '60')");
+    let runs = 0;
+    const sell = () =>
+      transactions.run(async (manager) => {
+        runs += 1;
+        await manager.query('SELECT * FROM effect');
+        await manager.query('UPDATE effect SET op = op - 1');
+      });
+    for (let round = 0; round < 3; round += 1) await Promise.all(Array.from({ length: 20 }, sell));
+    expect([runs, await dataSource.query('SELECT op FROM effect')]).toEqual([60, [{ op: '0' }]]);
+    await close();
+  });
+});
+
+it('a data source that uses the package mysql is refused with the remedy', () => {
+  const dataSource = { driver: { pool: {} } } as unknown as DataSource;
+  expect(() => prepareSessions(dataSource, { lockWaitMs: 1_000 })).toThrow("Add connectorPackage: 'mysql2'");
+});

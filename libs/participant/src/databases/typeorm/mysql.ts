@@ -1,0 +1,133 @@
+/** The `Dialect` of MySQL and MariaDB: each local transaction runs on a pooled connection of its own. */
+
+import { Scope } from '@assent/context';
+import { interruptSession } from '@assent/database/mysql';
+import type { Pool, PoolConnection } from 'mysql2';
+import { type DataSource, QueryFailedError, type QueryRunner } from 'typeorm';
+import { MysqlQueryRunner } from 'typeorm/driver/mysql/MysqlQueryRunner.js';
+import { QueryResult } from 'typeorm/query-runner/QueryResult.js';
+import { type LocalTransactionLimits, NoAnswerError, withinMs } from '../../core/local/index.js';
+import { isWriteInReadOnlyTransaction, kindOfMysqlError } from '../servers/index.js';
+import { mysqlPoolsOf, prepareSessions } from './mysql-sessions.js';
+import { beginOnPool, inheritListeners, OutsideReads, type ReadOnlyConnections } from './pools.js';
+import { connectionOf, methodsOf, ownRunner, type Send, type Statement, watchQueryRunners } from './query-runners.js';
+import type { RunnerBoundary, RunnerDialect } from './runner-session.js';
+
+const original = methodsOf(MysqlQueryRunner.prototype);
+
+/** Creates the dialect. Afterwards, code in a local transaction can neither write through the data source nor start another transaction. */
+export function openMysql(dataSource: DataSource, limits: LocalTransactionLimits): RunnerDialect {
+  const inside = new Scope();
+  const reads = new OutsideReads(dataSource, limits, mysqlReads(dataSource, limits));
+  watchQueryRunners(dataSource, {
+    inside,
+    original,
+    sendOutside: (...statement) => reads.query(...statement),
+    sender: (runner, send, kind) =>
+      kind === 'hooked'
+        ? send
+        : (...statement) => (isObserved(dataSource, runner) ? send(...statement) : sendDirectly(dataSource, runner, statement)),
+  });
+  const sessions = prepareSessions(dataSource, limits);
+  const pool = {
+    createRunner: () => ownRunner(dataSource),
+    connect: async (runner: QueryRunner) => sessions.prepare((await runner.connect()) as PoolConnection),
+    discard,
+    renew: () => sessions.renew(),
+  };
+  return {
+    name: 'mysql',
+    kindOf: kindOfMysqlError,
+    begin: (replace) => beginOnPool(pool, limits.answerMs, replace),
+    guard: (work) => inside.run(work),
+    readOnly: (work) => inside.run(work),
+    limited: (workMs) => limitedTo(workMs, dataSource, limits.answerMs),
+    snapshot: (workMs) => ({ ...limitedTo(workMs, dataSource, limits.answerMs), replace: readSnapshot }),
+    discard,
+    renew: pool.renew,
+  };
+}
+
+async function discard(runner: QueryRunner): Promise<void> {
+  const connection = await connectionOf<PoolConnection>(runner);
+  // Once the runner is released, other code may be using the connection.
+  if (!runner.isReleased) connection?.destroy();
+}
+
+/** True if TypeORM's own `query` is needed, to emit statement events or warnings, or to reject a released runner. */
+function isObserved({ options, subscribers }: DataSource, runner: QueryRunner): boolean {
+  const isSubscribed = subscribers.some((one) => one.beforeQuery !== undefined || one.afterQuery !== undefined);
+  return runner.isReleased || isSubscribed || options.maxQueryExecutionTime !== undefined;
+}
+
+/** Like TypeORM's `query`, but without its events, stack trace and extra promises, which cost as much time as the driver itself. */
+async function sendDirectly({ logger }: DataSource, runner: QueryRunner, [sql, parameters, isStructured]: Statement): Promise<unknown> {
+  const connection = (await runner.connect()) as PoolConnection;
+  logger.logQuery(sql, parameters, runner);
+  try {
+    const raw = await answerOf(connection, sql, parameters);
+    return isStructured === true ? structured(raw) : raw;
+  } catch (error) {
+    logger.logQueryError(error as Error, sql, parameters, runner);
+    throw new QueryFailedError(sql, parameters, error as Error);
+  }
+}
+
+function answerOf(connection: PoolConnection, sql: string, parameters: unknown[] = []): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    connection.query(sql, parameters, (error, answer) => (error ? reject(error) : resolve(answer)));
+  });
+}
+
+/** Converts a raw result into the rows of a read, or the number of rows that a write has changed. */
+function structured(raw: unknown): QueryResult {
+  const result = new QueryResult();
+  result.raw = raw;
+  if (Array.isArray(raw)) result.records = raw;
+  else result.affected = (raw as { readonly affectedRows?: number }).affectedRows;
+  return result;
+}
+
+/** Makes a local transaction read one snapshot, for reconciliation, whatever the isolation level of the service. */
+function readSnapshot(runner: QueryRunner): void {
+  const start = runner.startTransaction.bind(runner);
+  runner.startTransaction = () => start('REPEATABLE READ');
+}
+
+function limitedTo(limitMs: number, dataSource: DataSource, answerMs: number): RunnerBoundary {
+  return {
+    replace: () => undefined,
+    workMs: () => limitMs,
+    /** Kills the statement from another connection, because the server would continue one whose connection was closed. */
+    interrupt: (runner) => withinMs(answerMs, interrupt(dataSource, runner)),
+  };
+}
+
+async function interrupt(dataSource: DataSource, runner: QueryRunner): Promise<void> {
+  const busy = (await runner.connect()) as PoolConnection;
+  const other = dataSource.createQueryRunner();
+  try {
+    await interruptSession(busy, (await other.connect()) as PoolConnection, (sql) => other.query(sql));
+  } finally {
+    await other.release();
+  }
+}
+
+/** A mysql2 pool, including one of its private members. */
+type OpenPool = Pool & { readonly _allConnections: { toArray(): unknown[] } };
+
+/** The MySQL implementation of `OutsideReads`, which uses read-only sessions. */
+function mysqlReads({ driver }: DataSource, limits: LocalTransactionLimits): ReadOnlyConnections {
+  return {
+    prepare(opened) {
+      inheritListeners(mysqlPoolsOf(driver), mysqlPoolsOf(opened.driver), 'connection', (pool) =>
+        (pool as OpenPool)._allConnections.toArray(),
+      );
+      prepareSessions(opened, limits, 'READ ONLY');
+    },
+    read: (runner, statement) => (runner.query as Send)(...statement),
+    isReusableAfter: (error) => !(error instanceof NoAnswerError),
+    discard,
+    isWrite: isWriteInReadOnlyTransaction,
+  };
+}

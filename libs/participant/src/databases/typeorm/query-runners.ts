@@ -1,0 +1,129 @@
+/**
+ * Adds what local transactions need to the query runners of a pooled data source. The application may have hooks of its own in
+ * `createQueryRunner`, for example to choose a tenant for row-level security, so the runners are still created by that method.
+ */
+import { Scope } from '@assent/context';
+import type { DataSource, QueryRunner, ReplicationMode } from 'typeorm';
+import { OutsideTransactionError } from '../../core/local/index.js';
+
+export type Statement = [sql: string, parameters?: unknown[], isStructured?: boolean];
+export type Send = (...statement: Statement) => Promise<unknown>;
+
+/** The runner methods in which an application's hooks may send their own statements. */
+const HOOKABLE = ['connect', 'query', 'release'] as const;
+
+type Methods = Readonly<Record<(typeof HOOKABLE)[number], unknown>>;
+
+/** Captures the current methods of a runner or its prototype, to detect later whether they were replaced. */
+export function methodsOf({ connect, query, release }: Methods): Methods {
+  return { connect, query, release };
+}
+
+function hasMethods(runner: Methods, { connect, query, release }: Methods): boolean {
+  return runner.connect === connect && runner.query === query && runner.release === release;
+}
+
+interface Watch {
+  /** True for the library's own runners: that of a local transaction, and one that serves reads outside it. */
+  isOwn: boolean;
+  /** The methods that the runner has without hooks; `null` if it had hooks when it was created. */
+  readonly plain: Methods | null;
+}
+
+type WatchedRunner = QueryRunner & { assentWatch?: Watch };
+
+/** A query runner, including one of TypeORM's protected members. */
+type ConnectingRunner<Connection = unknown> = QueryRunner & { readonly databaseConnectionPromise?: Promise<Connection> };
+
+interface Watching {
+  /** The scope that identifies code running inside a local transaction. */
+  readonly inside: Scope;
+  /** The original methods of TypeORM's runner, without hooks. */
+  readonly original: Methods;
+  /** Runs a statement that code inside a local transaction has sent through the data source. */
+  readonly sendOutside: Send;
+  /** Returns the function through which a runner sends all other statements. `send` is the runner's own `query` method. */
+  readonly sender: (runner: QueryRunner, send: Send, kind: 'plain' | 'hooked') => Send;
+}
+
+/** Patches the driver, so that code inside a local transaction cannot use the connection of a runner outside that transaction. */
+export function watchQueryRunners({ driver }: DataSource, { inside, original, sendOutside, sender }: Watching): void {
+  const create = driver.createQueryRunner.bind(driver);
+  driver.createQueryRunner = (mode) => {
+    const runner: WatchedRunner = create(mode);
+    if (runner.assentWatch !== undefined) return runner;
+    const kind = hasMethods(runner, original) ? 'plain' : 'hooked';
+    const connect = runner.connect.bind(runner);
+    const send = sender(runner, runner.query.bind(runner) as Send, kind);
+    const isForeign = () => !watch.isOwn && inside.isOpen;
+    runner.connect = () => (isForeign() ? Promise.reject(new OutsideTransactionError()) : connect());
+    runner.query = ((...statement: Statement) => (isForeign() ? sendOutside(...statement) : send(...statement))) as QueryRunner['query'];
+    if (inside.isOpen) {
+      const release = () => (original.release as QueryRunner['release']).call(runner);
+      // A runner that already has a connection is released through the hooks, so that they can reset its session.
+      const isUnused = () => isForeign() && (runner as ConnectingRunner).databaseConnectionPromise === undefined;
+      bypassHooks(runner, 'query', isForeign, sendOutside);
+      bypassHooks(runner, 'release', isUnused, release);
+    }
+    const watch: Watch = { isOwn: false, plain: kind === 'plain' ? methodsOf(runner) : null };
+    runner.assentWatch = watch;
+    return runner;
+  };
+}
+
+/**
+ * Replaces a method with `instead` whenever `applies` returns true, even if a hook wraps the method later. A runner that is created for
+ * reads inside a local transaction has no session for a hook to prepare or reset; the hooks run on the runner that `sendOutside` uses.
+ */
+function bypassHooks(runner: QueryRunner, name: keyof Methods, applies: () => boolean, instead: Send): void {
+  const guarded =
+    (method: Send): Send =>
+    (...parameters) =>
+      applies() ? instead(...parameters) : method.apply(runner, parameters);
+  let outer = guarded(runner[name].bind(runner) as Send);
+  Object.defineProperty(runner, name, {
+    configurable: true,
+    get: () => outer,
+    set(replacement: Send) {
+      outer = guarded(replacement);
+    },
+  });
+}
+
+/** Creates a runner that may be used inside a local transaction. */
+export function ownRunner(dataSource: DataSource, mode?: ReplicationMode): QueryRunner {
+  const runner: WatchedRunner = dataSource.createQueryRunner(mode);
+  const watch = runner.assentWatch;
+  if (watch !== undefined) watch.isOwn = true;
+  exemptHooks(runner, watch?.plain ?? null);
+  return runner;
+}
+
+/**
+ * A local transaction replaces its runner's methods to restrict the work. This function hides the replacements from the application's
+ * hooks, so that a `release` hook can still reset the session. It does nothing if the runner's methods equal `plain`, meaning no hooks.
+ */
+export function exemptHooks(runner: QueryRunner, plain: Methods | null): void {
+  if (plain !== null && hasMethods(runner, plain)) return;
+  const inHook = new Scope();
+  for (const name of HOOKABLE) {
+    const hook = runner[name].bind(runner) as (...parameters: unknown[]) => Promise<unknown>;
+    let outer: unknown = (...parameters: unknown[]) => inHook.run(async () => hook(...parameters));
+    Object.defineProperty(runner, name, {
+      configurable: true,
+      get: () => (inHook.isOpen ? hook : outer),
+      set(replacement: unknown) {
+        outer = replacement;
+      },
+    });
+  }
+}
+
+/**
+ * Returns the connection that a runner has or is waiting for, without calling hooks, or `null` if it gets none. Await this before releasing
+ * a runner, because a runner that is released while it waits still takes the connection, and leaks it.
+ */
+export async function connectionOf<Connection>(runner: QueryRunner): Promise<Connection | null> {
+  const { databaseConnectionPromise } = runner as ConnectingRunner<Connection>;
+  return (await databaseConnectionPromise?.catch(() => null)) ?? null;
+}

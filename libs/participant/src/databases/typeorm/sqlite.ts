@@ -1,0 +1,333 @@
+/**
+ * The `Dialect` for SQLite (docs/design.md#sqlite-transactions), in which local transactions run one at a time on the single writer
+ * connection. TypeORM shares one connection, so a second transaction would otherwise become part of the first, and could be rolled back
+ * with it after its response had been sent.
+ */
+
+import { isErrorOf, Scope } from '@assent/context';
+import type { DataSource, QueryRunner } from 'typeorm';
+import type { BetterSqlite3Driver } from 'typeorm/driver/better-sqlite3/BetterSqlite3Driver.js';
+import {
+  BetterSqlite3QueryRunner,
+  type BetterSqlite3QueryRunner as Runner,
+} from 'typeorm/driver/better-sqlite3/BetterSqlite3QueryRunner.js';
+import {
+  driverErrorOf,
+  type ErrorKind,
+  type LocalTransactionLimits,
+  LockWaitError,
+  OutsideTransactionError,
+  TooManyWaitingError,
+  TransactionOverError,
+} from '../../core/local/index.js';
+import { exemptHooks } from './query-runners.js';
+import type { RunnerBoundary, RunnerDialect } from './runner-session.js';
+
+/**
+ * Creates the dialect. Afterwards, all TypeORM access, including migrations, either queues for the single writer connection or reads
+ * through a second connection.
+ */
+export function openSqlite(dataSource: DataSource, limits: LocalTransactionLimits): RunnerDialect {
+  const gate = new SqliteGate(dataSource, limits);
+  const { driver } = gate;
+  gateQueryRunners(gate);
+  const disconnect = driver.disconnect.bind(driver);
+  driver.disconnect = async () => {
+    gate.close();
+    await disconnect();
+  };
+  return {
+    name: 'sqlite',
+    kindOf: (error) => kindOf(error, gate),
+    begin: () => beginOn(dataSource, gate),
+    guard: (work) => gate.guard(work),
+    readOnly: (work) => gate.readOnly.run(work),
+    limited: limitedTo,
+    // The transaction already excludes other writes.
+    snapshot: limitedTo,
+    // Connections are never replaced, because `SqliteGate.enter` rolls back any transaction that was left open.
+    discard: () => Promise.resolve(),
+    renew: () => undefined,
+  };
+}
+
+/** Replaces the driver's `queryRunner`, which `createQueryRunner` returns, so that the application's hooks also get the gated runner. */
+function gateQueryRunners(gate: SqliteGate): void {
+  const { driver } = gate;
+  const create = driver.createQueryRunner.bind(driver);
+  const createGated: typeof create = (mode) => {
+    driver.queryRunner = new GatedQueryRunner(gate);
+    return create(mode);
+  };
+  if (!(createGated('master') instanceof GatedQueryRunner)) {
+    gate.close();
+    throw new Error(
+      'On SQLite, Assent cannot use the query runners of your driver.createQueryRunner. Call the original method, and change the runner that it returns.',
+    );
+  }
+  driver.createQueryRunner = createGated;
+}
+
+/** Returns a boundary with a time limit. SQLite statements are synchronous, so there is never one to interrupt. */
+function limitedTo(workMs: number): RunnerBoundary {
+  return { replace: () => undefined, workMs: () => workMs, interrupt: () => Promise.resolve() };
+}
+
+async function beginOn(dataSource: DataSource, gate: SqliteGate): Promise<QueryRunner> {
+  const runner = dataSource.createQueryRunner();
+  exemptHooks(runner, GatedQueryRunner.prototype);
+  try {
+    await runner.startTransaction();
+    return runner;
+  } catch (error) {
+    await runner.release();
+    throw kindOf(error, gate) === 'lock_wait' ? new LockWaitError('Another transaction holds the database', error) : error;
+  }
+}
+
+function kindOf(error: unknown, gate: SqliteGate): ErrorKind {
+  if (isErrorOf(LockWaitError, error)) return 'lock_wait';
+  const failure = driverErrorOf(error);
+  if (failure === undefined) return 'other';
+  const { code } = failure;
+  // Another process has locked the database file.
+  if (code?.startsWith('SQLITE_BUSY') === true) return 'lock_wait';
+  // SQLite rolls back by itself after some errors, and after `INSERT OR ROLLBACK`. `duplicate` would mean that the transaction continues.
+  if (!gate.inTransaction) return 'over';
+  return code === 'SQLITE_CONSTRAINT_PRIMARYKEY' || code === 'SQLITE_CONSTRAINT_UNIQUE' ? 'duplicate' : 'other';
+}
+
+/** The part of better-sqlite3 that is used here. Alternative drivers that are passed in TypeORM's `driver` option provide it too. */
+interface Connection {
+  readonly inTransaction: boolean;
+  exec(sql: string): unknown;
+  prepare(sql: string): { get(): unknown };
+  close(): unknown;
+}
+
+type Driver = new (file: string, options: { readonly readonly: boolean; readonly timeout: number }) => Connection;
+
+/** How long a read waits for another process's lock if the data source sets no `timeout`, in milliseconds. It is the driver's default. */
+const DEFAULT_TIMEOUT_MS = 5_000;
+
+/** TypeORM's query runner for one given connection. It lives as long as the connection, so statements are prepared only once. */
+class ConnectionRunner extends BetterSqlite3QueryRunner {
+  constructor(
+    driver: BetterSqlite3Driver,
+    private readonly own: Connection,
+  ) {
+    super(driver);
+  }
+
+  override connect(): Promise<Connection> {
+    return Promise.resolve(this.own);
+  }
+}
+
+/** Grants the writer connection to one transaction or statement at a time, in order. Plain reads see committed data without waiting. */
+class SqliteGate {
+  readonly driver: BetterSqlite3Driver;
+  /** Runs statements on the writer connection, for the caller that `enter` has admitted. */
+  readonly writer: BetterSqlite3QueryRunner;
+  /** The read-only runner, or `null` if a second connection would see other data (in-memory or attached databases) or block (no WAL). */
+  readonly reader: BetterSqlite3QueryRunner | null;
+  private readonly lock: FifoLock;
+  private readonly readConnection: Connection | null;
+  /** The scope that identifies code running inside a local transaction. */
+  private readonly inside = new Scope();
+  /** The scope that identifies read-only code running without a transaction. */
+  readonly readOnly = new Scope();
+
+  constructor(
+    dataSource: DataSource,
+    private readonly limits: LocalTransactionLimits,
+  ) {
+    this.driver = dataSource.driver as BetterSqlite3Driver;
+    this.lock = new FifoLock(limits.maxWaiting);
+    // For a file with a write-ahead log the driver's default is NORMAL, which loses the last commits in a power failure.
+    this.connection.exec('PRAGMA synchronous = FULL; PRAGMA fullfsync = ON');
+    this.writer = new ConnectionRunner(this.driver, this.connection);
+    this.readConnection = openReadConnection(this.driver);
+    this.reader = this.readConnection === null ? null : new ConnectionRunner(this.driver, this.readConnection);
+  }
+
+  private get connection(): Connection {
+    return this.driver.databaseConnection as Connection;
+  }
+
+  /** True while a transaction is open on the writer connection. */
+  get inTransaction(): boolean {
+    return this.connection.inTransaction;
+  }
+
+  /** True for code that must not write through the data source. */
+  get isForbidden(): boolean {
+    return this.inside.isOpen || this.readOnly.isOpen;
+  }
+
+  /**
+   * Acquires the writer connection. Throws `LockWaitError` or `TooManyWaitingError` if the wait is too long. Throws
+   * `OutsideTransactionError` for a forbidden write, and also for a read inside a local transaction, which would deadlock with that
+   * transaction.
+   */
+  async enter(purpose: 'read' | 'write' = 'write'): Promise<void> {
+    if (purpose === 'read' ? this.inside.isOpen : this.isForbidden) throw new OutsideTransactionError();
+    await this.lock.acquire(this.limits.lockWaitMs);
+    // A plain BEGIN statement may have left a transaction open.
+    if (this.inTransaction) this.connection.exec('ROLLBACK');
+  }
+
+  /** Releases the writer connection. */
+  leave(): void {
+    this.lock.release();
+  }
+
+  /** Runs one plain statement with exclusive use of the writer connection. */
+  async alone<T>(purpose: 'read' | 'write', statement: () => Promise<T>): Promise<T> {
+    await this.enter(purpose);
+    try {
+      return await statement();
+    } finally {
+      this.leave();
+    }
+  }
+
+  /** Runs a local transaction's work. Blocks its writes through the data source, because they would deadlock with this transaction. */
+  guard<T>(work: () => Promise<T>): Promise<T> {
+    return this.inside.run(work);
+  }
+
+  close(): void {
+    this.readConnection?.close();
+  }
+}
+
+function openReadConnection(driver: BetterSqlite3Driver): Connection | null {
+  const options = driver.options;
+  const writing = driver.databaseConnection as Connection;
+  const mode = writing.prepare('PRAGMA journal_mode').get() as { journal_mode: string };
+  if (mode.journal_mode !== 'wal' || Object.keys(driver.attachedDatabases).length > 0) return null;
+  const Driver = driver.sqlite as Driver;
+  const connection = new Driver(options.database, { readonly: true, timeout: options.timeout ?? DEFAULT_TIMEOUT_MS });
+  // The first read opens the write-ahead log. If that fails, the service does not start.
+  connection.prepare('SELECT 1 FROM sqlite_master LIMIT 1').get();
+  return connection;
+}
+
+/** Matches statements that are certain to be read-only. All others wait for the writer connection. */
+const READS = /^\s*SELECT\b/i;
+
+/** Replaces TypeORM's query runner, so that all statements go through `SqliteGate`. */
+class GatedQueryRunner extends BetterSqlite3QueryRunner {
+  /** True while this runner holds the writer connection, which is for the duration of its transaction. */
+  private holdsLock = false;
+
+  constructor(private readonly gate: SqliteGate) {
+    super(gate.driver);
+  }
+
+  /** Rejects a second connection inside a local transaction. This matches MySQL, where the pool might never have a free one. */
+  override connect(): ReturnType<Runner['connect']> {
+    return this.gate.isForbidden && !this.holdsLock ? Promise.reject(new OutsideTransactionError()) : super.connect();
+  }
+
+  override query(...statement: Parameters<Runner['query']>): ReturnType<Runner['query']> {
+    if (this.isReleased) return Promise.reject(new TransactionOverError());
+    if (this.holdsLock) return this.gate.writer.query(...statement);
+    const purpose = READS.test(statement[0]) ? 'read' : 'write';
+    if (this.gate.reader !== null && purpose === 'read') return this.gate.reader.query(...statement);
+    return this.gate.alone(purpose, () => this.gate.writer.query(...statement));
+  }
+
+  /** Uses BEGIN IMMEDIATE, because a deferred transaction could find the file locked at its first write, after it has already read. */
+  override async startTransaction(...isolation: Parameters<Runner['startTransaction']>): Promise<void> {
+    if (this.isTransactionActive) return super.startTransaction(...isolation);
+    await this.gate.enter();
+    this.holdsLock = true;
+    try {
+      await this.broadcaster.broadcast('BeforeTransactionStart');
+      await this.query('BEGIN IMMEDIATE');
+    } catch (error) {
+      this.end();
+      throw error;
+    }
+    this.isTransactionActive = true;
+    this.transactionDepth = 1;
+    await this.broadcaster.broadcast('AfterTransactionStart');
+  }
+
+  override async commitTransaction(): Promise<void> {
+    await super.commitTransaction();
+    if (!this.isTransactionActive) this.end();
+  }
+
+  override async rollbackTransaction(): Promise<void> {
+    const outermost = this.transactionDepth === 1;
+    try {
+      await super.rollbackTransaction();
+    } catch (error) {
+      // SQLite rolls back by itself after some errors (disk full, I/O).
+      if (!outermost || this.gate.inTransaction) throw error;
+      this.isTransactionActive = false;
+      this.transactionDepth = 0;
+    } finally {
+      // If ROLLBACK failed, the transaction is still open, and the lock is kept until the release.
+      if (outermost && !this.gate.inTransaction) this.end();
+    }
+  }
+
+  override async release(): Promise<void> {
+    if (this.holdsLock) this.end();
+    this.isReleased = true;
+    await super.release();
+  }
+
+  /** Releases the writer connection. If a transaction is still open, `SqliteGate.enter` rolls it back before the next one begins. */
+  private end(): void {
+    if (!this.holdsLock) return;
+    this.holdsLock = false;
+    this.gate.leave();
+  }
+}
+
+interface Waiter {
+  /** Tells the caller that it has the lock. */
+  readonly start: () => void;
+  readonly timer: NodeJS.Timeout;
+}
+
+/** An exclusive lock on the writer connection, with a FIFO queue whose length and waiting time are limited. */
+class FifoLock {
+  private taken = false;
+  private readonly waiting = new Set<Waiter>();
+
+  constructor(private readonly maxWaiting: number) {}
+
+  /** Acquires the lock; call `release` afterwards. Throws `LockWaitError` after `waitMs`, or `TooManyWaitingError` if the queue is full. */
+  acquire(waitMs: number): Promise<void> {
+    if (!this.taken) {
+      this.taken = true;
+      return Promise.resolve();
+    }
+    if (this.waiting.size >= this.maxWaiting) return Promise.reject(new TooManyWaitingError(this.waiting.size));
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        this.waiting.delete(waiter);
+        reject(new LockWaitError(`Another local transaction blocked the database for more than ${waitMs} ms`));
+      }, waitMs);
+      const waiter: Waiter = { start: resolve, timer };
+      this.waiting.add(waiter);
+    });
+  }
+
+  /** Releases the lock to the caller that has waited longest. */
+  release(): void {
+    for (const next of this.waiting) {
+      this.waiting.delete(next);
+      clearTimeout(next.timer);
+      next.start();
+      return;
+    }
+    this.taken = false;
+  }
+}

@@ -1,0 +1,47 @@
+/** A TypeORM data source as the storage of a service. */
+
+import type { DataSource, EntityManager } from 'typeorm';
+import { findDatabaseRisks, tableProbes } from '../../core/sql/index.js';
+import type { Storage } from '../../service/ports.js';
+import { AddOutboxUsedIds1767000000300 } from '../migrations/outbox.migration.js';
+import { AddEventSources1767000000200 } from '../migrations/outcomes.migration.js';
+import { CommitListener } from './commit-listener.js';
+import { LocalTransactions } from './local-transactions.js';
+import { migrateLate, requireTables } from './migrations.js';
+import { tablesOutsideSchema } from './tables.js';
+
+/** For each group of tables, the export that has its migrations, and the migration that the service runs itself if it is missing. */
+const MIGRATIONS = {
+  barrier: { list: 'participantMigrations', late: null },
+  outbox: { list: 'outboxMigrations', late: AddOutboxUsedIds1767000000300 },
+  outcomes: { list: 'outcomeMigrations', late: AddEventSources1767000000200 },
+} as const;
+
+export function storageOf(dataSource: DataSource): Storage<EntityManager> {
+  const transactions = LocalTransactions.of(dataSource);
+  return {
+    database: 'present',
+    transactions,
+    isOpen: () => dataSource.isInitialized,
+    async requireTables(group) {
+      const { list, late } = MIGRATIONS[group];
+      const probe = tableProbes[group].late;
+      await requireTables(dataSource, group, list);
+      if (late !== null && probe !== null) await migrateLate(dataSource, probe, late);
+    },
+    findRisks: async () => [...(await findDatabaseRisks(transactions.dialect)), ...schemaRisks(dataSource)],
+    watchCommits(committed) {
+      const commits = new CommitListener(committed);
+      dataSource.subscribers.push(commits);
+      return commits;
+    },
+  };
+}
+
+function schemaRisks(dataSource: DataSource): string[] {
+  const outside = tablesOutsideSchema(dataSource);
+  if (outside.length === 0) return [];
+  return [
+    `This service uses tables outside the schema of its data source: ${outside.join(', ')}. No other service may use them. To move them, see "Schemas and roles" in docs/participants.md.`,
+  ];
+}

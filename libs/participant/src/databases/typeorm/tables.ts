@@ -1,0 +1,86 @@
+/**
+ * Locates this library's tables. On PostgreSQL, every statement names their schema, because a handler may change `search_path` to choose a
+ * tenant, and TypeORM does not apply its `schema` option to raw SQL. On other databases, statements are sent unchanged.
+ */
+
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+import type { DatabaseKind, OwnTables, Statements } from '../../core/local/index.js';
+import { countReservations } from '../../core/sql/index.js';
+import { dataSourceOf, findSchemas, located, qualify, schemaOption, TABLE_NAMES } from '../migrations/table-schemas.migration.js';
+
+const kindsOfTypes: Readonly<Record<string, DatabaseKind>> = {
+  'better-sqlite3': 'sqlite',
+  mariadb: 'mysql',
+  mysql: 'mysql',
+  postgres: 'postgres',
+};
+
+/** Returns a data source's kind of database. Throws if Assent does not support it. */
+export function databaseOf({ options: { type } }: Pick<DataSource, 'options'>): DatabaseKind {
+  const kind = kindsOfTypes[type];
+  if (kind === undefined)
+    throw new Error(
+      `Assent cannot use a data source of the type ${type}. Set \`type\` to mysql, mariadb, postgres or better-sqlite3, or implement the branches as docs/any-language.md describes.`,
+    );
+  return kind;
+}
+
+/** The library's statements, sent through a data source, an entity manager or a query runner. */
+export function statementsOn(source: DataSource | EntityManager | QueryRunner): Statements {
+  return {
+    tables: ownTablesOf(dataSourceOf(source)),
+    query: <T>(sql: string, parameters?: unknown[]) => (source as DataSource).query<T>(sql, parameters),
+    async changedRows(sql, parameters) {
+      const runner = 'isTransactionActive' in source ? source : (source as EntityManager).queryRunner;
+      if (runner === undefined) throw new Error('a local transaction has no query runner');
+      return (await runner.query(sql, parameters, true)).affected ?? 0;
+    },
+  };
+}
+
+const unqualified: OwnTables = { qualify: (sql) => sql };
+
+export function ownTablesOf(dataSource: DataSource | undefined): OwnTables {
+  if (dataSource?.options.type !== 'postgres') return unqualified;
+  return {
+    qualify: (sql) => qualify(dataSource, sql),
+    locate(sql, statements) {
+      const known = located.get(dataSource);
+      if (sql.match(TABLE_NAMES)?.every((table) => known?.has(table)) !== false) return undefined;
+      return findSchemas({ dataSource, query: (text, parameters) => statements.query(text, parameters) }).then((found) =>
+        located.set(dataSource, new Map([...found, ...(located.get(dataSource) ?? [])])),
+      );
+    },
+  };
+}
+
+/**
+ * Locates the tables when a service is created, and again when it starts. The first result is kept, because the application may since have
+ * changed a pooled connection's search path, for example to migrate a tenant. Only tables in the data source's schema override it.
+ */
+export async function locateTables(dataSource: DataSource): Promise<void> {
+  const found = [...(await findSchemas(dataSource))];
+  const inOwnSchema = found.filter(([, schema]) => schema === schemaOption(dataSource));
+  located.set(dataSource, new Map([...found, ...(located.get(dataSource) ?? []), ...inOwnSchema]));
+}
+
+/** The tables that are not in the schema of the data source, because an earlier release has created them elsewhere. */
+export function tablesOutsideSchema(dataSource: DataSource): string[] {
+  const own = schemaOption(dataSource);
+  if (own === undefined) return [];
+  return [...(located.get(dataSource) ?? [])].filter(([, schema]) => schema !== own).map(([table, schema]) => `${schema}.${table}`);
+}
+
+/**
+ * Counts the TCC reservations that have been neither confirmed nor cancelled, for use in the service's metrics. A reservation counts if its
+ * `try` has succeeded or is still running asynchronously, and its transaction started before `begunBeforeMs` (in milliseconds since the
+ * epoch). The query uses an index, takes no locks, and examines only the newest 20,000 such `try` operations.
+ *
+ * @example
+ * ```ts
+ * const olderThanAMinute = await countOpenReservations(dataSource, Date.now() - 60_000);
+ * ```
+ */
+export function countOpenReservations(dataSource: DataSource, begunBeforeMs: number): Promise<number> {
+  return countReservations(statementsOn(dataSource), begunBeforeMs);
+}

@@ -1,0 +1,176 @@
+/**
+ * Finds the calls whose recorder blocks on a row that another program keeps locked (docs/design.md#groups). Only the recorder knows which
+ * rows it writes, so it gets a trial: a dry run in a local transaction that locks none of the calls' own rows and is rolled back. Calls
+ * that resemble calls that were not blocked share a trial, and the others are tried one at a time.
+ */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { isErrorOf } from '@assent/context';
+import { type Transactions, WorkTooLongError } from '../../core/local/index.js';
+import type { Mover, MovingCall } from './movements.js';
+
+/** The maximum number of concurrent trials. Each occupies a connection. */
+const MAX_TRIALS = 3;
+const MAX_CALLS = 64;
+/** The timeout for a trial, in milliseconds. A recorder that takes longer is probably waiting for a lock. */
+const PATIENCE_MS = 250;
+/** The timeout for rechecking a blocked call, in milliseconds. It exceeds the lock wait timeout, so that the database's fires first. */
+const MAX_DURATION_MS = 10_000;
+/** How long a call that resembles blocked calls may wait for its trial before it is treated as blocked, in milliseconds. */
+const WAIT_MS = 1_000;
+/** Trials stop once no recorder has been blocked for this long, in milliseconds. */
+const SUSPICION_MS = 5_000;
+/** The limits on the number of traits (see `traitsOf`), per call and in total. */
+const MAX_TRAITS = { each: 100, all: 10_000 };
+
+/**
+ * The result of a trial run of an `@OnMovement` handler. `alone` means that the handler is slow but not blocked, so the call runs
+ * individually to avoid delaying a batch.
+ */
+export type TrialEnd = 'free' | 'locked' | 'alone';
+
+interface Trial {
+  readonly call: MovingCall;
+  readonly traits: readonly string[];
+  /** True if a shared trial with this call has failed, so that it needs a trial of its own. */
+  readonly isAlone: boolean;
+  readonly sinceMs: number;
+  readonly settle: (end: TrialEnd) => void;
+}
+
+export class RecorderTrials {
+  private waiting: Trial[] = [];
+  private running = 0;
+  private isLookingAgain = false;
+  private neededUntilMs = 0;
+  /** The results for the calls whose recorder was blocked or slow. */
+  private readonly found = new Map<string, 'locked' | 'alone'>();
+  /** For each trait, the time at which a call with that trait last passed a trial, or 0 if only blocked calls have had it. */
+  private readonly freeAtMs = new Map<string, number>();
+  /** Runs a trial outside any request's async context, because it belongs to no single request. */
+  private readonly outside = AsyncLocalStorage.snapshot();
+
+  constructor(
+    private readonly movements: Pick<Mover, 'isRecorded' | 'record'>,
+    private readonly transactions: Transactions,
+  ) {}
+
+  /** Requires trials for all recorded calls, from now until recorders are no longer being blocked. */
+  begin(): void {
+    if (this.neededUntilMs < performance.now() || this.freeAtMs.size > MAX_TRAITS.all) {
+      this.found.clear();
+      this.freeAtMs.clear();
+    }
+    this.neededUntilMs = performance.now() + SUSPICION_MS;
+  }
+
+  isNeededFor(call: MovingCall): boolean {
+    return this.neededUntilMs > performance.now() && this.movements.isRecorded(call);
+  }
+
+  /** Returns the result of a call's trial, running one if necessary. Never rejects. */
+  endOf(call: MovingCall): Promise<TrialEnd> {
+    const found = this.found.get(keyOf(call));
+    if (found === 'locked') void this.outside(() => this.lookAgain(call));
+    if (found !== undefined) return Promise.resolve(found);
+    return new Promise((settle) => {
+      this.waiting.push({ call, traits: traitsOf(call), isAlone: false, sinceMs: performance.now(), settle });
+      if (this.running < MAX_TRIALS) void this.outside(() => this.runAll());
+    });
+  }
+
+  private async runAll(): Promise<void> {
+    this.running += 1;
+    for (let trials = this.next(); trials.length > 0; trials = this.next()) {
+      const beganMs = performance.now();
+      const calls = trials.map(({ call }) => call);
+      if ((await this.run(calls, PATIENCE_MS)) === 'free') this.acquit(trials);
+      else if (trials.length > 1) this.waiting.unshift(...trials.map((trial) => ({ ...trial, isAlone: true })));
+      else for (const trial of trials) this.blame(trial, beganMs);
+    }
+    this.running -= 1;
+  }
+
+  /** Picks the calls for the next trial. Those least like blocked calls go first, because a blocked trial delays the others. */
+  private next(): readonly Trial[] {
+    const suspicionOf = ({ traits }: Trial) => traits.filter((trait) => this.freeAtMs.get(trait) === 0).length;
+    const ranked = this.waiting.map((trial) => ({ trial, suspicion: suspicionOf(trial) }));
+    const tooLate = performance.now() - WAIT_MS;
+    const late = ranked.filter(({ trial, suspicion }) => suspicion > 0 && trial.sinceMs < tooLate).map(({ trial }) => trial);
+    for (const { settle } of late) settle('locked');
+    const inTime = ranked.filter(({ trial }) => !late.includes(trial)).sort((a, b) => a.suspicion - b.suspicion);
+    const [first, ...others] = inTime.map(({ trial }) => trial);
+    if (first === undefined) return [];
+    const next = new Set([first, ...(this.isKnown(first) ? others.filter((trial) => this.isKnown(trial)).slice(0, MAX_CALLS - 1) : [])]);
+    this.waiting = others.filter((trial) => !next.has(trial));
+    return [...next];
+  }
+
+  /** True if every trait of this call has been seen in a call that passed its trial, so that it can share a trial. */
+  private isKnown({ traits, isAlone }: Trial): boolean {
+    return !isAlone && traits.every((trait) => (this.freeAtMs.get(trait) ?? 0) > 0);
+  }
+
+  private acquit(trials: readonly Trial[]): void {
+    for (const { traits, settle } of trials) {
+      for (const trait of traits) this.freeAtMs.set(trait, performance.now());
+      settle('free');
+    }
+  }
+
+  /** Marks a call and its traits as blocked, except for traits of calls that have passed since this trial began. */
+  private blame({ call, traits, settle }: Trial, beganMs: number): void {
+    this.begin();
+    this.found.set(keyOf(call), 'locked');
+    settle('locked');
+    for (const trait of traits) if ((this.freeAtMs.get(trait) ?? 0) < beganMs) this.freeAtMs.set(trait, 0);
+  }
+
+  /** Rechecks a blocked call when it is retried. Only one recheck runs at a time, because each may wait for the full lock timeout. */
+  private async lookAgain(call: MovingCall): Promise<void> {
+    if (this.isLookingAgain) return;
+    this.isLookingAgain = true;
+    if ((await this.run([call], MAX_DURATION_MS)) === 'locked') this.begin();
+    else if ((await this.run([call], PATIENCE_MS)) !== 'free') this.found.set(keyOf(call), 'alone');
+    // The other blocked calls were probably waiting for the same lock.
+    else for (const [key, end] of this.found) if (end === 'locked') this.found.delete(key);
+    this.isLookingAgain = false;
+  }
+
+  /** Runs one trial. Errors other than timeouts count as `free`, because the group will encounter and handle them itself. */
+  private async run(calls: readonly MovingCall[], limitMs: number): Promise<'free' | 'locked' | 'late'> {
+    const { dialect } = this.transactions;
+    const beganMs = performance.now();
+    try {
+      await this.transactions.within(dialect.limited(limitMs)).unit(async (manager) => {
+        await this.movements.record(calls, manager);
+        return { end: 'rollback', value: null };
+      });
+      return 'free';
+    } catch (error) {
+      if (dialect.kindOf(error) === 'lock_wait') return 'locked';
+      // PostgreSQL's own statement timeout often fires just before this process's timer.
+      return isErrorOf(WorkTooLongError, error) || performance.now() - beganMs >= limitMs ? 'late' : 'free';
+    }
+  }
+}
+
+function keyOf({ cause: { gid, branch, op } }: MovingCall): string {
+  return `${gid}/${branch}/${op}`;
+}
+
+/** Returns a call's traits, which may determine the rows that its recorder writes: the rows that it changes, and its payload values. */
+function traitsOf({ cause, changes }: MovingCall): string[] {
+  const traits = [...changes].flatMap(([table, rows]) => [...rows.keys()].map((id) => table.name + id));
+  try {
+    JSON.stringify(cause.payload, (name, value: object | string) => {
+      if (traits.length >= MAX_TRAITS.each) return undefined;
+      if (typeof value === 'object') return value;
+      traits.push(`${name}=${value}`);
+      return undefined;
+    });
+  } catch {
+    // A schema's output can be cyclic. In that case, the rows are sufficient as traits.
+  }
+  return traits;
+}

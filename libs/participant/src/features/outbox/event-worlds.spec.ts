@@ -1,0 +1,12 @@
+/** Random worlds with two relays and a broker that forgets: every event arrives, and in order for each key. */
+import { OutboxWorld } from '../../../test/support/outbox-world.js';
+
+const SEEDS = 60;
+
+it('publishes every event, in order for each key, and only with the lease', async () => {
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const world = new OutboxWorld(seed);
+    await world.run();
+    expect({ seed, violations: world.violations }).toEqual({ seed, violations: [] });
+  }
+});

@@ -1,0 +1,322 @@
+/**
+ * Appends messages to the table `outbox_message` in the caller's local transaction. If and only if that transaction commits, the relays
+ * start the global transactions and publish the events (docs/design.md#outbox-of-a-participant).
+ */
+
+import { currentContext, newId } from '@assent/context';
+import { checkOptions, type Failpoints, harmfulContentIn, isLegalId, required, writeFiniteJson } from '@assent/protocol';
+import { type Dialect, type Handles, handlesOf, queryOwn, type Statements, USE_LENT_HANDLE } from '../../core/local/index.js';
+import { insertAllOrNone } from '../../core/sql/index.js';
+import type { Commits } from './commits.js';
+import { keyRule, messageState, TRANSACTION_TOPIC, topicRule } from './message.js';
+import type { SignalAddress, StoredSignal } from './signal-messages.js';
+
+/** A transaction builder from `assent/client`, as returned by `assent.saga(...)`, `assent.tcc(...)` or `assent.message(...)`. */
+export interface BuiltTransaction {
+  /** Returns the body of the request that starts the transaction. */
+  request(): { readonly gid: string };
+  /** True if the builder generated the gid. Otherwise the caller chose it, and might use it again. */
+  readonly hasGeneratedGid?: boolean;
+}
+
+export interface BeginOptions {
+  /**
+   * Who sends the start request to the coordinator. With `relay` (the default), the outbox's background sender sends it right after the
+   * commit. With `caller`, your code sends it by calling `run` on the same builder, and the relay sends it after 5 seconds as a fallback.
+   */
+  readonly sentBy?: 'relay' | 'caller';
+  /**
+   * Whether your code might pass the same gid to the outbox again. With `possible`, the outbox remembers the gid for a month to detect
+   * duplicates, which costs one more SQL statement. Pass `never` to skip this if the gid is new and will not be reused. Defaults to `never`
+   * if the builder generated the gid, and otherwise to `possible`.
+   */
+  readonly gidReuse?: 'possible' | 'never';
+  /** The W3C `traceparent` for the start request. Defaults to the trace context of the calling code. */
+  readonly trace?: string | undefined;
+}
+
+export interface NewTransaction extends BeginOptions {
+  readonly transaction: BuiltTransaction;
+}
+
+export interface PublishOptions {
+  /** The id of the event, which must be unique within the topic for a month. Defaults to a new UUID. */
+  readonly id?: string;
+  /**
+   * The ordering key. Events with the same key are published in order, provided that your code publishes each event after it has written
+   * the change that the event reports. By default, events are unordered.
+   */
+  readonly key?: string;
+  /** The W3C `traceparent` of the change that the event reports. Defaults to the trace context of the calling code. */
+  readonly trace?: string | undefined;
+}
+
+export interface NewEvent extends PublishOptions {
+  readonly topic: string;
+  readonly payload: object;
+}
+
+/** Thrown if a message cannot be appended to the outbox. `code` gives the reason. */
+export class OutboxError extends Error {
+  override readonly name = 'OutboxError';
+
+  constructor(
+    readonly code:
+      | 'no_local_transaction'
+      | 'coordinator_not_configured'
+      | 'events_not_configured'
+      | 'message_too_large'
+      | 'message_invalid'
+      | 'invalid_id',
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+interface OutboxParts<Tx> {
+  readonly dialect: Dialect<Tx>;
+  readonly commits: Commits<Tx>;
+  readonly now: () => number;
+  /** True if a coordinator is configured, so that the service can start transactions. */
+  readonly hasCoordinator: boolean;
+  /** True if the service can publish events. */
+  readonly hasEvents: boolean;
+  readonly failpoints: Failpoints;
+}
+
+interface NewRow {
+  /** True if the service chose the id, in which case it might reuse the id after the message has been purged. */
+  readonly isNamed: boolean;
+  readonly kind: 'transaction' | 'event';
+  readonly topic: string;
+  readonly id: string;
+  readonly key: string | null;
+  readonly trace?: string | undefined;
+  readonly content: object;
+}
+
+/** The largest request that a coordinator accepts by default, which is also a NATS server's message size limit. */
+const LARGEST_MESSAGE_BYTES = 1_048_576;
+
+/** The maximum number of messages in one call to `beginAll` or `publishAll`. */
+const MAX_AT_ONCE = 1_000;
+
+const INSERT = 'INSERT INTO outbox_message (kind, topic, id, order_key, payload, trace, state, attempts, created_at) VALUES ';
+const NEW_ROW = `(?, ?, ?, ?, ?, ?, ${messageState.waiting}, 0, ?)`;
+const USE_ID = 'INSERT INTO outbox_used_id (topic, id, used_at) VALUES ';
+const TAKE_BACK = 'DELETE FROM outbox_message WHERE topic = ? AND id = ?';
+const MARK_BEGUN = `UPDATE outbox_message SET state = ${messageState.sent}, ended_at = ? WHERE state = ${messageState.waiting} AND topic = ? AND id IN`;
+
+const NO_TRANSACTION = { manager: 'Append messages with the entity manager of an open local transaction.', tx: USE_LENT_HANDLE };
+
+/**
+ * The transactional outbox. As part of your local transaction, it stores the events that you want to publish and the global transactions
+ * that you want to start. They are sent if and only if that local transaction commits. `OutboxModule` provides it for injection.
+ *
+ * @example
+ * ```ts
+ * await transactions.run(async (manager) => {
+ *   await manager.insert(Order, order);
+ *   await outbox.publish(manager, 'order.placed', { id: order.id });
+ * });
+ * ```
+ */
+export class Outbox<Tx = unknown> {
+  private readonly handles: Handles<Tx>;
+
+  constructor(private readonly parts: OutboxParts<Tx>) {
+    this.handles = handlesOf(parts.dialect);
+  }
+
+  /**
+   * Stores the request that starts a global transaction in the outbox, so that the global transaction starts if and only if the local
+   * transaction `tx` commits. Returns false and stores nothing if this service has already started a transaction with this gid or this
+   * builder. Throws `OutboxError` if the request cannot be stored.
+   *
+   * @example
+   * ```ts
+   * const checkout = assent.saga('checkout', { key: order.id }).step('inventory.deduct', { lines: order.lines });
+   * await transactions.run(async (manager) => {
+   *   await manager.insert(Order, order);
+   *   await outbox.begin(manager, checkout);
+   * });
+   * ```
+   */
+  begin(tx: Tx, transaction: BuiltTransaction, options: BeginOptions = {}): Promise<boolean> {
+    return this.beginAll(tx, [{ transaction, ...options }]);
+  }
+
+  /**
+   * Like `begin`, but appends up to 1,000 transactions with one statement. If any of them already exists, none is appended. On MySQL, the
+   * statement must fit in `max_allowed_packet`.
+   */
+  async beginAll(tx: Tx, transactions: readonly NewTransaction[]): Promise<boolean> {
+    const { hasCoordinator, commits } = this.parts;
+    if (!hasCoordinator)
+      throw new OutboxError('coordinator_not_configured', 'Set the option "coordinator" of the participant to begin transactions.');
+    if (transactions.length === 0) return true;
+    if (transactions.length > MAX_AT_ONCE) throw new OutboxError('message_too_large', `Begin at most ${MAX_AT_ONCE} transactions at once.`);
+    if (transactions.some(({ transaction }) => commits.hasCommitted(transaction))) return false;
+    const rows = transactions.map(
+      ({ transaction, trace, gidReuse = transaction.hasGeneratedGid === true ? 'never' : 'possible' }): NewRow => {
+        const content = transaction.request();
+        return {
+          kind: 'transaction',
+          topic: TRANSACTION_TOPIC,
+          id: content.gid,
+          isNamed: gidReuse !== 'never',
+          key: null,
+          trace,
+          content,
+        };
+      },
+    );
+    requireDistinctIds(rows);
+    if (!(await this.append(tx, rows))) return false;
+    const appended = commits.appendedBy(tx);
+    for (const [index, { transaction, sentBy = 'relay' }] of transactions.entries()) {
+      appended.transactions.set(transaction, commits.depthOf(tx));
+      if (sentBy === 'relay') appended.gids.push(rows[index]!.id);
+    }
+    return true;
+  }
+
+  /**
+   * Sends a signal to a saga function if and only if the local transaction `tx` commits. If the saga has not started yet, the outbox
+   * retries for an hour. A signal that cannot be delivered stays in the outbox for an operator to resolve. `id` is the idempotency key, and
+   * defaults to the signal's name.
+   *
+   * @example
+   * ```ts
+   * await outbox.signal(manager, { saga: 'order.checkout', key: order.id }, 'approved', { by: 'ada' });
+   * ```
+   */
+  async signal(
+    tx: Tx,
+    target: SignalAddress,
+    name: string,
+    payload: object = {},
+    { id, trace }: { readonly id?: string; readonly trace?: string } = {},
+  ): Promise<void> {
+    if (!this.parts.hasCoordinator)
+      throw new OutboxError('coordinator_not_configured', 'Set the option "coordinator" of the participant to send signals.');
+    for (const given of [name, id ?? name, typeof target === 'string' ? target : name]) checkedId(given);
+    if (typeof target !== 'string' && (typeof target?.saga !== 'string' || typeof target.key !== 'string'))
+      throw new OutboxError('message_invalid', 'The target of a signal must be a gid, or an object with the strings "saga" and "key".');
+    if (!textOf(payload).startsWith('{')) throw new OutboxError('message_invalid', 'The payload of a signal must be an object.');
+    const signal: StoredSignal = { target, name, id, payload };
+    const row = { topic: TRANSACTION_TOPIC, id: `signal-${newId()}`, isNamed: false, key: null, trace, content: { signal } };
+    await this.append(tx, [{ kind: 'transaction', ...row }]);
+    this.parts.commits.appendedBy(tx).gids.push(row.id);
+  }
+
+  /**
+   * Publishes an event if and only if the local transaction `tx` commits. Returns false and stores nothing if this service has published an
+   * event with the same id and topic in the last month. Throws `OutboxError` if the event cannot be stored in the outbox, and `OptionError`
+   * if the topic or key is invalid.
+   *
+   * @example
+   * ```ts
+   * await outbox.publish(manager, 'order.placed', { id: order.id }, { key: order.id });
+   * ```
+   */
+  publish(tx: Tx, topic: string, payload: object, options: PublishOptions = {}): Promise<boolean> {
+    return this.publishAll(tx, [{ topic, payload, ...options }]);
+  }
+
+  /**
+   * Like `publish`, but appends up to 1,000 events in the given order. If any of them already exists, none is appended. On MySQL, the whole
+   * batch must fit in `max_allowed_packet`.
+   */
+  async publishAll(tx: Tx, events: readonly NewEvent[]): Promise<boolean> {
+    if (!this.parts.hasEvents) throw new OutboxError('events_not_configured', 'Set the option "nats" of the outbox to publish events.');
+    if (events.length === 0) return true;
+    if (events.length > MAX_AT_ONCE) throw new OutboxError('message_too_large', `Publish at most ${MAX_AT_ONCE} events at once.`);
+    const rows = events.map(({ topic, id, key, trace, payload }): NewRow => {
+      checkOptions('Outbox.publish', { topic, key }, { topic: required(topicRule), key: keyRule });
+      return { kind: 'event', topic, id: id ?? newId(), isNamed: id !== undefined, key: key ?? null, trace, content: payload };
+    });
+    requireDistinctIds(rows);
+    const isNew = await this.append(tx, rows);
+    if (isNew) this.parts.commits.appendedBy(tx).hasEvents = true;
+    return isNew;
+  }
+
+  /**
+   * Marks the given transactions as started, so that the outbox relay does not send their start requests again. This is an optional
+   * optimization for code that starts the transaction directly with the builder's `run` method, and afterwards opens a local transaction
+   * anyway to store the outcome.
+   */
+  async markBegun(tx: Tx, gid: string | readonly string[]): Promise<void> {
+    const gids = [gid].flat();
+    if (gids.length === 0) return;
+    await queryOwn(this.handles.statementsOf(tx), `${MARK_BEGUN} (${gids.map(() => '?').join(', ')})`, [
+      this.parts.now(),
+      TRANSACTION_TOPIC,
+      ...gids,
+    ]);
+  }
+
+  /**
+   * Appends messages, and returns false if one already exists. Appends within one local transaction are serialized. Otherwise, one append
+   * could be rejected because of a row that another is about to delete, and neither would store the message.
+   */
+  private async append(tx: Tx, rows: readonly NewRow[]): Promise<boolean> {
+    const savepoints = this.handles.savepointsOf(tx);
+    if (savepoints === null) throw new OutboxError('no_local_transaction', NO_TRANSACTION[this.parts.dialect.handleName]);
+    const present = currentContext()?.traceparent ?? null;
+    const nowMs = this.parts.now();
+    const values = rows.flatMap((row) => {
+      return [row.kind, row.topic, checkedId(row.id), row.key, textOf(row.content), row.trace ?? present, nowMs];
+    });
+    return savepoints.inSequence(() => this.insert(this.handles.statementsOf(tx), rows, values, nowMs));
+  }
+
+  private async insert(statements: Statements, rows: readonly NewRow[], values: unknown[], nowMs: number): Promise<boolean> {
+    const insert = { table: 'outbox_message', sql: INSERT + rows.map(() => NEW_ROW).join(', '), key: 'topic, id', rows: rows.length };
+    const isNew = (await insertAllOrNone(statements, this.parts.dialect, insert, values)) && (await this.useIds(statements, rows, nowMs));
+    if (isNew) this.parts.failpoints.hit('outbox.after-append');
+    return isNew;
+  }
+
+  /**
+   * Records the ids that the service has chosen. Receivers drop events and transactions with a known id, so reusing an id must be rejected
+   * here even after its message has been purged. If an id has already been used, deletes the new messages and returns false.
+   */
+  private async useIds(statements: Statements, rows: readonly NewRow[], nowMs: number): Promise<boolean> {
+    const named = rows.filter(({ isNamed }) => isNamed);
+    if (named.length === 0) return true;
+    const insert = { table: 'outbox_used_id', sql: USE_ID + named.map(() => '(?, ?, ?)').join(', '), key: 'topic, id', rows: named.length };
+    const values = named.flatMap(({ topic, id }) => [topic, id, nowMs]);
+    if (await insertAllOrNone(statements, this.parts.dialect, insert, values)) return true;
+    for (const { topic, id } of rows) await queryOwn(statements, TAKE_BACK, [topic, id]);
+    return false;
+  }
+}
+
+/** Throws if a batch contains the same id twice. The database would reject the whole batch, as if it had already been published. */
+function requireDistinctIds(rows: readonly NewRow[]): void {
+  const seen = new Set<string>();
+  for (const { topic, id } of rows) {
+    if (seen.has(`${topic}:${id}`))
+      throw new OutboxError('invalid_id', `Two of these messages have the topic "${topic}" and the id "${id}".`);
+    seen.add(`${topic}:${id}`);
+  }
+}
+
+function checkedId(id: string): string {
+  if (isLegalId(id)) return id;
+  throw new OutboxError('invalid_id', `The id "${id}" must have 1 to 64 letters, digits, ".", "_" or "-".`);
+}
+
+function textOf(content: object): string {
+  const text = writeFiniteJson(content);
+  // JavaScript services may omit the content, and no consumer could read such an event.
+  if (text === undefined) throw new OutboxError('message_invalid', `A message must be an object, and not ${typeof content}.`);
+  // The receiver would reject this content, but only after the local transaction had committed.
+  const harm = harmfulContentIn(text);
+  if (harm !== null) throw new OutboxError('message_invalid', `A message must not contain ${harm}.`);
+  if (Buffer.byteLength(text) <= LARGEST_MESSAGE_BYTES) return text;
+  throw new OutboxError('message_too_large', `A message can have ${LARGEST_MESSAGE_BYTES} bytes. Pass references instead of data.`);
+}

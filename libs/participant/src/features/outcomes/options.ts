@@ -1,0 +1,102 @@
+/** The options of `OutcomesModule`, with their defaults and checks. */
+
+import {
+  checkOptions,
+  credential,
+  listOf,
+  MAX_TIMER_MS,
+  nullOr,
+  numberFrom,
+  optionGroup,
+  required,
+  textLike,
+  underPresentNames,
+  wholeNumberFrom,
+} from '@assent/protocol';
+import { retentionRule } from '../../core/barrier/index.js';
+import { checkNatsAddress, type NatsAddress } from '../../core/nats-options.js';
+import { type ServiceMode, serviceMode } from '../../core/operators/index.js';
+
+/** Controls how an event is redelivered after its handler throws. */
+export interface RetryRule {
+  /** The maximum number of deliveries, including the first. If the last one fails, the event becomes a dead letter. */
+  readonly attempts: number;
+  /** The delay before the second delivery, in milliseconds. Each further delay is `multiplier` times as long, up to `maxIntervalMs`. */
+  readonly initialIntervalMs: number;
+  readonly multiplier: number;
+  readonly maxIntervalMs: number;
+}
+
+/** Retries for about a minute, which covers transient failures. After that, the event is left to an operator. */
+export const defaultRetryRule: RetryRule = { attempts: 6, initialIntervalMs: 500, multiplier: 3, maxIntervalMs: 60_000 };
+
+export interface OutcomesOptions {
+  /** The service's name, which prefixes the names of its NATS consumers. It may contain letters, digits, `-` and `_`. */
+  readonly name: string;
+  /** The service's previous names. Its consumers resume from the stream positions that they reached under these names. */
+  readonly formerly?: readonly string[] | undefined;
+  /** The NATS servers to consume from. With `null`, no events are consumed, but dead letters can still be listed and replayed. */
+  readonly nats: NatsAddress | null;
+  readonly retry?: Partial<RetryRule> & FormerRetryRule;
+  /**
+   * The key that operators must send to use the dead letter routes (`Authorization: Bearer <key>`). If it is not set, requests to these
+   * routes are rejected in production.
+   */
+  readonly operatorKey?: string | undefined;
+  /**
+   * In `development` mode without an `operatorKey`, the admin endpoints accept requests from the local machine. Defaults to `production`.
+   */
+  readonly mode?: ServiceMode | undefined;
+  /**
+   * How long handled events are remembered for deduplication, in milliseconds. It should be longer than the stream's retention period.
+   * Defaults to 30 days.
+   */
+  readonly retentionMs?: number;
+  /** Returns the current time in milliseconds since the epoch. Defaults to `Date.now`. */
+  readonly now?: () => number;
+}
+
+export const DEFAULT_INBOX_RETENTION_MS = 30 * 86_400_000;
+
+/** Validates the options and returns them. Throws `OptionError` if one is invalid. */
+export function checkOutcomesOptions(options: OutcomesOptions, owner = 'OutcomesModule'): OutcomesOptions {
+  const { nats, retry } = options;
+  const serviceName = textLike(/^[A-Za-z0-9_-]{1,64}$/, 'a name of 1 to 64 letters, digits, "-" or "_"');
+  checkOptions(owner, options, {
+    name: required(serviceName),
+    formerly: listOf(serviceName, 0),
+    operatorKey: credential,
+    mode: serviceMode,
+    retentionMs: retentionRule,
+    nats: required(nullOr(optionGroup)),
+    retry: optionGroup,
+  });
+  if (nats !== null) checkNatsAddress(owner, nats);
+  return retry === undefined ? options : { ...options, retry: readRetryRule(`retry of ${owner}`, retry) };
+}
+
+/** The deprecated names of two fields of `RetryRule`, which are still accepted. */
+export interface FormerRetryRule {
+  /** @deprecated Use `initialIntervalMs` instead. */
+  readonly firstMs?: number;
+  /** @deprecated Use `maxIntervalMs` instead. */
+  readonly capMs?: number;
+}
+
+/** Returns the retry rule with deprecated field names replaced by their current ones. Throws `OptionError` if it is invalid. */
+export function readRetryRule(of: string, given: Partial<RetryRule> & FormerRetryRule): Partial<RetryRule> {
+  const rule = underPresentNames<Partial<RetryRule>>(given, { firstMs: 'initialIntervalMs', capMs: 'maxIntervalMs' });
+  const wait = wholeNumberFrom(0, MAX_TIMER_MS);
+  checkOptions(of, rule, {
+    attempts: wholeNumberFrom(1, 1_000_000),
+    initialIntervalMs: wait,
+    multiplier: numberFrom(1, 1_000),
+    maxIntervalMs: wait,
+  });
+  return rule;
+}
+
+/** Milliseconds to wait after delivery `attempt` (1 is the first) has failed. */
+export function retryDelayMs({ initialIntervalMs, multiplier, maxIntervalMs }: RetryRule, attempt: number): number {
+  return Math.round(Math.min(maxIntervalMs, initialIntervalMs * multiplier ** (attempt - 1)));
+}

@@ -1,0 +1,116 @@
+/** The REST API with which operators list, replay and discard dead letters, and request the redelivery of events (docs/events.md). */
+
+import { limitIn, type OperatorRequest, type OperatorRoutes, operatorProblem, reasonIn, sinceIn } from '../../core/operators/index.js';
+import type { DeadLetterService, Replay } from './dead-letters.js';
+import type { DeadLetter, DeadLetterKey, DeadLetterState } from './inbox.js';
+
+/** A dead letter in a response. Times are ISO 8601. */
+interface LetterBody extends Omit<DeadLetter, 'failedAtMs' | 'endedAtMs' | 'body'> {
+  /** The message body, parsed if it is JSON. */
+  readonly event: unknown;
+  readonly failedAt: string;
+  readonly endedAt: string | null;
+}
+
+/** The value of `after` for the first page. */
+const LIST_START: DeadLetterKey = { consumer: '', id: '' };
+const STATES: readonly string[] = ['waiting', 'replayed', 'discarded'] satisfies DeadLetterState[];
+/** Separates the consumer from the id in the `after` parameter. Consumer names cannot contain it. */
+const KEY_SEPARATOR = '/';
+
+export const deadLetterRoutes: OperatorRoutes<DeadLetterService> = {
+  base: 'dead-letters',
+  routes: {
+    list: { method: 'GET', path: '', answer: list },
+    inspect: { method: 'GET', path: ':consumer/:id', answer: (service, request) => inspect(service, keyIn(request)) },
+    replayAll: { method: 'POST', path: 'replay', answer: (service, { body }) => service.replayAll(consumerIn(body)) },
+    replay: { method: 'POST', path: ':consumer/:id/replay', answer: replay },
+    discard: { method: 'POST', path: ':consumer/:id/discard', answer: discard },
+  },
+};
+
+interface Consumers {
+  /** Redelivers the events since `sinceMs`. Returns the names of the affected consumers, or `null` if NATS is unavailable. */
+  redeliver(sinceMs: number, consumer: string | undefined): Promise<readonly string[] | null>;
+}
+
+/** The routes that redeliver events to consumers after a restore (docs/events.md#after-a-restore). */
+export const consumerRoutes: OperatorRoutes<Consumers> = {
+  base: 'consumers',
+  routes: { redeliver: { method: 'POST', path: 'redeliver', answer: redeliver } },
+};
+
+/** Redelivers all events since the given time, to one consumer or to all. Events that were already handled have no effect. */
+async function redeliver(service: Consumers, { body }: OperatorRequest) {
+  const sinceMs = sinceIn(body);
+  const consumer = consumerIn(body);
+  const consumers = await service.redeliver(sinceMs, consumer);
+  if (consumers === null) throw operatorProblem('nats_unavailable', 'The service has no connection to NATS. Try again when it has.');
+  if (consumers.length === 0) throw operatorProblem('no_handler', `This service has no consumer "${consumer ?? ''}".`);
+  return { consumers };
+}
+
+async function list(service: DeadLetterService, { query }: OperatorRequest) {
+  const state = query.state ?? 'waiting';
+  if (!STATES.includes(state)) throw operatorProblem('request_invalid', `"state" must be one of ${STATES.join(', ')}.`);
+  const page = await service.list(state as DeadLetterState, consumerIn(query), keyOf(query.after), limitIn(query));
+  const next = page.next === null ? null : `${page.next.consumer}${KEY_SEPARATOR}${page.next.id}`;
+  return { letters: page.letters.map(letterBodyOf), next };
+}
+
+async function inspect(service: DeadLetterService, key: DeadLetterKey): Promise<LetterBody> {
+  return letterBodyOf((await service.find(key)) ?? notFound(key));
+}
+
+async function replay(service: DeadLetterService, request: OperatorRequest) {
+  const key = keyIn(request);
+  return report(service, key, (await service.replay(key)) ?? notFound(key));
+}
+
+async function discard(service: DeadLetterService, request: OperatorRequest) {
+  const key = keyIn(request);
+  return report(service, key, (await service.discard(key, reasonIn(request.body))) ?? notFound(key));
+}
+
+async function report(service: DeadLetterService, key: DeadLetterKey, end: Replay | { readonly kind: 'discarded' }) {
+  if (end.kind === 'refused') throw operatorProblem(end.code, end.detail);
+  if (end.kind === 'failed') throw operatorProblem('replay_failed', end.cause);
+  return { outcome: end.kind, letter: await inspect(service, key) };
+}
+
+function keyIn({ params: { consumer = '', id = '' } }: OperatorRequest): DeadLetterKey {
+  return { consumer, id };
+}
+
+/** Throws the 404 error for a dead letter that does not exist. */
+function notFound({ consumer, id }: DeadLetterKey): never {
+  throw operatorProblem('letter_unknown', `Consumer "${consumer}" has no dead letter "${id}".`);
+}
+
+/** Reads the `consumer` field of a query or body. If a query repeats the parameter, its value is an array instead of a string. */
+function consumerIn(request: { readonly consumer?: unknown } | undefined): string | undefined {
+  const consumer = request?.consumer;
+  if (consumer === undefined || typeof consumer === 'string') return consumer;
+  throw operatorProblem('request_invalid', '"consumer" must be a string.');
+}
+
+/** Parses the cursor `consumer/id`, which the previous page returned as `next`. */
+function keyOf(after: string | undefined): DeadLetterKey {
+  if (after === undefined) return LIST_START;
+  const at = after.indexOf(KEY_SEPARATOR);
+  if (at < 0) throw operatorProblem('request_invalid', '"after" must be the "next" value of the previous page.');
+  return { consumer: after.slice(0, at), id: after.slice(at + 1) };
+}
+
+function letterBodyOf({ failedAtMs, endedAtMs, body, ...letter }: DeadLetter): LetterBody {
+  const endedAt = endedAtMs === null ? null : new Date(endedAtMs).toISOString();
+  return { ...letter, event: parsed(body), failedAt: new Date(failedAtMs).toISOString(), endedAt };
+}
+
+function parsed(body: string): unknown {
+  try {
+    return JSON.parse(body);
+  } catch {
+    return body;
+  }
+}

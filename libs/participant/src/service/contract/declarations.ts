@@ -1,0 +1,133 @@
+/** The types that describe declared branches and saga functions, and the arguments that their handlers receive. */
+
+import type { SagaFunction } from '@assent/saga';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import type { ForwardState } from '../../core/barrier/index.js';
+import type { Move } from '../../features/movements/index.js';
+
+export interface BranchOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> {
+  /**
+   * A Standard Schema (zod, valibot, arktype, ...) for the payload. Handlers receive its output, and an invalid payload is rejected with
+   * `payload_invalid`.
+   */
+  readonly payload?: Schema;
+}
+
+/**
+ * A function that receives an operation's payload and returns the quantity transfers (see `move`) to apply
+ * (docs/participants.md#declared-movements). It must be pure, because the library calls it again to compute the rollback. It may throw a
+ * `BusinessRejection`.
+ */
+export type Moves<Schema extends StandardSchemaV1 = StandardSchemaV1> = (
+  payload: StandardSchemaV1.InferOutput<Schema>,
+) => Move | readonly Move[];
+
+/** The properties of a branch, as the service declares them. */
+export interface Declaration {
+  readonly pattern: 'tcc' | 'saga' | 'xa';
+  readonly contract: string;
+  readonly payload: StandardSchemaV1 | undefined;
+  /** How the branch is rolled back: by a `handler`, with no action (`none`), or not at all because it is a pivot (`impossible`). */
+  readonly undo: 'handler' | 'none' | 'impossible';
+  /** The declared movements of the forward op and the commit op. Absent if the branch uses handlers instead. */
+  readonly moves?: { readonly forward: PlannedMoves | undefined; readonly commit: PlannedMoves | undefined };
+}
+
+/** Like `Moves`, but with the payload type erased. */
+export type PlannedMoves = (payload: unknown) => Move | readonly Move[];
+
+/** The role for which a handler is declared. The `action` handler also handles the op `deliver`. */
+export type HandlerRole = 'try' | 'confirm' | 'cancel' | 'action' | 'compensate' | 'prepare';
+
+export type Handler = (payload: unknown, branch: Branch) => unknown;
+
+/** A branch with its handlers. */
+export interface DeclaredBranch extends Declaration {
+  /** The name of the code that declares the branch, for error messages. */
+  readonly by: string;
+  readonly handlers: Readonly<Partial<Record<HandlerRole, Handler>>>;
+  /** Returns the name that error messages use for a role's handler, such as `@Try method`. */
+  readonly nameOf: (role: HandlerRole) => string;
+}
+
+/** A declared saga function. */
+export interface DeclaredSaga extends Pick<DeclaredBranch, 'by' | 'contract' | 'payload'> {
+  readonly pattern: 'code';
+  readonly code: SagaFunction;
+}
+
+export type DeclaredContract = DeclaredBranch | DeclaredSaga;
+
+export function undoIn({ pivot, compensate }: { readonly pivot?: boolean; readonly compensate?: unknown }): Declaration['undo'] {
+  if (pivot === true) return 'impossible';
+  return compensate === 'none' ? 'none' : 'handler';
+}
+
+export function plannedMoves<Schema extends StandardSchemaV1>(
+  forward: Moves<Schema> | undefined,
+  commit: Moves<Schema> | undefined,
+): Pick<Declaration, 'moves'> {
+  if (forward === undefined && commit === undefined) return {};
+  return { moves: { forward, commit } };
+}
+
+/** Throws if `payload` is not a valid schema. JavaScript services can pass any value, which would make every call fail. */
+export function requireSchema(type: string, contract: string, payload: unknown): void {
+  const { '~standard': standard } = Object(payload) as Partial<StandardSchemaV1>;
+  if (payload !== undefined && typeof standard?.validate !== 'function')
+    throw new Error(`${type} declares "${contract}" with a payload that is not a Standard Schema. Zod supports it from version 3.24.`);
+}
+
+/**
+ * The operations that a branch can receive. `deliver` is sent to the receiver of a message, and to a saga step after the
+ * pivot (the saga's point of no return). `commit` and `rollback` belong to XA, and need no handler.
+ */
+export type BranchOp = 'try' | 'confirm' | 'cancel' | 'action' | 'deliver' | 'compensate' | 'prepare' | 'commit' | 'rollback';
+
+/**
+ * The context that a branch handler receives as its second argument: the details of the call, such as `gid` and `op`, and the handler's
+ * local transaction (`tx`). `Tx` is the transaction handle of your database client. In `confirm`, `cancel` and `compensate`, the context
+ * also holds the value that `try` or `action` returned. `Result` is the type of that value after a round trip through JSON (so a `Date`
+ * becomes a string).
+ */
+export interface Branch<Tx = unknown, Result = unknown> extends BranchDetails<Result> {
+  /** The handler's local transaction. Make all writes through it, so that they commit atomically with the deduplication record. */
+  readonly tx: Tx;
+}
+
+/** Describes the call that a handler is processing. These fields are the same for every database client. */
+export interface BranchDetails<Result = unknown> {
+  readonly gid: string;
+  readonly branch: string;
+  readonly contract: string;
+  readonly op: BranchOp;
+  /** The attempt number of this call. Every call for the same operation counts, including polls of a pending operation. */
+  readonly attempt: number;
+  /** The time at which the global transaction started. */
+  readonly begunAt: Date;
+  /** The payload of the call, which is the same value as the handler's first argument. */
+  readonly payload?: unknown;
+  /** The W3C trace context of the call, if it has one. */
+  readonly traceparent: string | undefined;
+  /**
+   * In a commit or rollback operation, the state of the branch's forward operation (such as `try` or `action`). `pending` means that the
+   * asynchronous work that the forward operation started may still be running. In all other operations, the value is `none`.
+   */
+  readonly forward: ForwardState;
+  /**
+   * In `confirm`, `cancel` and `compensate`, the value that the forward operation returned. If that operation was pending, this is the
+   * result that was stored by `barrier.complete`.
+   */
+  readonly forwardResult: Result | undefined;
+  /** Returns the number of milliseconds until the coordinator's call times out, which is never negative. */
+  remainingMs(): number;
+  /**
+   * Responds with "pending" (202), which tells the coordinator that the operation continues asynchronously. In a forward operation (such as
+   * `try` or `action`), the local transaction commits, and the service later finishes the operation with `barrier.complete` or
+   * `barrier.reject`. In any other operation, the local transaction is rolled back, and the handler runs again on the next call.
+   *
+   * `retryAfterMs` tells the coordinator how long to wait before it polls again. This method is not allowed in an XA branch, because the
+   * branch's rows would stay locked in the meantime.
+   */
+  pending(options?: { readonly retryAfterMs?: number }): void;
+}

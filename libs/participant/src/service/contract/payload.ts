@@ -1,0 +1,50 @@
+/** Parses the payload of a branch call, and checks it against the schema of its contract. */
+import { errorOf, invalidPayload } from '@assent/context';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { BusinessRejection } from '../../core/barrier/index.js';
+
+/**
+ * A validated payload. `value` is the schema's output or, for a rejected payload, the JSON as sent, without keys named `__proto__`.
+ * `rejection` is returned instead of thrown, because the schema may have changed since the first call. A duplicate call must still get its
+ * stored response, and an op that follows a forward op, such as `confirm` or `compensate`, must still run with `value`.
+ */
+export type CheckedPayload =
+  | { readonly kind: 'fits'; readonly value: unknown }
+  | { readonly kind: 'refused'; readonly rejection: BusinessRejection; readonly value: unknown };
+
+/** Matches text that may contain the key `__proto__`, literally or with JSON escapes. Other payloads need not be searched for it. */
+const SUSPICIOUS = /__proto__|\\u00/i;
+
+/** Parses a body. If it has keys named `__proto__`, removes them and marks the payload as rejected. Throws SyntaxError for invalid JSON. */
+export function parsePayload(text: string): CheckedPayload {
+  if (!SUSPICIOUS.test(text)) return { kind: 'fits', value: JSON.parse(text) };
+  let found = 0;
+  const value: unknown = JSON.parse(text, (key, inner: unknown) => {
+    if (key !== '__proto__') return inner;
+    found += 1;
+    return undefined;
+  });
+  return found === 0 ? { kind: 'fits', value } : refused('the payload has a key "__proto__"', value);
+}
+
+/** Checks a payload against the schema of its contract. */
+export async function checkPayload(schema: StandardSchemaV1 | undefined, parsed: CheckedPayload): Promise<CheckedPayload> {
+  if (schema === undefined || parsed.kind === 'refused') return parsed;
+  const pending = schema['~standard'].validate(parsed.value);
+  const result = pending instanceof Promise ? await pending : pending;
+  if (result.issues === undefined) return { kind: 'fits', value: result.value };
+  return { kind: 'refused', rejection: invalidPayload(result.issues), value: parsed.value };
+}
+
+/** Validates a payload that the forward op has already accepted. The op must run anyway, so a schema that throws only marks it invalid. */
+export async function checkAcceptedPayload(schema: StandardSchemaV1 | undefined, parsed: CheckedPayload): Promise<CheckedPayload> {
+  try {
+    return await checkPayload(schema, parsed);
+  } catch (error) {
+    return refused(errorOf(error).message, parsed.value);
+  }
+}
+
+function refused(message: string, value: unknown): CheckedPayload {
+  return { kind: 'refused', rejection: new BusinessRejection('payload_invalid', message), value };
+}

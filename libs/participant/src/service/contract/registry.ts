@@ -1,0 +1,238 @@
+/**
+ * The registry of the contracts that this service serves: those that it declares, and two built-in ones, `<name>.check` for messages and
+ * `<name>.reconcile` for reconciliation.
+ */
+
+import { isLegalId, reconcileChecks, reconcileContract } from '@assent/protocol';
+import type { SagaFunction } from '@assent/saga';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { BusinessRejection, CHECK } from '../../core/barrier/index.js';
+import { type Mover, opposite } from '../../features/movements/index.js';
+import type { BranchOp, Declaration, DeclaredBranch, DeclaredContract, Handler, HandlerRole, PlannedMoves } from './declarations.js';
+
+/** Handles a check-back (docs/design.md#check-back). The barrier runs it only if no local transaction has called `Barrier.vouch`. */
+const notSent = () => {
+  throw new BusinessRejection('message_not_sent', 'no local transaction has sent this message');
+};
+
+/** The description of a contract that is needed to register it with the coordinator and to subscribe to it on NATS. */
+interface ServedContract extends NamedContract {
+  readonly ops: readonly string[];
+}
+
+export class ContractRegistry {
+  /** The contracts by name. `by` names the code that declares each one, for error messages. */
+  private readonly contracts = new Map<string, { readonly contract: Contract; readonly by: string }>();
+
+  /** The built-in contract `<participant>.check`, which is used unless the service declares its own. */
+  private readonly check: BranchContract;
+
+  /** The name of the contract `<participant>.reconcile`, whose ops `BranchEndpoint` serves without handlers. */
+  private readonly reconcile: string;
+
+  /**
+   * `formerly` lists the participant's previous names, because older transactions still call contracts with those prefixes. `movements`
+   * applies declared movements. A participant without a database has no `Barrier`, and serves only the contracts that it declares.
+   */
+  constructor(
+    private readonly participant: string,
+    private readonly formerly: readonly string[] = [],
+    private readonly movements?: Mover,
+    readonly database: 'present' | 'absent' = 'present',
+  ) {
+    this.reconcile = reconcileContract(participant);
+    this.check = { name: `${participant}.${CHECK}`, pattern: 'message', payload: undefined, handlers: new Map([[CHECK, notSent]]) };
+  }
+
+  /** Adds contracts. Throws if a handler is missing, or if a name is taken or does not start with the participant's name. */
+  add(...contracts: readonly DeclaredContract[]): void {
+    for (const declared of contracts) {
+      const { by, contract: name, payload } = declared;
+      this.addContract(
+        by,
+        declared.pattern === 'code' ? { name, pattern: 'code', payload, code: declared.code } : contractOf(declared, this.movements),
+      );
+    }
+  }
+
+  private addContract(by: string, declared: Contract): void {
+    const name = declared.name.includes('.') ? declared.name : `${this.participant}.${declared.name}`;
+    const contract = { ...declared, name };
+    if (!isLegalId(name) || !name.startsWith(`${this.participant}.`) || name === `${this.participant}.`) {
+      throw new Error(
+        `${by} declares "${name}", but contracts of the participant "${this.participant}" must begin with "${this.participant}."`,
+      );
+    }
+    const present = this.contracts.get(name);
+    if (present !== undefined) throw new Error(`${by} and ${present.by} both declare "${name}"`);
+    this.contracts.set(name, { contract, by });
+  }
+
+  get(called: string): Contract | undefined {
+    const name = this.presentName(called);
+    return this.contracts.get(name)?.contract ?? (name === this.check.name && this.database === 'present' ? this.check : undefined);
+  }
+
+  /** Maps a contract name that starts with one of the participant's former names to its current name. */
+  private presentName(called: string): string {
+    const former = this.formerly.find((name) => called.startsWith(`${name}.`));
+    return former === undefined ? called : `${this.participant}${called.slice(former.length)}`;
+  }
+
+  /** True for a reconciliation call, which compares this participant's records with the coordinator's and belongs to no branch. */
+  isReconciliation({ contract: called, op }: { readonly contract: string; readonly op: string }): boolean {
+    const contract = this.presentName(called);
+    return (
+      contract === this.reconcile && this.database === 'present' && (Object.hasOwn(reconcileChecks, op) || !this.contracts.has(contract))
+    );
+  }
+
+  /** The contracts that the service declares. */
+  get all(): readonly Contract[] {
+    return [...this.contracts.values()].map(({ contract }) => contract);
+  }
+
+  /** The names of the declared contracts as one string, for log and error messages. */
+  get names(): string {
+    return this.contracts.size === 0 ? 'none' : [...this.contracts.keys()].sort().join(', ');
+  }
+
+  /** Every contract name that can be called, under the participant's current and former names. */
+  get callable(): readonly string[] {
+    const names = this.served.map(({ name }) => name);
+    return [...names, ...this.formerly.flatMap((former) => names.map((name) => `${former}${name.slice(this.participant.length)}`))];
+  }
+
+  /** All contracts, including the two built-in ones. */
+  get served(): readonly ServedContract[] {
+    const contracts = this.contracts.has(this.check.name) || this.database === 'absent' ? this.all : [...this.all, this.check];
+    const called = contracts.map((one) => ({ name: one.name, payload: one.payload, ops: opsOf(one) }));
+    if (this.database === 'absent') return called;
+    const declared = called.find(({ name }) => name === this.reconcile);
+    const reconciliation = {
+      name: this.reconcile,
+      payload: declared?.payload,
+      ops: [...(declared?.ops ?? []), ...Object.keys(reconcileChecks)],
+    };
+    return [...called.filter((one) => one !== declared), reconciliation].map((one) => ({ ...one, ops: [...one.ops].sort() }));
+  }
+}
+
+interface NamedContract {
+  readonly name: string;
+  /** The payload schema, or `undefined` if any payload is accepted. */
+  readonly payload: StandardSchemaV1 | undefined;
+}
+
+export interface BranchContract extends NamedContract {
+  /** `message` is the pattern of the built-in contract `<participant>.check`. */
+  readonly pattern: Declaration['pattern'] | 'message';
+  /** The handlers, keyed by op. */
+  readonly handlers: ReadonlyMap<string, Handler>;
+  /** The declared movements, keyed by op. Knowing them in advance lets many calls share one local transaction. */
+  readonly moves?: ReadonlyMap<string, PlannedMoves>;
+  /** True for a saga step that cannot be compensated. */
+  readonly isPivot?: boolean;
+}
+
+/** A contract that is served by a saga function. */
+export interface SagaContract extends NamedContract {
+  readonly pattern: 'code';
+  readonly code: SagaFunction;
+}
+
+export type Contract = BranchContract | SagaContract;
+
+/** The op that asks a saga function for its next steps. */
+export const NEXT = 'next';
+
+function opsOf(contract: Contract): readonly string[] {
+  return contract.pattern === 'code' ? [NEXT] : [...contract.handlers.keys()];
+}
+
+export const permittedRoles: Readonly<Record<Declaration['pattern'], readonly HandlerRole[]>> = {
+  tcc: ['try', 'confirm', 'cancel'],
+  saga: ['action', 'compensate'],
+  xa: ['prepare'],
+};
+
+const requiredRoles: Readonly<Record<Declaration['pattern'], readonly HandlerRole[]>> = {
+  tcc: ['try', 'confirm', 'cancel'],
+  saga: ['action'],
+  xa: ['prepare'],
+};
+
+/** Maps each op of a declared branch to its handler. Throws if a handler is missing. */
+function contractOf(declaration: DeclaredBranch, movements: Mover | undefined): BranchContract {
+  const moves = declaredMoves(declaration);
+  const bind = (role: HandlerRole): Handler => {
+    const planned = moves?.get(role);
+    return planned === undefined ? required(declaration, role) : moving(planned, movements);
+  };
+  const handlers = new Map<BranchOp, Handler>();
+  for (const role of requiredRoles[declaration.pattern]) handlers.set(role, bind(role));
+  if (declaration.pattern === 'saga') {
+    // The coordinator calls `deliver` instead of `action` for steps after a pivot, and for messages.
+    handlers.set('deliver', bind('action'));
+    handlers.set('compensate', undoOf(declaration, bind));
+  }
+  // The database itself commits and rolls back what `prepare` has written.
+  if (declaration.pattern === 'xa') for (const op of ['commit', 'rollback'] as const) handlers.set(op, () => undefined);
+  const { contract: name, pattern, payload } = declaration;
+  return { name, pattern, payload, handlers, isPivot: declaration.undo === 'impossible', ...(moves !== undefined && { moves }) };
+}
+
+/** Returns the declared movements by op, where a rollback reverses the forward op. Returns `undefined` if the contract uses handlers. */
+function declaredMoves({
+  by,
+  contract,
+  pattern,
+  undo,
+  moves,
+  handlers,
+  nameOf,
+}: DeclaredBranch): ReadonlyMap<string, PlannedMoves> | undefined {
+  if (moves === undefined) return undefined;
+  const role = permittedRoles[pattern].find((one) => handlers[one] !== undefined);
+  if (role !== undefined) throw new Error(`${by} declares what "${contract}" moves, and has a ${nameOf(role)}. Remove one of the two.`);
+  const { forward, commit = () => [] } = moves;
+  if (forward === undefined) throw new Error(`${by} declares what the confirm of "${contract}" moves, but not what its try moves`);
+  const back: PlannedMoves = (payload) => [forward(payload)].flat().map(opposite);
+  if (pattern === 'tcc') return new Map(Object.entries({ try: forward, confirm: commit, cancel: back }));
+  return new Map(Object.entries({ action: forward, deliver: forward, ...(undo === 'handler' && { compensate: back }) }));
+}
+
+function moving(planned: PlannedMoves, movements: Mover | undefined): Handler {
+  return (payload, branch) => {
+    // Only a handler from an earlier version of this contract can have responded "pending", and what it moved is unknown.
+    if (branch.forward === 'pending') throw new Error('an earlier version of this contract has left the branch pending');
+    return movements?.makeOrFail(branch, planned(payload));
+  };
+}
+
+function required({ by, contract, handlers, nameOf }: DeclaredBranch, role: HandlerRole): Handler {
+  const handler = handlers[role];
+  if (typeof handler === 'function') return handler;
+  const hint = role === 'compensate' ? `, or set { compensate: 'none' } or { pivot: true }` : '';
+  throw new Error(`${by} declares "${contract}" but has no ${nameOf(role)}. Add one${hint}.`);
+}
+
+/** Returns the compensation handler. For a pivot, it is reached only if the step took effect; otherwise the barrier responds by itself. */
+function undoOf(declaration: DeclaredBranch, bind: (role: HandlerRole) => Handler): Handler {
+  const { by, handlers, nameOf } = declaration;
+  if (declaration.undo !== 'handler' && handlers.compensate !== undefined) {
+    throw new Error(
+      `${by} declares "${declaration.contract}" as a step without compensation, but has a ${nameOf('compensate')}. Remove one of the two.`,
+    );
+  }
+  switch (declaration.undo) {
+    case 'handler':
+      return bind('compensate');
+    case 'none':
+      return () => undefined;
+    case 'impossible':
+      return () => {
+        throw new BusinessRejection('pivot_not_undone', 'the step is a pivot and took effect, so it cannot be undone');
+      };
+  }
+}

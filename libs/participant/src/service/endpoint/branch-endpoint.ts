@@ -1,0 +1,382 @@
+/**
+ * Handles the coordinator's branch calls, over both HTTP and NATS: it verifies the signature, validates the payload, and runs the handler
+ * through the barrier. It does not depend on Nest or Fastify.
+ */
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { errorOf, isErrorOf, RepeatableWorkError, runInContext } from '@assent/context';
+import type { LocalCall } from '@assent/embedded';
+import { header, MAX_TIMER_MS, parseMessageId, repeatedOp } from '@assent/protocol';
+import { isInlineOp, type SagaAnswer } from '@assent/saga';
+import {
+  type Barrier,
+  type BarrierAnswer,
+  type BarrierCall,
+  type BranchWork,
+  BusinessRejection,
+  dryRunOp,
+  type ForwardEnd,
+  followsForward,
+  PREPARE,
+  ResultError,
+  resultText,
+  sealedOp,
+} from '../../core/barrier/index.js';
+import {
+  bothNames,
+  LockWaitError,
+  OutsideTransactionError,
+  StatementForbiddenError,
+  TooManyWaitingError,
+  type Transactions,
+} from '../../core/local/index.js';
+import { ProblemError, problems } from '../../core/problems.js';
+import type { Groups, Mover, MovingCall } from '../../features/movements/index.js';
+import type { Reconciliation } from '../../features/reconciliation/index.js';
+import type { Branch, BranchOp, Handler, PlannedMoves } from '../contract/declarations.js';
+import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
+import { type BranchContract, type ContractRegistry, NEXT, type SagaContract } from '../contract/registry.js';
+import { answerSagaCall } from './saga-calls.js';
+import type { SignatureVerifier, VerifiedCall } from './signature.js';
+
+/** The timeout for a call without an `assent-timeout-ms` header, in milliseconds. It is the longest timeout of the built-in policies. */
+const DEFAULT_TIMEOUT_MS = 30_000;
+const DIGITS = /^[0-9]{1,15}$/;
+
+/** The minimum interval between log lines about invalid signatures, in milliseconds. A wrong key or clock makes every call fail. */
+const UNSIGNED_LOG_MS = 60_000;
+
+/** The maximum number of unknown contracts that are logged. */
+const MAX_UNKNOWN_LOGGED = 100;
+
+/** The largest payload limit that a coordinator can be configured with, in bytes. */
+const LARGEST_PAYLOAD_BYTES = 1_048_576;
+/** A saga's history is limited to 1 MiB, and a call also carries the saga's recorded input, journal and open entries. */
+const LARGEST_HISTORY_BYTES = 2.5 * 1_048_576;
+
+/** Returns the hard body size limit. It is at least the coordinator's maximum, because `maxBodyBytes` may have been higher earlier. */
+export function longestBodyBytes(maxBodyBytes: number, op: string): number {
+  return Math.max(maxBodyBytes, op === NEXT || isInlineOp(op) ? LARGEST_HISTORY_BYTES : LARGEST_PAYLOAD_BYTES);
+}
+
+/** The errors that are thrown when a handler does something that is not allowed in a local transaction. */
+const forbidden = [StatementForbiddenError, OutsideTransactionError, RepeatableWorkError];
+
+function isForbidden(error: unknown): boolean {
+  return forbidden.some((kind) => isErrorOf<Error>(kind, error));
+}
+
+/** One request, independent of its transport. */
+interface BranchRequest {
+  readonly contract: string;
+  readonly op: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Buffer;
+  /** Set if the call comes from a coordinator in this process, and therefore has no signature. */
+  readonly local?: LocalCall;
+}
+
+/** Logs an unexpected error, whose details are omitted from the response. `call` is the HTTP method and URL, or the NATS subject. */
+export type OnUnexpected = (error: unknown, call: string, fields: CallFields) => void;
+
+/** The response to a call. Saga functions bypass deduplication, and return a `SagaAnswer`. */
+export type EndpointAnswer = BarrierAnswer | SagaAnswer;
+
+interface EndpointParts {
+  readonly verifier: SignatureVerifier;
+  readonly registry: ContractRegistry;
+  readonly reconciliation: Reconciliation;
+  readonly barrier: Barrier;
+  readonly movements: Mover;
+  /** Batches calls with declared movements into shared local transactions. */
+  readonly groups: Groups;
+  /** Used to run saga functions with writes blocked. */
+  readonly transactions: Transactions;
+  /** `null` if the service has no XA branches. */
+  readonly xa: Pick<Barrier, 'answer'> | null;
+  /** The barrier for `dry-run-<op>` calls, which rolls back every local transaction. */
+  readonly dryRuns: Barrier;
+  readonly maxConcurrentCalls: number;
+  /** The payload size limit. It does not apply to ops that follow a forward op, because their payload has already been accepted. */
+  readonly maxBodyBytes: number;
+  /** Logs expected problems, for which the endpoint has a specific response. The transports log unexpected errors. */
+  readonly warn: (message: string, fields: CallFields) => void;
+  readonly monotonicMs: () => number;
+}
+
+/** The details from a call's headers that are passed to handlers and included in log lines. */
+interface CallDetails {
+  /** The time at which the call times out, on the monotonic clock. */
+  readonly endsAtMs: number;
+  readonly traceparent: string | undefined;
+  readonly fields: CallFields;
+}
+
+export class BranchEndpoint {
+  private inProgress = 0;
+  private unsignedLoggedAtMs = Number.NEGATIVE_INFINITY;
+  /** The unknown contracts that have been called. Each is logged only once, because the coordinator keeps retrying its calls. */
+  private readonly unknownLogged = new Set<string>();
+  /** The pivots that a saga has used without marking them as pivots. Each is logged only once. */
+  private readonly pivotsLogged = new Set<string>();
+
+  constructor(private readonly parts: EndpointParts) {}
+
+  /** Handles one call. Throws `ProblemError`, or an error from the handler or the database, in which case the outcome is unknown. */
+  async answer(request: BranchRequest): Promise<EndpointAnswer> {
+    if (this.inProgress >= this.parts.maxConcurrentCalls) throw new ProblemError('overloaded');
+    this.inProgress += 1;
+    try {
+      return await this.answerVerified(request);
+    } catch (error) {
+      throw isErrorOf(TooManyWaitingError, error) ? new ProblemError('overloaded') : errorOf(error);
+    } finally {
+      this.inProgress -= 1;
+    }
+  }
+
+  private async answerVerified(request: BranchRequest): Promise<EndpointAnswer> {
+    const arrivedAtMs = this.parts.monotonicMs();
+    const verified = request.local ?? this.verify(request, arrivedAtMs);
+    if (verified.contract !== request.contract || verified.op !== request.op) throw new ProblemError('path_mismatch');
+    const endsAtMs = arrivedAtMs + timeoutOf(request.headers);
+    if (this.parts.registry.isReconciliation(verified)) return this.reconcile(verified, endsAtMs);
+    // The op may have a prefix: `repeat-` restores a lost effect, `dry-run-` rolls the effect back, `seal-` runs no handler.
+    const repeated = repeatedOp(verified.op);
+    const dryRun = dryRunOp(verified.op);
+    const call = { ...verified, op: dryRun ?? repeated ?? verified.op };
+    const contract = this.parts.registry.get(call.contract);
+    // Without a barrier, a participant cannot prove that nothing ran.
+    const hasBarrier = this.parts.registry.database === 'present';
+    if (verified.op === 'compensate' && hasBarrier && (contract === undefined || contract.pattern === 'code'))
+      return this.compensateUnknown(verified, request, endsAtMs);
+    if (contract === undefined) throw this.contractUnknown(call.contract, request.headers);
+    const details = { endsAtMs, traceparent: single(request.headers[header.traceparent]), fields: callFields(request.headers) };
+    if (contract.pattern === 'code') return this.sagaCall(contract, verified, details);
+    const handler = contract.handlers.get(sealedOp(call.op) ?? call.op);
+    if (handler === undefined) throw new ProblemError('op_unknown');
+    if (!followsForward(call.op) && request.body.length > this.parts.maxBodyBytes) throw new ProblemError('body_too_large');
+    if (contract.isPivot === true && request.headers[header.undoneBy] !== undefined) this.warnOfPivot(contract.name, details.fields);
+    const payload = await payloadOf(contract, call);
+    const work = this.workOf(handler, call, payload, details);
+    const { gid, branch, op, begunAtMs } = call;
+    const endedBeforeMs = this.endedBefore(request);
+    const remainingMs = () => this.remainingMs(endsAtMs);
+    const barrierCall = { gid, branch, op, begunAtMs, endedBeforeMs, remainingMs, isRepair: repeated !== null };
+    if (dryRun !== null) return this.parts.dryRuns.answer(barrierCall, work);
+    const planned = payload.kind === 'fits' ? contract.moves?.get(op) : undefined;
+    if (planned === undefined) return this.barrierOf(contract).answer(barrierCall, work);
+    const cause = { ...call, traceparent: details.traceparent, payload: payload.value };
+    return this.parts.barrier.answer(barrierCall, work, () => this.together(barrierCall, cause, planned));
+  }
+
+  /** Handles a call with declared movements in a shared local transaction. Returns `null` if the call has to run in its own. */
+  private async together(
+    call: BarrierCall,
+    cause: VerifiedCall & { readonly traceparent: string | undefined; readonly payload: unknown },
+    planned: PlannedMoves,
+  ): Promise<BarrierAnswer | null> {
+    const { movements, groups } = this.parts;
+    let moves: MovingCall;
+    try {
+      moves = movements.callOf({ ...cause, begunAt: new Date(cause.begunAtMs) }, planned(cause.payload));
+    } catch {
+      // The call then runs on its own, and its handler reports the error.
+      return null;
+    }
+    return groups.answer(call, moves, cause.attempt);
+  }
+
+  private sagaCall(saga: SagaContract, call: VerifiedCall, { endsAtMs, traceparent, fields }: CallDetails): Promise<SagaAnswer> {
+    return answerSagaCall(saga, call, {
+      remainingMs: this.remainingMs(endsAtMs),
+      traceparent,
+      warn: (message) => this.parts.warn(message, fields),
+      withoutWrites: (work) => this.parts.transactions.withoutWrites(work),
+      isForbidden,
+    });
+  }
+
+  /** Compensates a step that this service does not serve: an empty rollback, unless the barrier shows that another version ran it. */
+  private compensateUnknown({ gid, branch, op, contract, begunAtMs }: VerifiedCall, request: BranchRequest, endsAtMs: number) {
+    const endedBeforeMs = this.endedBefore(request);
+    const call = { gid, branch, op, begunAtMs, endedBeforeMs, remainingMs: () => this.remainingMs(endsAtMs) };
+    return this.parts.barrier.answer(call, () => Promise.reject(this.contractUnknown(contract, request.headers)));
+  }
+
+  private endedBefore({ headers, local }: BranchRequest): number | null {
+    return local === undefined ? this.parts.verifier.endedBefore(headers) : local.endedBeforeMs;
+  }
+
+  /** Warns on the first call to a pivot that a saga has not marked as one. Otherwise the mistake shows only when such a saga aborts. */
+  private warnOfPivot(contract: string, fields: CallFields): void {
+    if (this.pivotsLogged.has(contract)) return;
+    this.pivotsLogged.add(contract);
+    const problem = `${contract} cannot be undone, but a saga names it without "pivot: true"`;
+    this.parts.warn(`${problem}, and will be parked if it aborts after this step. Add the option to the step in that saga.`, fields);
+  }
+
+  /** Builds the error for an unknown contract. It may list the existing contracts, because the caller has proved that it has the key. */
+  private contractUnknown(contract: string, headers: IncomingHttpHeaders): ProblemError {
+    const detail = `There is no contract "${contract}" here. The contracts of this service: ${this.parts.registry.names}.`;
+    if (!this.unknownLogged.has(contract) && this.unknownLogged.size < MAX_UNKNOWN_LOGGED) {
+      this.unknownLogged.add(contract);
+      this.parts.warn(`Call rejected: contract_unknown: ${detail}`, callFields(headers));
+    }
+    return new ProblemError('contract_unknown', detail);
+  }
+
+  private barrierOf({ pattern }: BranchContract): Pick<Barrier, 'answer'> {
+    return (pattern === 'xa' ? this.parts.xa : null) ?? this.parts.barrier;
+  }
+
+  private async reconcile({ op, text }: VerifiedCall, endsAtMs: number): Promise<BarrierAnswer> {
+    try {
+      const answer = await this.parts.reconciliation.answer(op, parseBody(text).value, () => this.remainingMs(endsAtMs));
+      return { kind: 'succeeded', result: resultText(answer) };
+    } catch (error) {
+      if (isErrorOf(LockWaitError, error)) return { kind: 'busy' };
+      throw error;
+    }
+  }
+
+  private verify({ headers, body }: BranchRequest, nowMs: number): VerifiedCall {
+    try {
+      return this.parts.verifier.verify(headers, body);
+    } catch (error) {
+      const isUnsigned = error instanceof ProblemError && problems[error.code].status === 401;
+      if (isUnsigned && nowMs - this.unsignedLoggedAtMs >= UNSIGNED_LOG_MS) {
+        this.unsignedLoggedAtMs = nowMs;
+        this.parts.warn(`Call rejected: ${error.code}: ${error.message}`, callFields(headers));
+      }
+      throw error;
+    }
+  }
+
+  private workOf(handler: Handler, call: VerifiedCall, payload: CheckedPayload, details: CallDetails): BranchWork<unknown> {
+    return async (tx, forward) => {
+      if (payload.kind === 'refused') this.refuseUnlessAccepted(call, payload.rejection, details.fields);
+      const { context, pendingAfter } = this.contextOf(call, payload.value, tx, forward, details);
+      // The client library and the outbox use this context to continue the trace.
+      const carried = { gid: call.gid, traceparent: details.traceparent, role: 'branch' as const };
+      const result = await runInContext(carried, async () => handler(payload.value, context)).catch((error: unknown) => {
+        throw this.refusalOf(this.parts.transactions.unwrap(error), call, details.fields);
+      });
+      const pending = pendingAfter();
+      return pending === null ? { kind: 'done', result: this.textOf(result, call, details.fields) } : { kind: 'pending', ...pending };
+    };
+  }
+
+  /** Throws the rejection, unless the forward op has accepted the payload. The branch must finish even if the schema has changed. */
+  private refuseUnlessAccepted(call: VerifiedCall, rejection: BusinessRejection, fields: CallFields): void {
+    if (!followsForward(call.op)) throw rejection;
+    this.parts.warn(
+      `Payload of ${call.contract} ${call.op} no longer matches the schema, passed on unchanged: ${rejection.message}`,
+      fields,
+    );
+  }
+
+  /** Serializes a handler's result. An invalid result becomes a rejection instead of a failure, because retrying would not help. */
+  private textOf(result: unknown, { contract, op }: VerifiedCall, fields: CallFields): string | null {
+    try {
+      return resultText(result, (message) => this.parts.warn(`${contract} ${op}: ${message}`, fields));
+    } catch (error) {
+      if (!(error instanceof ResultError)) throw error;
+      this.parts.warn(`${contract} ${op} rejected: ${error.message}`, fields);
+      throw new BusinessRejection('result_invalid', error.message);
+    }
+  }
+
+  /** Converts an error about a forbidden action in a local transaction into a rejection, because retrying would not help. */
+  private refusalOf(error: unknown, { contract, op }: VerifiedCall, fields: CallFields): unknown {
+    if (!isForbidden(error)) return error;
+    const { message } = errorOf(error);
+    this.parts.warn(`${contract} ${op} rejected: ${message}`, fields);
+    return new BusinessRejection('handler_invalid', message);
+  }
+
+  /** Builds the handler's second argument. `pendingAfter` gives the options passed to `pending`, or `null` if it was not called. */
+  private contextOf(
+    call: VerifiedCall,
+    payload: unknown,
+    tx: unknown,
+    forward: ForwardEnd,
+    details: CallDetails,
+  ): { context: Branch; pendingAfter: () => { retryAfterMs?: number } | null } {
+    let pending: { retryAfterMs?: number } | null = null;
+    const context: Branch = {
+      gid: call.gid,
+      branch: call.branch,
+      contract: call.contract,
+      op: call.op as BranchOp,
+      attempt: call.attempt,
+      ...bothNames(tx),
+      begunAt: new Date(call.begunAtMs),
+      payload,
+      traceparent: details.traceparent,
+      forward: forward.state,
+      forwardResult: forward.result === null ? undefined : (JSON.parse(forward.result) as unknown),
+      remainingMs: () => this.remainingMs(details.endsAtMs),
+      pending: (options = {}) => {
+        if (call.op === PREPARE) throw new BusinessRejection('handler_invalid', 'An XA branch holds row locks and cannot answer "pending"');
+        pending = options;
+      },
+    };
+    return { context, pendingAfter: () => pending };
+  }
+
+  private remainingMs(endsAtMs: number): number {
+    return Math.max(0, endsAtMs - this.parts.monotonicMs());
+  }
+}
+
+/** Returns the call's timeout, in milliseconds. */
+function timeoutOf(headers: IncomingHttpHeaders): number {
+  const timeout = single(headers[header.timeoutMs]) ?? String(DEFAULT_TIMEOUT_MS);
+  if (!DIGITS.test(timeout)) throw new ProblemError('header_invalid', `${header.timeoutMs} must be a number of milliseconds`);
+  return Math.min(Number(timeout), MAX_TIMER_MS);
+}
+
+function single(value: string | string[] | undefined): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}
+
+/** Parses and validates the call's payload. A `seal-<op>` call runs no handler, so it needs no payload. */
+async function payloadOf({ payload: schema }: BranchContract, { op, text }: VerifiedCall): Promise<CheckedPayload> {
+  const parsed = parseBody(text);
+  if (sealedOp(op) !== null) return parsed;
+  return followsForward(op) ? checkAcceptedPayload(schema, parsed) : checkPayload(schema, parsed);
+}
+
+function parseBody(text: string): CheckedPayload {
+  try {
+    return parsePayload(text);
+  } catch {
+    throw new ProblemError('body_not_json');
+  }
+}
+
+/** The structured log fields for a branch call, which let you find a transaction's log lines by gid or by trace. */
+export interface CallFields {
+  readonly gid?: string;
+  readonly branch?: string;
+  readonly op?: string;
+  readonly attempt?: number;
+  readonly traceId?: string;
+}
+
+type Headers = Readonly<Record<string, string | string[] | undefined>>;
+
+/** `version-traceid-spanid-flags` (W3C trace context). */
+const TRACEPARENT = /^[0-9a-f]{2}-([0-9a-f]{32})-/;
+
+/** Reads the fields from the headers of a call, whose signature may not be verified yet; omits missing and invalid ones. */
+export function callFields(headers: Headers): CallFields {
+  const id = headers[header.id];
+  const call = typeof id === 'string' ? parseMessageId(id) : null;
+  if (call === null) return {};
+  const { gid, branch, op, attempt } = call;
+  const trace = headers[header.traceparent];
+  const traceId = typeof trace === 'string' ? TRACEPARENT.exec(trace)?.[1] : undefined;
+  return { gid, branch, op, attempt, ...(traceId === undefined ? {} : { traceId }) };
+}

@@ -1,0 +1,63 @@
+import type { LocalCall } from '@assent/embedded';
+import { formatMessageId, header } from '@assent/protocol';
+import { OVERLOADED_RETRY_MS, PROBLEM_TYPE, ProblemError, problemBody, problems, refusalBody } from '../../core/problems.js';
+import { type BranchEndpoint, callFields, type EndpointAnswer, type OnUnexpected } from './branch-endpoint.js';
+
+export interface HttpAnswer {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  /** An empty string if the response has no body. */
+  readonly body: string;
+}
+
+const json = { 'content-type': 'application/json' };
+const problem = { 'content-type': PROBLEM_TYPE };
+
+/** Converts the result from `Barrier` or a saga function into an HTTP response. */
+export function httpAnswer(answer: EndpointAnswer): HttpAnswer {
+  switch (answer.kind) {
+    case 'succeeded':
+      return answer.result === null ? { status: 204, headers: {}, body: '' } : { status: 200, headers: json, body: answer.result };
+    case 'rejected':
+      return { status: 409, headers: problem, body: refusalBody(answer) };
+    case 'pending':
+      return { status: 202, headers: { ...json, ...retryAfter(answer.retryAfterMs) }, body: '{}' };
+    case 'next':
+      return { status: 202, headers: json, body: `{${answer.members}}` };
+    case 'busy':
+      return { status: 425, headers: problem, body: problemBody('still_running', problems.still_running.title) };
+    case 'sealed':
+      return { status: 200, headers: json, body: JSON.stringify(answer.report) };
+  }
+}
+
+/** Converts an error into an HTTP response. Details of unexpected errors are omitted, because they may contain SQL or data. */
+export function errorAnswer(error: unknown): HttpAnswer {
+  const { code, message } = error instanceof ProblemError ? error : new ProblemError('internal');
+  const headers = { ...problem, ...(code === 'overloaded' && retryAfter(OVERLOADED_RETRY_MS)) };
+  return { status: problems[code].status, headers, body: problemBody(code, message) };
+}
+
+/** `Retry-After` in whole seconds, rounded up. */
+function retryAfter(ms: number | undefined): Readonly<Record<string, string>> {
+  return ms === undefined ? {} : { 'retry-after': String(Math.max(1, Math.ceil(ms / 1000))) };
+}
+
+/** Returns a function that handles an embedded coordinator's calls, with the same responses as over HTTP. That function never rejects. */
+export function localResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexpected): (call: LocalCall) => Promise<HttpAnswer> {
+  return async (local) => {
+    const { contract, op } = local;
+    const headers = {
+      [header.id]: formatMessageId(local),
+      [header.timeoutMs]: String(Math.floor(local.timeoutMs)),
+      [header.traceparent]: local.traceparent,
+      [header.undoneBy]: local.undoneBy,
+    };
+    try {
+      return httpAnswer(await endpoint.answer({ contract, op, headers, body: Buffer.from(local.text), local }));
+    } catch (error) {
+      if (!(error instanceof ProblemError)) onUnexpected(error, `${contract} ${op}`, callFields(headers));
+      return errorAnswer(error);
+    }
+  };
+}

@@ -1,0 +1,61 @@
+/**
+ * Handles the calls to a saga function (docs/code-sagas.md): `next`, and `run` and `undo` for its inline steps. These calls bypass the
+ * barrier, because the function itself has no side effects and inline steps rely on idempotency keys.
+ */
+import { errorOf, isErrorOf } from '@assent/context';
+import {
+  findInlineStep,
+  forbiddenIn,
+  isInlineOp,
+  readHistory,
+  replay,
+  type SagaAnswer,
+  type SagaCall,
+  SagaChangedError,
+  type SagaHistory,
+} from '@assent/saga';
+import { ProblemError } from '../../core/problems.js';
+import { parsePayload } from '../contract/payload.js';
+import { NEXT, type SagaContract } from '../contract/registry.js';
+import type { VerifiedCall } from './signature.js';
+
+export interface SagaSurroundings extends Pick<SagaCall, 'remainingMs' | 'traceparent'> {
+  readonly warn: (message: string) => void;
+  /** Runs `work` so that it can read the service's database, but not write to it. */
+  readonly withoutWrites: <T>(work: () => Promise<T>) => Promise<T>;
+  /** True for the error that is thrown when code inside `withoutWrites` tries to write. */
+  readonly isForbidden: (error: unknown) => boolean;
+}
+
+/** Handles one call to a saga function. Throws `ProblemError`, and rethrows the function's unexpected errors. */
+export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, surroundings: SagaSurroundings): Promise<SagaAnswer> {
+  const { gid, branch, op, begunAtMs } = call;
+  // Never treat an ordinary step's payload as a saga history, because any initiator could forge one.
+  if (op === 'action' || op === 'deliver')
+    return { kind: 'rejected', code: 'handler_invalid', message: `${call.contract} is a saga and not a step. Run it with saga.child.` };
+  if (op !== NEXT && !isInlineOp(op)) throw new ProblemError('op_unknown');
+  const { remainingMs, traceparent, withoutWrites, isForbidden } = surroundings;
+  const warn = (message: string) => surroundings.warn(`${call.contract} ${op}: ${message}`);
+  const history = historyIn(call.text);
+  const details = { gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload };
+  try {
+    if (op === NEXT) return await withoutWrites(() => replay(saga.code, history, details));
+    const perform = await withoutWrites(() => findInlineStep(saga.code, history, details, branch));
+    return await perform(op);
+  } catch (error) {
+    const isChanged = isErrorOf(SagaChangedError, error);
+    // An inline step is never rejected here, because a rejection would claim that it had no effect.
+    if (!isChanged && !(op === NEXT && isForbidden(error))) throw error;
+    warn(errorOf(error).message);
+    if (isChanged) throw new ProblemError('saga_changed', error.message);
+    return forbiddenIn(errorOf(error));
+  }
+}
+
+function historyIn(text: string): SagaHistory {
+  try {
+    return readHistory(text, (json) => parsePayload(json).value);
+  } catch {
+    throw new ProblemError('body_not_json');
+  }
+}

@@ -1,9 +1,0 @@
-/**
- * `assent/participant/standalone` lets any Node.js service take part in global transactions (`docs/standalone.md`). It loads neither Nest
- * nor TypeORM. `createParticipant` takes the service's own database client, and returns a participant that serves the coordinator's calls
- * through `fetch` or `listener`.
- */
-export * from '../bindings/public.js';
-export type { BranchHandler, StepDefinition, TccDefinition } from './definitions.js';
-export type { ParticipantLogger } from './logger.js';
-export { createParticipant, type Participant, type StandaloneOptions } from './participant.js';

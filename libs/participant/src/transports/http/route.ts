@@ -1,0 +1,81 @@
+/**
+ * Receives the coordinator's branch calls over HTTP, passes each one to `BranchEndpoint`, and converts the result to an HTTP response
+ * (docs/design.md#answers). The body is read from the raw request, so that the signed bytes are preserved with any web framework.
+ */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Readable } from 'node:stream';
+import { ProblemError } from '../../core/problems.js';
+import { type BranchEndpoint, callFields, longestBodyBytes, type OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
+import { errorAnswer, type HttpAnswer, httpAnswer } from '../../service/endpoint/responses.js';
+
+/** Node's own request, or the body of a web `Request` as a stream. */
+export type RawRequest = Readable & Pick<IncomingMessage, 'headers' | 'method' | 'url'> & { readonly bodyUsed?: boolean };
+
+export function send(response: ServerResponse, { status, headers, body }: HttpAnswer): void {
+  response.writeHead(status, headers).end(body);
+}
+
+/** The path of a call: `/assent/:contract/:op`. */
+export interface CallPath {
+  readonly contract: string;
+  readonly op: string;
+}
+
+/** Handles one branch call. The returned promise never rejects. */
+export type Respond = (request: RawRequest, path: CallPath) => Promise<HttpAnswer>;
+
+interface ResponderOptions {
+  /** The size limit that the endpoint applies to forward ops. Later ops may exceed it, because their payload was already accepted. */
+  readonly maxBodyBytes: number;
+  readonly onUnexpected: OnUnexpected;
+  readonly bodyTimeoutMs?: number;
+}
+
+/** The timeout for receiving a body, in milliseconds. It applies regardless of the server's own timeout. */
+const BODY_TIMEOUT_MS = 10_000;
+
+const BODY_CONSUMED = 'The body of the request has already been read. Mount the participant before any body parser.';
+
+export function responderOf(endpoint: BranchEndpoint, options: ResponderOptions): Respond {
+  const { maxBodyBytes, onUnexpected, bodyTimeoutMs = BODY_TIMEOUT_MS } = options;
+  return async (request, path) => {
+    try {
+      const body = await readBody(request, longestBodyBytes(maxBodyBytes, path.op), bodyTimeoutMs);
+      return httpAnswer(await endpoint.answer({ ...path, headers: request.headers, body }));
+    } catch (error) {
+      if (!(error instanceof ProblemError)) onUnexpected(error, `${request.method} ${request.url}`, callFields(request.headers));
+      return errorAnswer(error);
+    }
+  };
+}
+
+/** Reads a body, discarding any excess over the size limit. Closes the connection after `timeoutMs`, as unverified bodies use memory. */
+export function readBody(request: RawRequest, longestBytes: number, timeoutMs = BODY_TIMEOUT_MS): Promise<Buffer> {
+  if (request.readableDidRead || request.readableEnded || request.bodyUsed === true) return Promise.reject(new Error(BODY_CONSUMED));
+  if (request.destroyed) return Promise.reject(closedEarly());
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => request.destroy(), timeoutMs);
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    request.on('data', (chunk: Buffer) => {
+      bytes += chunk.length;
+      if (bytes <= longestBytes) chunks.push(chunk);
+      else reject(new ProblemError('body_too_large'));
+    });
+    request.once('end', () => {
+      clearTimeout(timer);
+      resolve(Buffer.concat(chunks));
+    });
+    // A `close` event follows. Without a listener, the error would crash the process.
+    request.once('error', () => undefined);
+    request.once('close', () => {
+      clearTimeout(timer);
+      if (!request.readableEnded) reject(closedEarly());
+    });
+  });
+}
+
+function closedEarly(): ProblemError {
+  return new ProblemError('request_invalid', 'the connection closed before the end of the body');
+}

@@ -1,0 +1,282 @@
+/** The context that a saga function receives as its second argument, and the errors that it throws (docs/code-sagas.md). */
+import type { AnyContracts, ContractMap, ContractName, PayloadOf, ResultOf, SignalsOf } from '@assent/context';
+
+/**
+ * Limits for a single step. A step that exceeds a limit throws `StepFailedError` and is compensated. You cannot set limits on a pivot (the
+ * saga's point of no return) or on the steps after it.
+ */
+export interface StepLimits {
+  /** How long the step may take in milliseconds, including all retries and any time in which the participant responds with "pending". */
+  readonly timeoutMs?: number;
+  /** The maximum number of attempts for the step. */
+  readonly attempts?: number;
+}
+
+export interface CodeStepOptions extends StepLimits {
+  /** The id of the step. Defaults to the name of the contract, with a number added if it is used again, as in `payment.charge-2`. */
+  readonly id?: string;
+  /** Declares that the step needs no compensation, so none is called for it if the saga aborts. */
+  readonly compensate?: 'none';
+  /** Marks the step as the pivot, which cannot be compensated. Once it has succeeded, the saga can no longer abort. */
+  readonly pivot?: true;
+}
+
+/** The type that a value has after it has been converted to JSON and back. For example, a `Date` becomes a string. */
+export type Jsonified<T> = T extends { toJSON(): infer Json }
+  ? Json
+  : T extends (...parameters: never[]) => unknown
+    ? undefined
+    : T extends object
+      ? { [Key in keyof T]: Jsonified<T[Key]> }
+      : T;
+
+/**
+ * The idempotency key and abort signal for one attempt of an inline step, which is a step that runs a callback in the saga's own service
+ * (`saga.run`). The callback that performs the step receives this object, and so do the callbacks that compensate it.
+ */
+export interface InlineCall {
+  /**
+   * The idempotency key to pass to the external service that the step calls. It is the same for all attempts. The `undo` callback gets a
+   * different key than the action.
+   */
+  readonly key: string;
+  /** An `AbortSignal` to pass to your outgoing request. It fires shortly before the coordinator's timeout for this attempt expires. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Specifies how a step that runs a callback in the saga's own service (`saga.run`) is compensated if the saga aborts. Set exactly one of
+ * these:
+ * - `undo` with a callback that compensates the step.
+ * - `undo: 'none'` if the step needs no compensation.
+ * - `pivot: true` if the step cannot be compensated. Once it has succeeded, the saga can no longer abort.
+ */
+export type InlineOptions<Result> =
+  | (StepLimits & {
+      /**
+       * The compensation: a callback that receives the action's result and reverses its effect, or `'none'` if no compensation is needed.
+       * The callback may be called more than once, so it must be idempotent.
+       */
+      readonly undo: ((result: Result, call: InlineCall) => unknown) | 'none';
+      /**
+       * Called instead of `undo` if the step must be compensated while the outcome of its action is unknown, for example after a timeout.
+       * It receives the action's idempotency key, and should cancel the request that was sent with that key.
+       *
+       * If you omit this callback, Assent retries the action with the same key to obtain its result, and then passes that result to `undo`.
+       */
+      readonly undoUnknown?: (call: InlineCall) => unknown;
+      readonly pivot?: undefined;
+    })
+  | { readonly pivot: true; readonly undo?: undefined };
+
+/**
+ * The second argument of a saga function, through which it runs steps, sleeps and waits for signals.
+ *
+ * The type parameter `C` lists the contracts (typed interfaces of participants) that the function calls, as it does for `AssentClient`. To
+ * type-check signals, pass the name of the saga's own contract as `Self`; the type parameter `Signals` is then inferred from that contract.
+ */
+export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self extends ContractName<C> = never, Signals = SignalsOf<C, Self>> {
+  readonly gid: string;
+  /** The time at which the transaction started. */
+  readonly begunAt: Date;
+  /**
+   * Calls a participant and returns its result. Throws `StepRefusedError` if the participant rejects the step. Steps that you start without
+   * an `await` between them run concurrently.
+   *
+   * @example
+   * ```ts
+   * await saga.step('inventory.deduct', { lines });
+   * await Promise.all([saga.step('mail.thank', { order: id }), saga.step('points.grant', { amount })]);
+   * ```
+   */
+  step<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options?: CodeStepOptions): Promise<ResultOf<C, Name>>;
+  /**
+   * Calls `read` and records its result as JSON. When the saga function is replayed (run again from the start), it gets the recorded value
+   * instead. Use this method for anything that is not deterministic, such as the time or a database query.
+   *
+   * @example
+   * ```ts
+   * const amount = await saga.value('amount', () => catalogue.priceOf(lines));
+   * ```
+   */
+  value<T>(id: string, read: () => T | Promise<T>): Promise<T>;
+  /**
+   * Suspends the saga for a number of milliseconds or until a date, for up to 366 days. If the date is in the past, the sleep ends
+   * immediately. Nothing is kept in memory while the saga sleeps.
+   *
+   * @example
+   * ```ts
+   * await saga.sleep(15 * 60_000);
+   * await saga.sleep(new Date('2030-01-01T08:00:00Z'));
+   * ```
+   */
+  sleep(time: number | Date, options?: { readonly id?: string }): Promise<void>;
+  /**
+   * Waits for the next signal with this name and returns its payload, or `undefined` after `timeoutMs`. A signal that arrives early is
+   * buffered until the function waits for it. The function must not have two concurrent waits for the same signal name.
+   *
+   * @example
+   * ```ts
+   * const approval = await saga.signal('approved', { timeoutMs: 3 * 86_400_000 });
+   * if (approval === undefined) throw new BusinessRejection('NOT_APPROVED', 'The approver did not respond in time');
+   * ```
+   */
+  signal<Name extends keyof Signals & string>(name: Name, options?: { readonly timeoutMs?: undefined }): Promise<Signals[Name]>;
+  signal<Name extends keyof Signals & string>(
+    name: Name,
+    options: { readonly timeoutMs?: number | undefined },
+  ): Promise<Signals[Name] | undefined>;
+  /**
+   * Runs `action` as an inline step, which executes in this service instead of calling a participant, and returns its result as JSON. It is
+   * typically used to call an external service, such as a payment provider.
+   *
+   * The action may run more than once, so make it idempotent with the idempotency `key` that it receives. Throw `BusinessRejection` only if
+   * no attempt with this key has had an effect.
+   *
+   * The action and its compensation callbacks see the saga function's variables as they were when it called `run`.
+   *
+   * @example
+   * ```ts
+   * await saga.run('card', ({ key }) => axios.post('https://psp.test/charges', { amount }, { headers: { 'idempotency-key': key } }), {
+   *   undo: (charge, { key }) => axios.post('https://psp.test/refunds', { charge }, { headers: { 'idempotency-key': key } }),
+   * });
+   * ```
+   */
+  run<T>(id: string, action: (call: InlineCall) => T | Promise<T>, options: InlineOptions<NoInfer<Jsonified<T>>>): Promise<Jsonified<T>>;
+  /**
+   * Runs another saga as a single step of this one, and returns its result. The child saga commits only when this saga commits, and is
+   * compensated if this saga aborts.
+   *
+   * @example
+   * ```ts
+   * await saga.child('order.reserveAll', { lines });
+   * ```
+   */
+  child<Name extends ContractName<C>>(saga: Name, payload: PayloadOf<C, Name>, options?: CodeStepOptions): Promise<ResultOf<C, Name>>;
+  /**
+   * Compensates one step without aborting the saga, and resolves when the compensation has succeeded. If the step is still in flight, it is
+   * cancelled. Pass the promise that `step`, `run` or `child` returned.
+   *
+   * @example
+   * ```ts
+   * const hotel = saga.step('hotel.book', { city: 'Oslo' });
+   * if ((await Promise.race([hotel, saga.signal('stay-with-friends').then(() => 'cancelled')])) === 'cancelled') await saga.undo(hotel);
+   * ```
+   */
+  undo(step: Promise<unknown>): Promise<void>;
+  /**
+   * Lets you change a saga function while sagas are running: put the new code behind a check of this method. It returns false for sagas
+   * that had already passed this point before the change was deployed, and true for all others.
+   *
+   * @example
+   * ```ts
+   * if (saga.patched('fraud-check')) await saga.step('risk.check', { order: id });
+   * ```
+   */
+  patched(id: string): boolean;
+  /**
+   * Reports the saga's progress as a JSON object of up to 4 KiB, which `AssentClient.get` returns as `progress`. The value is stored the
+   * next time that the function is suspended, for example to wait for a step.
+   *
+   * @example
+   * ```ts
+   * saga.progress({ stage: 'approval' });
+   * ```
+   */
+  progress(value: object): void;
+}
+
+/**
+ * The function that chooses the steps of a saga that is written as code. The type is declared with method syntax so that TypeScript accepts
+ * functions with narrower parameter types.
+ */
+export type SagaFunction<
+  C extends ContractMap<C> = AnyContracts,
+  Payload = unknown,
+  Result = unknown,
+  Self extends ContractName<C> = never,
+> = {
+  run(payload: Payload, saga: SagaContext<C, Self>): Result | Promise<Result>;
+}['run'];
+
+/**
+ * Thrown by `saga.step` when the participant rejects the step, which therefore has not taken effect. If the saga function does not catch
+ * the error, the transaction is aborted.
+ *
+ * @example
+ * ```ts
+ * try {
+ *   await saga.step('payment.charge', { account, amount });
+ * } catch (error) {
+ *   if (!(error instanceof StepRefusedError)) throw error;
+ *   await saga.step('payment.charge', { account: otherAccount, amount });
+ * }
+ * ```
+ */
+export class StepRefusedError extends Error {
+  override readonly name = 'StepRefusedError';
+
+  /** `step` is the id of the rejected step, and `code` is the participant's own error code, such as `OUT_OF_STOCK`. */
+  constructor(
+    readonly step: string,
+    readonly code: string,
+    message: string,
+  ) {
+    super(message);
+  }
+
+  /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */
+  static override [Symbol.hasInstance](thrown: unknown): boolean {
+    return thrown instanceof Error && thrown.name === 'StepRefusedError';
+  }
+}
+
+/**
+ * Thrown in a saga function when a step has exceeded its `timeoutMs` or `attempts`, or has been cancelled by `saga.undo`. The step may or
+ * may not have taken effect, so the coordinator compensates it while the function continues. If the function does not catch the error, the
+ * transaction is aborted.
+ *
+ * @example
+ * ```ts
+ * try {
+ *   await saga.step('payment.charge', { amount }, { timeoutMs: 20_000 });
+ * } catch (error) {
+ *   if (!(error instanceof StepFailedError)) throw error;
+ *   await saga.step('payment.invoice', { amount });
+ * }
+ * ```
+ */
+export class StepFailedError extends Error {
+  override readonly name = 'StepFailedError';
+
+  /** `step` is the id of the failed step, and `code` is `timed_out`, `attempts_exhausted` or `undone` (cancelled by `saga.undo`). */
+  constructor(
+    readonly step: string,
+    readonly code: string,
+    message: string,
+  ) {
+    super(message);
+  }
+
+  /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */
+  static override [Symbol.hasInstance](thrown: unknown): boolean {
+    return thrown instanceof Error && thrown.name === 'StepFailedError';
+  }
+}
+
+/**
+ * Thrown when a saga function cannot be replayed deterministically. The usual causes are:
+ * - The function no longer requests the steps that are recorded in the saga's history, for example because its code was changed.
+ * - The function is blocked on a promise that did not come from its `SagaContext`.
+ *
+ * This error does not abort the saga. The coordinator retries the function, so the saga can continue once you deploy a corrected version.
+ *
+ * @example
+ * ```ts
+ * const { history } = await playSaga(checkoutSaga, order, {});
+ * await replaySaga(async () => undefined, history); // Throws, because the steps are gone.
+ * ```
+ */
+export class SagaChangedError extends Error {
+  override readonly name = 'SagaChangedError';
+}

@@ -1,0 +1,124 @@
+/**
+ * Handles the `run` and `undo` calls of an inline step. The saga function is replayed up to its call of `saga.run`, which provides the
+ * callbacks. Inline steps have no barrier, so the callbacks rely on the idempotency keys of the external provider.
+ */
+import { performance } from 'node:perf_hooks';
+import { clearTimeout, setTimeout } from 'node:timers';
+import { BusinessRejection, isErrorOf, resultText, runInContext } from '@assent/context';
+import type { SagaAnswer } from './answer.js';
+import { SagaChangedError, type SagaFunction } from './context.js';
+import type { SagaCall, SagaHistory } from './history.js';
+import { endOf, perform } from './replay.js';
+import { hashOf, type InlineStep } from './requests.js';
+import { Run } from './run.js';
+
+/** The length of an idempotency key: 128 bits in hexadecimal, which the common payment providers accept. */
+const KEY_LENGTH = 32;
+
+export type InlineOp = 'run' | 'undo';
+
+export function isInlineOp(op: string): op is InlineOp {
+  return op === 'run' || op === 'undo';
+}
+
+/**
+ * Replays the function up to the inline step `id`, and returns a function that performs one of its operations. The two are separate
+ * because the replay may only read, whereas the callbacks may write. Throws `SagaChangedError` if the function does not reach the step.
+ */
+export async function findInlineStep(
+  code: SagaFunction,
+  history: SagaHistory,
+  call: SagaCall,
+  id: string,
+): Promise<(op: InlineOp) => Promise<SagaAnswer>> {
+  const endsAtMs = endOf(call);
+  const run = new Run(history, call, { kind: 'find', id }, endsAtMs);
+  const end = await perform(run, code, history, call);
+  // Responding with a rejection would claim that the step has had no effect.
+  if (end.kind === 'rejected' && end.code === 'saga_too_large') throw new Error(`The step "${id}" cannot be replayed: ${end.message}`);
+  if (end.kind !== 'found') throw new SagaChangedError(`the function does not come to the step "${id}" any more`);
+  const { gid, traceparent } = call;
+  return async (op) => {
+    run.runsCallbacks();
+    const work = (signal: AbortSignal) => {
+      const callbacks = new Callbacks(end.step, call, id, signal);
+      return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run() : callbacks.undo(history)));
+    };
+    try {
+      return { kind: 'succeeded', result: await until(endsAtMs, id, work) };
+    } catch (error) {
+      if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', code: error.code, message: error.message };
+      throw error;
+    }
+  };
+}
+
+/** Runs `work`, but throws shortly before the call times out, so that a slow provider does not open this service's circuit breaker. */
+async function until<T>(endsAtMs: number, id: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController();
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    const giveUp = () => {
+      const error = new Error(`The inline step "${id}" did not finish within the timeout of its call, so its outcome is unknown`);
+      reject(error);
+      controller.abort(error);
+    };
+    timer = setTimeout(giveUp, Math.max(1, endsAtMs - performance.now()));
+  });
+  try {
+    return await Promise.race([late, work(controller.signal)]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+class Callbacks {
+  constructor(
+    private readonly step: InlineStep,
+    private readonly call: SagaCall,
+    private readonly id: string,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** Runs the action. If its result cannot be stored, this is a failure and not a rejection, because the action has taken effect. */
+  async run(): Promise<string | null> {
+    const { action } = this.step;
+    return resultText(await action(this.argumentFor('action')), this.call.warn);
+  }
+
+  async undo({ forward }: SagaHistory): Promise<null> {
+    const { undo, undoUnknown } = this.step;
+    if (typeof undo !== 'function') throw new SagaChangedError(`the step "${this.id}" must be undone, but it no longer has an "undo"`);
+    if (forward === undefined && undoUnknown !== undefined) {
+      await undoUnknown(this.argumentFor('action'));
+      return null;
+    }
+    const outcome = forward ?? (await this.repeatAction());
+    if (!('refused' in outcome)) await undo(outcome.result, this.argumentFor('undo'));
+    return null;
+  }
+
+  /** Retries the action to learn its outcome. The key is unchanged, so the provider applies only one of the two requests. */
+  private async repeatAction(): Promise<{ readonly result: unknown } | { readonly refused: unknown }> {
+    const { action } = this.step;
+    try {
+      return { result: jsonified(await action(this.argumentFor('action'))) };
+    } catch (error) {
+      if (isErrorOf(BusinessRejection, error)) return { refused: error };
+      throw error;
+    }
+  }
+
+  private argumentFor(callback: 'action' | 'undo') {
+    return { key: hashOf([this.call.gid, this.id, callback], KEY_LENGTH), signal: this.signal };
+  }
+}
+
+/** Converts a result to JSON and back, as the history would. A non-JSON result is returned as is, so that it can still be compensated. */
+function jsonified(result: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(result));
+  } catch {
+    return result;
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Observes the promises of one run with V8's promise hooks. It adds them to a `PromiseGraph` and reports the end of each turn. It also
+ * guards every promise with a rejection handler, so that an unhandled rejection cannot crash the process. An `unhandledRejection` listener
+ * is not used for this, because it would affect the whole application.
+ */
+import { performance } from 'node:perf_hooks';
+// These are imported because tests of sagas may replace the global timers.
+import { setImmediate, setTimeout } from 'node:timers';
+import { promiseHooks } from 'node:v8';
+import { currentContext, runInContext, type TransactionContext } from '@assent/context';
+import { PromiseGraph, type PromiseNode } from './promise-graph.js';
+
+/** How long new promises still get a rejection handler after a run has ended, because code that was awaiting I/O may resume later. */
+const AFTERMATH_MS = 10_000;
+
+/** Runs `work` once the microtask queue is empty. Uses `setImmediate` if fake timers, marked by `clock`, have replaced `nextTick`. */
+const afterMicrotasks: (work: () => void) => unknown =
+  'clock' in Reflect.get(process, 'nextTick') ? setImmediate : process.nextTick.bind(process);
+
+/** Finds a promise's watcher by transaction context. Up to Node 22, a separate `AsyncLocalStorage` would slow down every promise. */
+const watchers = new WeakMap<TransactionContext, PromiseWatcher>();
+const nodes = new WeakMap<object, PromiseNode>();
+/** The hooks stay installed during a run and for `AFTERMATH_MS` after it. While `isMuted` is set, new promises are not observed. */
+const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0 };
+
+function onInit(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
+  if (hooks.isMuted) return;
+  const context = currentContext();
+  if (context !== undefined) watchers.get(context)?.add(promise, parent, context);
+}
+
+function onSettled(promise: Promise<unknown>): void {
+  if (hooks.activeRuns > 0) nodes.get(promise)?.settle();
+}
+
+function installHooks(): void {
+  if (hooks.isInstalled) return;
+  hooks.isInstalled = true;
+  const remove = promiseHooks.createHook({ init: onInit, settled: onSettled }) as () => void;
+  const timer = setTimeout(() => {
+    hooks.isInstalled = hooks.activeRuns > 0 || performance.now() < hooks.neededUntilMs;
+    if (hooks.isInstalled) timer.refresh();
+    else remove();
+  }, AFTERMATH_MS).unref();
+}
+
+function muted(work: () => void): void {
+  const before = hooks.isMuted;
+  hooks.isMuted = true;
+  try {
+    work();
+  } finally {
+    hooks.isMuted = before;
+  }
+}
+
+function guard(promise: Promise<unknown>): void {
+  const node = nodes.get(promise);
+  try {
+    void Promise.prototype.then.call(promise, undefined, (error: unknown) => {
+      if (node !== undefined) node.rejection = { error };
+    });
+  } catch {
+    // Some libraries derive lazy promises whose constructor does not support the native `then`. These never reject by themselves.
+  }
+}
+
+export class PromiseWatcher {
+  readonly graph = new PromiseGraph();
+  private unguarded: Promise<unknown>[] = [];
+  /** The transaction context of the saga function itself. Each of its callbacks runs in a separate context. */
+  private context: TransactionContext | undefined;
+  private isGuardQueued = false;
+  private isTurnEndQueued = false;
+  private guardsUntilMs = Number.POSITIVE_INFINITY;
+  /** Cleared when the run ends, to release the run: a connection that the saga function opened can keep this watcher alive. */
+  private onTurnEnd: (() => void) | undefined;
+
+  /** True if the calling code was started by the `callback` method, as opposed to being the saga function itself. */
+  get isInCallback(): boolean {
+    const context = currentContext();
+    return context !== this.context && context !== undefined && watchers.get(context) === this;
+  }
+
+  /** Runs `work` and watches the promises of everything that it starts, until `close` is called. */
+  start(work: () => void, onTurnEnd: () => void): void {
+    installHooks();
+    hooks.activeRuns += 1;
+    this.onTurnEnd = onTurnEnd;
+    this.callback(() => {
+      this.context = currentContext();
+      work();
+    });
+  }
+
+  /** Runs `work` in a separate context. Its promises get a rejection handler, but are not added to the graph. */
+  callback<T>(work: () => T): T {
+    return runInContext({ ...currentContext() }, () => {
+      watchers.set(currentContext()!, this);
+      return work();
+    });
+  }
+
+  nodeOf(promise: Promise<unknown>): PromiseNode | undefined {
+    return nodes.get(promise);
+  }
+
+  add(promise: Promise<unknown>, parent: Promise<unknown> | undefined, context: TransactionContext): void {
+    const isActive = this.onTurnEnd !== undefined;
+    if (!isActive && performance.now() > this.guardsUntilMs) return;
+    const parentNode = parent === undefined ? undefined : nodes.get(parent);
+    if (isActive && context === this.context) {
+      nodes.set(promise, this.graph.add(parentNode));
+      this.endTurnSoon();
+    } else if (parentNode !== undefined) {
+      parentNode.handlers += 1;
+    }
+    this.unguarded.push(promise);
+    if (this.isGuardQueued) return;
+    // Add the rejection handler in a microtask, because the promise is not fully constructed while the hook runs.
+    this.isGuardQueued = true;
+    muted(() => void Promise.resolve().then(() => this.guardAll()));
+  }
+
+  /** Schedules `onTurnEnd` to be called once the microtask queue is empty. */
+  endTurnSoon(): void {
+    if (this.isTurnEndQueued) return;
+    this.isTurnEndQueued = true;
+    const endTurn = () => {
+      this.isTurnEndQueued = false;
+      this.onTurnEnd?.();
+    };
+    muted(() => void Promise.resolve().then(() => void afterMicrotasks(endTurn)));
+  }
+
+  close(): void {
+    this.onTurnEnd = undefined;
+    hooks.activeRuns -= 1;
+    this.guardsUntilMs = performance.now() + AFTERMATH_MS;
+    hooks.neededUntilMs = this.guardsUntilMs;
+  }
+
+  private guardAll(): void {
+    const promises = this.unguarded;
+    this.unguarded = [];
+    this.isGuardQueued = false;
+    muted(() => promises.forEach(guard));
+  }
+}
