@@ -18,7 +18,7 @@ import { root } from '../root.mjs';
 import { provideForTests } from '../server-programs.mjs';
 import { provideSqliteDriver } from '../sqlite-driver.mjs';
 
-const SYSTEM = '--config=jest.system.config.mjs';
+const SYSTEM = '--selectProjects=system';
 const jest = join(root, 'node_modules/jest/bin/jest.js');
 
 /** Needed by suites that import one of these files, or are one. */
@@ -54,7 +54,7 @@ const programs = [
   {
     isThere: deployToolsAreInstalled,
     provide: provideDeployTools,
-    files: ['test/support/prometheus.ts', 'test/deploy/alerts.spec.ts', 'test/deploy/compose.spec.ts'],
+    files: ['test/support/prometheus.ts', 'test/deploy/alerts.system.spec.ts', 'test/deploy/compose.system.spec.ts'],
   },
   {
     isThere: languageToolsAreThere,
@@ -70,7 +70,9 @@ const programs = [
 ];
 
 /** Exits with the code of Jest. `args` are its arguments. */
-export async function run(args) {
+export async function run(given) {
+  const args = withTiers(given);
+  process.argv.splice(2, given.length, ...args);
   installPackages('test');
   provideSqliteDriver('test');
   provideForTests(programs, ({ files }) => isOneChosen(args, files));
@@ -93,4 +95,15 @@ function isOneChosen(args, files) {
   const config = at < 0 ? [] : args.slice(at, at + (args[at].includes('=') ? 1 : 2));
   const users = suites(...config, '--findRelatedTests', ...files);
   return suites(...args).some((suite) => users.includes(suite));
+}
+
+/**
+ * Without a tier, a path or a configuration, the first two tiers run. The scripts say `--tier`, because Jest's own option would take a path
+ * that follows it for the name of another tier.
+ */
+function withTiers(args) {
+  const isTier = (arg) => arg.startsWith('--tier=');
+  const isChosen = args.some((arg) => /^(?:[^-]|--(?:tier|config|selectProjects)\b)/.test(arg));
+  const tiers = isChosen ? args.filter(isTier) : ['--tier=unit', '--tier=db'];
+  return [...args.filter((arg) => !isTier(arg)), ...tiers.map((tier) => tier.replace('tier', 'selectProjects'))];
 }

@@ -1,6 +1,6 @@
 /**
  * The interface through which the REST API searches for transactions; the engine itself does not use it. One test suite
- * (`test/contract/search.spec.ts`) runs against every adapter.
+ * (`test/contract/search.db.spec.ts`) runs against every adapter.
  */
 import {
   type Attention,

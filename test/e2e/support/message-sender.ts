@@ -1,5 +1,5 @@
 /**
- * The initiator of `two-phase-messages.spec.ts`, as a process of its own: sends a message with each sale, one after the other, and kills
+ * The initiator of `two-phase-messages.system.spec.ts`, as a process of its own: sends a message with each sale, one after the other, and kills
  * itself in one window.
  */
 import { sqliteOptions } from '@assent/database/sqlite';

@@ -1,5 +1,5 @@
 /**
- * The service of `redis-stock.spec.ts`, as a process of its own: a saga step takes units from a stock in Redis. With DIES it kills itself between the
+ * The service of `redis-stock.system.spec.ts`, as a process of its own: a saga step takes units from a stock in Redis. With DIES it kills itself between the
  * deduction and the row in the log.
  */
 import { sqliteOptions } from '@assent/database/sqlite';

@@ -94,14 +94,14 @@ export const byHandMutants = [
     file: barrier,
     original: "return commit({ kind: 'sealed', report: sealReport(op, row, null) });",
     mutated: "return undo({ kind: 'sealed', report: sealReport(op, row, null) });",
-    suite: 'libs/participant/src/core/barrier/barrier.spec.ts',
+    suite: 'libs/participant/src/core/barrier/barrier.db.spec.ts',
   },
   {
     name: 'stores no row for a sealed end op',
     file: barrier,
     original: "return commit({ kind: 'sealed', report: sealReport(op, row, first) });",
     mutated: "return undo({ kind: 'sealed', report: sealReport(op, row, first) });",
-    suite: 'libs/participant/src/core/barrier/barrier.spec.ts',
+    suite: 'libs/participant/src/core/barrier/barrier.db.spec.ts',
   },
   {
     name: 'resolves an op that could not be sealed',

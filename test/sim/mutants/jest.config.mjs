@@ -1,12 +1,13 @@
 /** The Jest configuration with one mutation, which is applied in memory. */
 import { fileURLToPath } from 'node:url';
-import base from '../../../jest.config.mjs';
+import { project, run } from '../../../jest.config.mjs';
 
 const transform = fileURLToPath(new URL('mutating-transform.mjs', import.meta.url));
-const [[pattern, [, swc]]] = Object.entries(base.transform);
+const [[pattern, [, swc]]] = Object.entries(project.transform);
 
 export default {
-  ...base,
+  ...run,
+  ...project,
   rootDir: fileURLToPath(new URL('../../..', import.meta.url)),
   transform: { [pattern]: [transform, swc] },
 };

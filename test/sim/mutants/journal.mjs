@@ -1,7 +1,7 @@
 /** Mutants of the journal, signals, undone steps and child sagas. The simulator detects those that need a fault, and suites the others. */
 const protocol = 'libs/protocol/src';
 const journal = 'libs/engine/src/driver/journal.spec.ts';
-const children = 'libs/engine/src/driver/children.spec.ts';
+const children = 'libs/engine/src/driver/children.system.spec.ts';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const journalMutants = [

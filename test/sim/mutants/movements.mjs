@@ -1,7 +1,7 @@
 /** Mutants of declared movements and their groups. */
 const movements = 'libs/participant/src/features/movements';
-const random = `${movements}/random-branches.spec.ts`;
-const groups = `${movements}/groups.spec.ts`;
+const random = `${movements}/random-branches.system.spec.ts`;
+const groups = `${movements}/groups.db.spec.ts`;
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const movementMutants = [
@@ -46,7 +46,7 @@ export const movementMutants = [
     file: `${movements}/locked-rows.ts`,
     original: 'existing.has(id) && !free.has(id)',
     mutated: '(existing.has(id) || true) && !free.has(id)',
-    suite: `${movements}/locked-rows.spec.ts`,
+    suite: `${movements}/locked-rows.system.spec.ts`,
   },
   {
     name: 'takes a call whose rows were purged for a new one',
@@ -67,6 +67,6 @@ export const movementMutants = [
     file: `${movements}/table.ts`,
     original: ` AND \${bytes(column)} = \${bytes(text)}`,
     mutated: '',
-    suite: `${movements}/movements.spec.ts`,
+    suite: `${movements}/movements.db.spec.ts`,
   },
 ];

@@ -58,7 +58,7 @@ export const orderMutants = [
     file: 'apps/shipping/src/shipments.ts',
     original: "WHERE order_id = ? AND status = 'ready'`;",
     mutated: "WHERE order_id = ? AND status <> 'handed_over'`;",
-    suite: 'apps/shipping/src/shipping.spec.ts',
+    suite: 'apps/shipping/src/shipping.db.spec.ts',
   },
   {
     name: 'begins another return for a repeated request',

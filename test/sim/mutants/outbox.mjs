@@ -44,7 +44,7 @@ export const outboxMutants = [
     file: `${outbox}/outbox.ts`,
     original: 'isNew = (await insertAllOrNone(statements, ',
     mutated: 'isNew = (await insertAllOrNone(this.parts.dialect.outside, ',
-    suite: `${outbox}/transactions.spec.ts`,
+    suite: `${outbox}/transactions.db.spec.ts`,
   },
   {
     name: 'draws a new gid for each attempt to begin a transaction',

@@ -30,7 +30,7 @@ export const reconciliationMutants = [
     file: 'libs/participant/src/features/reconciliation/reconciliation.ts',
     original: 'if (!isComplete) read.pop();',
     mutated: '',
-    suite: 'libs/participant/src/features/reconciliation/reconciliation.spec.ts',
+    suite: 'libs/participant/src/features/reconciliation/reconciliation.db.spec.ts',
   },
   {
     name: 'skips the last millisecond of a range',

@@ -2,10 +2,10 @@
 const memory = 'libs/testing/src/memory';
 const sqlite = 'libs/store/src/sqlite';
 const mysql = 'libs/store/src/mysql';
-const flushSuite = 'test/contract/flush.spec.ts';
-const connectionsSuite = 'test/contract/mysql-connections.spec.ts';
-const ownershipSuite = 'test/contract/ownership.spec.ts';
-const commandsSuite = 'test/contract/commands.spec.ts';
+const flushSuite = 'test/contract/flush.db.spec.ts';
+const connectionsSuite = 'test/contract/mysql-connections.system.spec.ts';
+const ownershipSuite = 'test/contract/ownership.db.spec.ts';
+const commandsSuite = 'test/contract/commands.db.spec.ts';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const storeMutants = [

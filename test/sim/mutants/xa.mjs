@@ -1,6 +1,6 @@
 /** Mutants of XA branches. */
 const participant = 'libs/participant/src';
-const onMysql = `${participant}/databases/typeorm/xa/xa-branches.spec.ts`;
+const onMysql = `${participant}/databases/typeorm/xa/xa-branches.db.spec.ts`;
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const xaMutants = [

@@ -1,4 +1,4 @@
-/** Errors that `reporting.spec.ts` expects in Jest's report. */
+/** Errors that `reporting.system.spec.ts` expects in Jest's report. */
 const aMoment = () => new Promise((resolve) => setTimeout(resolve, 50));
 
 it('a false assertion', () => {

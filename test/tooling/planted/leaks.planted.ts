@@ -1,4 +1,4 @@
-/** What `reporting.spec.ts` expects to be reported as left open, and to be restored for the next suite. */
+/** What `reporting.system.spec.ts` expects to be reported as left open, and to be restored for the next suite. */
 import { createServer } from 'node:http';
 
 it('a server that nothing closes', async () => {

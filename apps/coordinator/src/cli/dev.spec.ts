@@ -1,4 +1,4 @@
-/** What `assent dev` prints. `test/e2e/development-mode.spec.ts` runs it as a process. */
+/** What `assent dev` prints. `test/e2e/development-mode.system.spec.ts` runs it as a process. */
 import type { BranchCall } from '@assent/engine';
 import type { TransactionView } from '@assent/protocol';
 import { isInContainer, TransactionLines, welcome } from './dev.js';

@@ -1,5 +1,5 @@
 /**
- * Every transport must pass the same tests (`src/branch-invoker.spec.ts`). A rig runs them over one protocol: it has a participant
+ * Every transport must pass the same tests (`src/branch-invoker.db.spec.ts`). A rig runs them over one protocol: it has a participant
  * `inventory`, whose answers the test scripts, and invokers that call it.
  */
 import type { BranchInvoker, Clock } from '@assent/engine';

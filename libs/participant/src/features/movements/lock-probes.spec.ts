@@ -1,4 +1,4 @@
-/** How probes tell brief locks from lasting ones, with a fake database. `locked-rows.spec.ts` has real locks. */
+/** How probes tell brief locks from lasting ones, with a fake database. `locked-rows.system.spec.ts` has real locks. */
 import { Latch, until } from '../../../test/support/latch.js';
 import type { Transactions } from '../../core/local/index.js';
 import type { ChangingCall, RowTotal } from './changes.js';

@@ -1,4 +1,4 @@
-/** Which calls have a trial of their recorder together, and in which order. `locked-recorders.spec.ts` has real locks. */
+/** Which calls have a trial of their recorder together, and in which order. `locked-recorders.system.spec.ts` has real locks. */
 import { Latch, until } from '../../../test/support/latch.js';
 import type { LocalTransactions } from '../../databases/typeorm/local-transactions.js';
 import type { MovingCall } from './movements.js';

@@ -122,7 +122,7 @@ describe('docs/recipes.md', () => {
 
   it('contains the code that runs here', () => {
     const unindented = (text: string) => text.replace(/^ +/gm, '');
-    const code = unindented(['test/e2e/recipes.spec.ts', ...exampleFiles].map((file) => readFileSync(file, 'utf8')).join('\n'));
+    const code = unindented(['test/e2e/recipes.system.spec.ts', ...exampleFiles].map((file) => readFileSync(file, 'utf8')).join('\n'));
     const blocks = [...readFileSync('docs/recipes.md', 'utf8').matchAll(/```ts\n([\s\S]*?)```/g)];
     expect(blocks.length).toBeGreaterThan(0);
     for (const [, block = ''] of blocks) expect(code).toContain(unindented(block));

@@ -38,8 +38,8 @@ beforeEach(() => {
   const roots = [folder, join(repository, 'test/support')];
   writeFileSync(
     join(folder, 'jest.config.mjs'),
-    `import base from '${repository}/jest.config.mjs';
-     export default { ...base, rootDir: '${repository}', roots: ${JSON.stringify(roots)}, testRegex: 'one\\\\.spec\\\\.ts$' };`,
+    `import { project, run } from '${repository}/jest.config.mjs';
+     export default { ...run, ...project, rootDir: '${repository}', roots: ${JSON.stringify(roots)}, testRegex: 'one\\\\.spec\\\\.ts$' };`,
   );
 });
 afterEach(() => {

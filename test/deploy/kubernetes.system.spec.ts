@@ -14,7 +14,7 @@ const CHART = 'deploy/helm';
 const EXAMPLE = 'deploy/kubernetes/assent.yaml';
 const EXAMPLE_HEAD = `# Three coordinators on one database. Replace the image and the participants, and create the Secret as deploy/README.md describes.
 #
-# Generated from deploy/helm and values.yaml by test/deploy/kubernetes.spec.ts, with UPDATE_DOCS=1.
+# Generated from deploy/helm and values.yaml by test/deploy/kubernetes.system.spec.ts, with UPDATE_DOCS=1.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,6 +1,7 @@
 /** All suites of a worker run in its own world. They must not lose errors, nor hand on what they change. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { project } from '../../jest.config.mjs';
 
 const root = join(__dirname, '../..');
 
@@ -8,12 +9,10 @@ const root = join(__dirname, '../..');
 function runPlanted(...names: string[]): string {
   const suites = names.map((name) => join(__dirname, 'planted', `${name}.planted.ts`));
   const options = [
-    '--config=jest.unit.config.mjs',
+    `--config=${JSON.stringify({ ...project, rootDir: root, roots: ['test/tooling'], testRegex: 'planted\\.ts$' })}`,
     '--maxWorkers=1',
     '--no-cache',
     '--forceExit',
-    '--testRegex=planted\\.ts$',
-    '--roots=test/tooling',
   ];
   const args = ['node_modules/jest/bin/jest.js', ...options, '--runTestsByPath', ...suites];
   const { stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8', timeout: 240_000 });

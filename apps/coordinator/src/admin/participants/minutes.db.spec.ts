@@ -26,7 +26,7 @@ describeEveryDatabase('what nodes do by the minute', (opened, name) => {
     expect(await minutes.latestOfOthers(a.incarnation, 3 * MINUTE_MS)).toEqual([]);
   });
 
-  // The plans on PostgreSQL are checked in `test/contract/postgres-plans.spec.ts`.
+  // The plans on PostgreSQL are checked in `test/contract/postgres-plans.system.spec.ts`.
   (name === 'PostgreSQL' ? it.skip : it)('comes with the transactions that each node drives', async () => {
     const node = await Node.enter(opened().store, 'a');
     const final = Array.from({ length: 400 }, (_, at) => aBegin(`final-${at}`, null, { status: 'committed' }));

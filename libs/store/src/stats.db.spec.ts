@@ -79,7 +79,7 @@ describeEveryDatabase('how everything stands', (opened, name) => {
     }
   });
 
-  // The plans on PostgreSQL are checked in `test/contract/postgres-plans.spec.ts`.
+  // The plans on PostgreSQL are checked in `test/contract/postgres-plans.system.spec.ts`.
   (name === 'PostgreSQL' ? it.skip : it)('never require reading finished transactions', async () => {
     const node = await Node.enter(opened().store, 'a');
     const final = Array.from({ length: 400 }, (_, at) => aBegin(`final-${at}`, null, { status: 'committed' }));

@@ -13,7 +13,7 @@ describeEveryDatabase('what is unfinished for too long', (opened, name) => {
     expect(await candidates.unfinishedSince(wakesAtMs, 9)).toMatchObject([{ gid: 'asleep' }]);
   });
 
-  // The plans on PostgreSQL are checked in `test/contract/postgres-plans.spec.ts`.
+  // The plans on PostgreSQL are checked in `test/contract/postgres-plans.system.spec.ts`.
   (name === 'PostgreSQL' ? it.skip : it)('are found without reading ended transactions', async () => {
     const { dataSource, store } = opened();
     const node = await Node.enter(store, 'a');

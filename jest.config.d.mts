@@ -1,0 +1,1 @@
+export const project: Readonly<Record<string, unknown>>;

@@ -1,2 +1,0 @@
-export const longSuites: readonly string[];
-export const systemSuites: readonly string[];
