@@ -146,8 +146,12 @@ export function priorityOf(op: string): CallPriority {
  * - 3: sagas as code.
  * - 4: dialects (dtm transactions), whose branches older nodes would call in the wrong format.
  * - 5: the journal of sagas as code, and a per-transaction deadline that overrides the policy's.
+ * - 6: storage format 5, which includes the rules and versions of saga functions, races, and sagas that continue.
  */
-export const stateMachineVersion = 5;
+export const stateMachineVersion = 6;
+
+/** The first version of the state machine that reads storage format 5. Data of that format is written only if all live nodes have it. */
+export const FORMAT_5_VERSION = 6;
 
 /** The first version of the state machine that supports the journal and the commands that were introduced with it. */
 export const JOURNAL_VERSION = 5;
