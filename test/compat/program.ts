@@ -15,3 +15,10 @@ export interface Surroundings {
   readonly logger: LoggerService;
   until(what: string, condition: () => Promise<boolean>): Promise<void>;
 }
+
+/** For a program that embeds its coordinator. */
+export interface EmbeddedSurroundings extends Pick<Surroundings, 'until'> {
+  /** URL of a PostgreSQL database that has the tables of the participant library. */
+  readonly database: string;
+  readonly logger: Pick<Console, 'info' | 'warn' | 'error'>;
+}

@@ -1,7 +1,7 @@
 /**
  * Records what a released build stores, answers and sends: `node test/compat/record.mjs COMMIT`. It builds the commit in a work tree of its own, runs its shop
  * and writes the files that the folder of the commit does not have yet; a recorded file never changes. Then add what the commit has offered to `promises.txt`,
- * and a program for it. If that program exports `leave`, the transactions that it leaves open are recorded as well.
+ * and a program for it. If that program exports `leave` or `leaveEmbedded`, the transactions that it leaves open are recorded as well.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -249,6 +249,16 @@ async function recordOpenTransactions() {
   for (const name of ['open-coordinator', 'open-shop']) keep(`${name}.sqlite.gz`, packed(name));
 }
 
+/** Lets the program of the commit leave sagas open at its embedded coordinator. */
+function recordEmbedded() {
+  const [program, dump] = [join(source, 'test/compat', commit, 'program.ts'), join(home, 'embedded.sql')];
+  cpSync(join(target, 'program.ts'), program);
+  const args = ['--import', join(source, 'test/e2e/support/typescript.mjs'), join(root, 'test/compat/record-embedded.mjs'), program, dump];
+  execFileSync(process.execPath, args, { cwd: source, stdio: 'inherit' });
+  // Without the commands that only psql understands, any client can restore the dump.
+  keep('embedded.sql.gz', gzipSync(readFileSync(dump, 'utf8').replace(/^\\(un)?restrict .*$/gm, ''), { level: 9 }));
+}
+
 const zipped = (value) => gzipSync(JSON.stringify(value), { level: 9 });
 
 try {
@@ -274,7 +284,9 @@ try {
   keep('shop.json.gz', zipped(shop));
   for (const name of ['coordinator', 'inventory', 'payment', 'order']) keep(`${name}.sqlite.gz`, packed(name));
   const program = join(target, 'program.ts');
-  if (existsSync(program) && readFileSync(program, 'utf8').includes('export function leave(')) await recordOpenTransactions();
+  const text = existsSync(program) ? readFileSync(program, 'utf8') : '';
+  if (text.includes('function leave(')) await recordOpenTransactions();
+  if (text.includes('function leaveEmbedded(')) recordEmbedded();
 } finally {
   await stopAll();
   execFileSync('git', ['worktree', 'remove', '--force', source], { cwd: root });
