@@ -10,12 +10,17 @@ import {
   inTransaction,
   nowMsOf,
   OutboxEntity,
+  ParticipantEntity,
   RefusedEventEntity,
   TransactionTextEntity,
 } from '@assent/store';
 import { type DataSource, type EntityManager, In, Like } from 'typeorm';
+import { LOCAL_ADDRESS } from '../calling/local-participants.js';
 import { COMMAND_LINE } from '../rest/access/index.js';
 import { auditEntry, recordAudit } from '../rest/audit-log.js';
+
+/** What the operator has said about the tables that were restored. */
+export type Extent = 'coordinator only' | 'unknown';
 
 export interface Restored {
   readonly deleted: number;
@@ -55,8 +60,10 @@ const undecided = (dataSource: DataSource) => `SELECT gid, created_at FROM globa
 UNION SELECT gid, created_at FROM global_transaction WHERE due_at > 0 AND status = 'active'
 UNION SELECT t.gid, t.created_at FROM attention a ${dialectOf(dataSource).lookUp('t', 'a.gid')} WHERE t.status = 'active'`;
 
-/** Deletes or pauses all undecided transactions. Throws if a coordinator uses the database. */
-export async function setUndecidedAside(dataSource: DataSource): Promise<Restored> {
+/** Deletes or pauses all undecided transactions. Throws if a coordinator uses the database, or if they may need no repair. */
+export async function setUndecidedAside(dataSource: DataSource, extent: Extent): Promise<Restored> {
+  const keys = await dataSource.query<{ gid: string; created_at: number | string }[]>(undecided(dataSource));
+  if (extent === 'unknown' && keys.length > 0) await refuseSharedBackup(dataSource);
   const running = await runningCoordinator(dataSource);
   if (running !== null) {
     throw new Error(
@@ -65,7 +72,6 @@ export async function setUndecidedAside(dataSource: DataSource): Promise<Restore
   }
   const all = dialectOf(dataSource).indexed('global_transaction', 'n', 'by_created_at');
   const [row] = await dataSource.query<{ newest: number | string | null }[]>(`SELECT MAX(created_at) AS newest FROM ${all}`);
-  const keys = await dataSource.query<{ gid: string; created_at: number | string }[]>(undecided(dataSource));
   const paused = new Set<string>();
   for (let from = 0; from < keys.length; from += BATCH) {
     const gids = keys.slice(from, from + BATCH).map(({ gid }) => gid);
@@ -77,6 +83,26 @@ export async function setUndecidedAside(dataSource: DataSource): Promise<Restore
   const counts = { deleted: deleted.length, ...(paused.size > 0 && { paused: paused.size }) };
   await inTransaction(dataSource, (manager) => recordAudit(manager, auditEntry(COMMAND_LINE, 'restored', '', REASON, counts)));
   return { deleted: deleted.length, paused: [...paused].sort(), sinceMs: Math.max(0, incompleteMs - CLOCKS_DIFFER_MS) };
+}
+
+/** A backup that also has the application's tables is consistent. Deleting its transactions would leave their steps in effect forever. */
+async function refuseSharedBackup(dataSource: DataSource): Promise<void> {
+  const embedding = await dataSource.manager.findOneBy(ParticipantEntity, { baseUrl: LOCAL_ADDRESS });
+  if (embedding === null && !(await hasParticipantTables(dataSource))) return;
+  const reason = embedding === null ? 'a service keeps its tables in this database' : `the application "${embedding.name}" embeds this coordinator`;
+  throw new Error(
+    `Nothing was changed, because ${reason}. If its tables were restored to the same moment, skip this command: the undecided ` +
+      "transactions continue when the coordinator starts. Then run a reconciliation for the steps in other services. If only the coordinator's " +
+      'tables were restored, add --coordinator-only. See "After a restored backup" in docs/operations.md.',
+  );
+}
+
+async function hasParticipantTables(dataSource: DataSource): Promise<boolean> {
+  // Unlike `information_schema`, the catalog of PostgreSQL also lists the tables of other roles.
+  if (dataSource.options.type === 'postgres')
+    return (await dataSource.query<unknown[]>("SELECT 1 FROM pg_class WHERE relname = 'branch_barrier'")).length > 0;
+  const columns = await dataSource.query<{ table_name: string }[]>(dialectOf(dataSource).columns);
+  return columns.some((column) => column.table_name === 'branch_barrier');
 }
 
 /** Returns the name of a coordinator that is using the database, or `null` if there is none. */

@@ -7,6 +7,7 @@ const facts: Omit<ServerFacts, 'version'> = {
   disabled: [],
   has_schema: true,
   may_create: true,
+  has_procedure: true,
   is_locked_out: false,
   standbys: 0,
   is_synchronous: false,

@@ -5,19 +5,14 @@ import { isDatabaseUnavailable } from '../data-source.js';
 import { CONNECT_TIMEOUT_MS } from '../server/connections.js';
 import { reasonOf, type SettingProblem } from '../server/errors.js';
 import { type Primary, SessionPool } from './primary.js';
+import { missingPrivileges, PRIVILEGES, type Privileges } from './privileges.js';
 import type { PostgresAddress } from './url.js';
 
-export interface ServerFacts {
+export interface ServerFacts extends Privileges {
   readonly version: string;
   readonly encoding: string;
-  readonly role: string;
   /** The settings of `NEEDED` that are off. */
   readonly disabled: readonly (keyof typeof NEEDED)[];
-  readonly has_schema: boolean;
-  /** The role can create the schema, or can create objects in it if it exists. */
-  readonly may_create: boolean;
-  /** The coordinator's tables exist, but the role cannot read and write them. */
-  readonly is_locked_out: boolean;
   /** The number of physical standbys that are connected. */
   readonly standbys: number;
   /** True if commits wait for a connected synchronous standby. */
@@ -42,13 +37,9 @@ const STANDBYS = `pg_stat_replication r
 const COMMITS_WAIT = "current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local'";
 
 /** Reads `ServerFacts`. Any role may run it, but `sync_state` is NULL without `pg_monitor`. Standby feedback has a NULL `datname`. */
-const FACTS = `SELECT current_setting('server_version') AS version, current_setting('server_encoding') AS encoding, current_user::text AS role,
+const FACTS = `SELECT current_setting('server_version') AS version, current_setting('server_encoding') AS encoding,
   ARRAY(SELECT name FROM unnest(ARRAY['${Object.keys(NEEDED).join("', '")}']) name WHERE current_setting(name) = 'off') AS disabled,
-  n.oid IS NOT NULL AS has_schema,
-  COALESCE(has_schema_privilege(n.oid, 'USAGE') AND has_schema_privilege(n.oid, 'CREATE'),
-    has_database_privilege(current_database(), 'CREATE')) AS may_create,
-  EXISTS (SELECT FROM pg_class c, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege WHERE c.relnamespace = n.oid
-    AND c.relname IN ('global_transaction', 'coordinator_node') AND NOT has_table_privilege(c.oid, privilege)) AS is_locked_out,
+  ${PRIVILEGES},
   (SELECT COUNT(*)::integer FROM ${STANDBYS}) AS standbys,
   ${COMMITS_WAIT} AND EXISTS (SELECT FROM ${STANDBYS} AND r.sync_state IS DISTINCT FROM 'async') AS is_synchronous,
   ${COMMITS_WAIT} AND NOT EXISTS (SELECT FROM pg_stat_replication) AS is_waiting,
@@ -103,12 +94,13 @@ function connectionError(failures: readonly unknown[], address: PostgresAddress)
   return new Error(`The connection to the database ${shown} was rejected: ${reasonOf(cause)}${loginAdvice(cause, address)}`, { cause });
 }
 
-/** Returns a hint for a failed login. Unlike its application, an embedded coordinator cannot use `USER`, `PGUSER` or `PGPASSWORD`. */
+/** Returns a hint for a failed login. */
 function loginAdvice(cause: unknown, { user, password, ssl }: PostgresAddress): string {
   const reason = reasonOf(cause);
   if (user === '' && /\b(?:user|role|password)\b/.test(reason))
-    return '; the URL names no user, so add one, as in postgresql://user:password@host/database';
-  if (password === '' && /\bpassword\b/.test(reason)) return '; the server requires a password, but the URL contains none';
+    return '; the URL names no user, so add one, as in postgresql://user:password@host/database, or set PGUSER';
+  if (password === '' && /\bpassword\b/.test(reason)) return '; the server requires a password, but the URL contains none and PGPASSWORD is not set';
+  if (ssl !== false && /SSL|certificate/.test(reason)) return '; check sslmode and sslrootcert in the URL, and the variable PGSSLMODE';
   return driverCodeOf(cause) === NOT_AUTHORIZED && ssl === false ? '; if the server requires TLS, add ?sslmode=verify-full to the URL' : '';
 }
 
@@ -116,7 +108,7 @@ const OLDEST_VERSION = 15;
 
 /** Returns the problems that prevent a coordinator from starting on this server. */
 export function obstaclesOf(facts: ServerFacts, { schema, database }: PostgresAddress): readonly SettingProblem[] {
-  const { version, encoding, role } = facts;
+  const { version, encoding } = facts;
   const problems: SettingProblem[] = [];
   if (Number.parseInt(version, 10) < OLDEST_VERSION)
     problems.push({ detail: `PostgreSQL ${version} is too old`, remedy: `Use version ${OLDEST_VERSION} or later.` });
@@ -124,18 +116,7 @@ export function obstaclesOf(facts: ServerFacts, { schema, database }: PostgresAd
     const remedy = "Use a database that was created with ENCODING 'UTF8'.";
     problems.push({ detail: `The encoding of the database "${database}" is ${encoding}`, remedy });
   }
-  if (!facts.may_create) {
-    const statement = facts.has_schema
-      ? `ALTER SCHEMA "${schema}" OWNER TO "${role}"`
-      : `CREATE SCHEMA "${schema}" AUTHORIZATION "${role}"`;
-    const detail = `The role "${role}" may not create ${facts.has_schema ? 'tables in ' : ''}the schema "${schema}"`;
-    problems.push({ detail, remedy: `Run as an administrator: ${statement}` });
-  }
-  if (facts.is_locked_out) {
-    const remedy = `Make it the owner of the tables, for example by restoring the backup with pg_restore --no-owner --role="${role}".`;
-    problems.push({ detail: `The role "${role}" may not read and write the tables in the schema "${schema}"`, remedy });
-  }
-  return problems;
+  return [...problems, ...missingPrivileges(facts, schema)];
 }
 
 /** Returns warnings about harmful settings that do not prevent a coordinator from starting. */

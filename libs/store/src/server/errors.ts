@@ -44,3 +44,10 @@ export async function reach<Result>(work: () => Promise<Result>): Promise<Result
     throw unavailable(cause);
   }
 }
+
+export const RUN_MIGRATE = 'Run "assent migrate" as a database user that may create and alter the tables';
+
+/** The error for a migration that the server has denied for lack of privileges. */
+export function migrationDenied(cause: unknown): Error {
+  return new Error(`The tables need a migration that this user may not run (${reasonOf(cause)}). ${RUN_MIGRATE}`, { cause });
+}
