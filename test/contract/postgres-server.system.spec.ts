@@ -84,7 +84,7 @@ function opening(): void {
     await expect(open(urlOf(await newDatabase("ENCODING 'LATIN1' TEMPLATE template0")))).rejects.toThrow(/is LATIN1\. Use a database/);
     const database = await newDatabase();
     await open(urlOf(database));
-    await expect(open(urlOf(database, 'plain'))).rejects.toThrow('ALTER SCHEMA "assent" OWNER TO "plain"');
+    await expect(open(urlOf(database, 'plain'))).rejects.toThrow('GRANT USAGE ON SCHEMA "assent" TO "plain"');
     await administer(urlOf(database), 'ALTER SCHEMA assent OWNER TO plain');
     await expect(open(urlOf(database, 'plain'))).rejects.toThrow('may not read and write the tables');
   });
@@ -115,6 +115,17 @@ function loggingIn(): void {
     await expect(open(urlOf('postgres', 'guarded'))).rejects.toThrow('the server requires a password, but the URL contains none');
   });
 
+  it('takes the password and the TLS mode from the variables, and passes on the options', async () => {
+    await administer(server.url, "CREATE ROLE guarded LOGIN PASSWORD 'secret'");
+    const url = `${urlOf(await newDatabase('OWNER guarded'), 'guarded')}?channel_binding=require&options=-c%20search_path%3Dshop%20-c%20a.b%3Dc`;
+    const variables = { PGPASSWORD: 'secret', PGSSLMODE: 'verify-full', PGSSLROOTCERT: fileOf('server.crt') };
+    const replaced = jest.replaceProperty(process, 'env', variables);
+    const { dataSource, store } = await open(url).finally(() => replaced.restore());
+    await (await Node.enter(store)).commit();
+    const session = "SELECT ssl, current_setting('a.b') AS b FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
+    expect(await dataSource.query(session)).toEqual([{ ssl: true, b: 'c' }]);
+  });
+
   it('connects through a Unix socket', async () => {
     const { dataSource } = await open(urlOf(await newDatabase(), 'postgres', encodeURIComponent(server.folder)));
     expect(await dataSource.query('SELECT inet_client_addr() AS address')).toEqual([{ address: null }]);
@@ -131,6 +142,7 @@ function encryption(): void {
   it.each([
     ['schema=assent', false],
     ['sslmode=require', true],
+    ['sslmode=no-verify&channel_binding=require', true],
     ['sslrootcert=CA', true],
     ['sslmode=verify-full&sslrootcert=CA', true],
   ])('follows the parameters %s', async (parameters, expected) => {

@@ -66,15 +66,17 @@ describeOnPostgres('Two versions of an application with embedded coordinators', 
   withDatabase(() => server.createDatabase());
   afterEach(() => instances.stopAll());
 
-  it('finish on the new version what the old one lacks or finds changed', async () => {
+  it('finish on the new version what the old one lacks, finds changed or fails to run', async () => {
     const [old, next] = await Promise.all([
-      start({ 'shop.take': () => respond(500, { code: 'saga_changed' }) }),
-      start({ 'shop.take': succeeds, 'shop.wrap': succeeds }),
+      start({ 'shop.take': () => respond(500, { code: 'saga_changed' }), 'shop.pay': () => respond(500) }),
+      start({ 'shop.take': succeeds, 'shop.wrap': succeeds, 'shop.pay': succeeds }),
     ]);
     for (const contract of ['shop.take', 'shop.wrap']) {
       const { gid, status } = await old.assent.saga('order', patient).step(contract, {}).run(untilFinal);
       expect([status, old.heard(gid), next.heard(gid)]).toEqual(['committed', [`${contract} action`], [`${contract} action`]]);
     }
+    const { gid } = await old.assent.saga('order', patient).step('shop.pay', {}).run(untilFinal);
+    expect(next.heard(gid)).toEqual(['shop.pay action']);
   });
 
   it('abort at its deadline a transaction with a contract that no instance has', async () => {
@@ -82,6 +84,18 @@ describeOnPostgres('Two versions of an application with embedded coordinators', 
     const saga = assent.saga('order', { deadlineMs: 1_000 }).step('shop.wrap', {});
     const { decision } = await saga.run({ ...untilFinal, wait: 'decided' });
     expect(decision?.reason?.code).toBe('deadline');
+  });
+
+  it("use the variables of the application's driver", async () => {
+    const { hostname: PGHOST, port: PGPORT, username: PGUSER } = new URL(database.url);
+    const replaced = jest.replaceProperty(process, 'env', { ...process.env, PGHOST, PGPORT, PGUSER, PGSSLMODE: 'verify-full' });
+    const options = { database: `postgresql:///${database.name}?channel_binding=require&application_name=shop` };
+    try {
+      await expect(start({}, options)).rejects.toThrow(/does not support SSL.*PGSSLMODE/);
+      await start({}, { ...options, variables: { PGSSLMODE: 'disable' } });
+    } finally {
+      replaced.restore();
+    }
   });
 
   it('refuse a schema that has tables of the application', async () => {

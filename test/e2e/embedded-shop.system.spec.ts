@@ -131,11 +131,6 @@ function embedded(server: TestServer): void {
     expect(await endOf(gid)).toMatchObject({ status: 'committed' });
     expect(await app.books()).toEqual(twoSold);
   });
-
-  it("says that the URL lacks a user, which the application's driver would take from the environment", async () => {
-    const other = createParticipant({ name: 'other', coordinator: { database: database.url.replace('postgres@', '') }, logger: silent });
-    await expect(other.start().finally(() => other.stop())).rejects.toThrow('the URL names no user');
-  });
 }
 
 function underFaults(): void {

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { AssentClient, startCoordinator } from '@assent/client';
+import { createParticipant } from '@assent/participant/standalone';
 import { send, type TestFolder, testFolder, until } from './support/coordinators.js';
 import { type Handler, type Instance, Instances, respond, sqliteIn, succeeds, untilFinal } from './support/embedded.js';
 
@@ -43,6 +44,7 @@ describe('An embedded coordinator without a port', () => {
     const handlers: Record<string, Handler> = {
       'shop.take': succeeds,
       'shop.charge': ({ op }) => (op === 'action' ? respond(409, { code: 'INSUFFICIENT_FUNDS' }) : respond(204)),
+      'shop.stubborn': () => respond(409, { code: 'NEVER' }),
       'shop.context': () => respond(200, { request: request.getStore() ?? 'none' }),
       'shop.broken': ({ attempt }) => (attempt === 1 ? Promise.reject(new Error('a bug')) : respond(204)),
     };
@@ -78,6 +80,13 @@ describe('An embedded coordinator without a port', () => {
     expect(shop.log).toContainEqual({ level: 'error', msg: 'shop.broken action failed: a bug', gid });
   });
 
+  it('logs an alarm once', async () => {
+    const { gid } = await shop.assent.saga('order').step('shop.stubborn', {}).run();
+    await until('the alarm is logged', () => shop.log.some((line) => line.gid === gid && line.msg === 'Alarm raised'));
+    await shop.assent.get(gid);
+    expect(shop.log.map(({ msg }) => msg)).not.toContain('alarm');
+  });
+
   itOnLinux('listens on no socket and writes no keys file', () => {
     expect(listeningSockets()).toEqual(socketsBefore);
     expect([shop.coordinator.url, existsSync(join(folder.path, 'keys.json'))]).toEqual([null, false]);
@@ -96,7 +105,7 @@ describe('An embedded coordinator', () => {
     await close();
   });
 
-  it('requires a key on its port, logs no key, and leaves a port that is in use to its owner', async () => {
+  it('requires a key on its port, logs no key, and takes over a port when its owner has stopped', async () => {
     const variables = { ASSENT_API_KEYS: `ada:admin=${ADMIN_KEY}`, ASSENT_LOG_LEVEL: 'debug' };
     const { coordinator, assent, log } = await instances.start({ 'shop.take': succeeds }, { port: 0, variables });
     const url = coordinator.url ?? '';
@@ -110,6 +119,15 @@ describe('An embedded coordinator', () => {
 
     const second = await instances.start({}, { port: Number(new URL(url).port), database: `${sqliteIn(folder)}.2` });
     expect([second.coordinator.url, second.log]).toEqual([null, [expect.objectContaining({ level: 'warn', code: 'port_in_use' })]]);
+    await coordinator.stop();
+    await until('the second instance listens', () => second.coordinator.url === url);
+    expect((await fetch(`${url}/console/`)).status).toBe(200);
+  });
+
+  it('has no thread until it is started', () => {
+    const listened = jest.spyOn(Worker.prototype, 'on');
+    createParticipant({ name: 'shop', coordinator: { database: sqliteIn(folder) } });
+    expect(listened).not.toHaveBeenCalled();
   });
 
   it.each(['better-sqlite3', 'libsql'])('replaces a thread that has ended, and finishes its transactions, with %s', async (driver) => {

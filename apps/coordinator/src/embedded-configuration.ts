@@ -37,7 +37,8 @@ export async function embeddedConfiguration(
     if (!names.includes(one.name)) return one;
     return one.name === name ? { ...one, baseUrl: LOCAL_ADDRESS, key: key ?? one.key } : { ...one, baseUrl: `${LOCAL_ADDRESS}${name}` };
   });
-  const fitness = isSqlite(database) ? undefined : new Fitness(names, contracts);
+  const configured = participants.map((one) => one.name);
+  const fitness = isSqlite(database) ? undefined : new Fitness(names, contracts, configured);
   return { configuration: { ...read, access, participants, embedded: { name, link, fitness, listens: port !== undefined } }, developerKey };
 }
 

@@ -17,12 +17,16 @@ const outsideOfRequests = new AsyncResource('assent.coordinator');
 /** Limits the young generation of the thread's heap. V8's default is twice as large, and every application instance would pay for it. */
 const resourceLimits = { maxYoungGenerationSizeMb: 24 };
 
+/** What the driver `pg` reads, including the default user and the location of `.pgpass`. The thread inherits these from the process. */
+const DRIVER_VARIABLES = /^(?:PG[A-Z_]+|USER|USERNAME|HOME|APPDATA)$/;
+
 /** Starts the worker thread. Throws if the `assent` package is not installed. */
 export function spawnThread({ database, port, variables = {} }: EmbeddedOptions, instance: string): Worker {
-  const given = Object.entries(variables).filter(([name, value]) => /^(?:ASSENT|OTEL)_/.test(name) && value !== undefined);
+  const inherited = Object.entries(process.env).filter(([name]) => DRIVER_VARIABLES.test(name));
+  const given = Object.entries(variables).filter(([name, value]) => /^(?:ASSENT_|OTEL_|PG)/.test(name) && value !== undefined);
   const assent: ThreadData = { database, port, instance };
   // The application's preloads and NODE_OPTIONS are left out, because they would instrument the coordinator.
-  const options = { name: 'assent', workerData: { assent }, env: Object.fromEntries(given), execArgv: [], resourceLimits };
+  const options = { name: 'assent', workerData: { assent }, env: Object.fromEntries([...inherited, ...given]), execArgv: [], resourceLimits };
   return outsideOfRequests.runInAsyncScope(() => new Worker(programPath(), options));
 }
 

@@ -4,7 +4,7 @@
  *
  * | Phase        | Entered                        | Requests                       |
  * | ------------ | ------------------------------ | ------------------------------ |
- * | `loading`    | at first, or if `start` fails  | fail at once                   |
+ * | `idle`       | at first, or if `start` fails  | fail at once                   |
  * | `starting`   | by `start`, or after a failure | wait for the thread            |
  * | `running`    | when the thread has started    | are sent                       |
  * | `stopped`    | by `stop`                      | fail with the code `closed`    |
@@ -45,7 +45,7 @@ interface PendingRequest {
 export class EmbeddedCoordinator implements LocalCoordinator {
   private readonly instance = randomBytes(3).toString('hex');
   private readonly pending = new Map<number, PendingRequest>();
-  private phase: 'loading' | 'starting' | 'running' | 'stopped' = 'loading';
+  private phase: 'idle' | 'starting' | 'running' | 'stopped' = 'idle';
   private worker: Worker | null = null;
   private exited: Promise<void> = Promise.resolve();
   private participant: LocalParticipant | null = null;
@@ -56,16 +56,11 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   private restartTimer: NodeJS.Timeout | undefined;
   private lastId = 0;
 
-  /**
-   * The worker thread starts loading its code immediately, while the application initializes. It does not access the database until `start`
-   * is called.
-   */
+  /** There is no thread until `start` is called, so a coordinator that is never started needs no `stop`. */
   constructor(
     private readonly options: EmbeddedOptions,
     private readonly log: (line: LogLine) => void,
-  ) {
-    this.spawn().unref();
-  }
+  ) {}
 
   /** The URL of the console and the REST API, or `null` if the coordinator is not listening on a port. */
   get url(): string | null {
@@ -74,7 +69,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
 
   start(participant: LocalParticipant): Promise<string> {
     return new Promise((resolve, reject) => {
-      if (this.phase !== 'loading')
+      if (this.phase !== 'idle')
         throw new Error('An embedded coordinator cannot be started while it runs, or after it has been stopped.');
       this.begin(participant);
       this.phase = 'starting';
@@ -87,7 +82,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     return new Promise((resolve, reject) => {
       if (this.phase === 'stopped') throw failure('closed', 'The embedded coordinator has stopped.');
       // Waiting for the start would deadlock, because the coordinator starts only after the caller's lifecycle hook has returned.
-      if (this.phase === 'loading')
+      if (this.phase === 'idle')
         throw new TypeError('The embedded coordinator starts after all onModuleInit hooks. Use it in onApplicationBootstrap or later.');
       const id = ++this.lastId;
       // `setImmediate` lets a response be read first if it arrived while the event loop was blocked.
@@ -101,18 +96,17 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   }
 
   async stop(): Promise<void> {
-    const { worker, phase } = this;
+    const { worker } = this;
     this.phase = 'stopped';
     clearTimeout(this.restartTimer);
-    worker?.ref();
     this.post({ kind: 'stop' });
-    const limit = setTimeout(() => void worker?.terminate(), phase === 'loading' ? 0 : (this.started?.drainMs ?? 0) + CLOSE_MS);
+    const limit = setTimeout(() => void worker?.terminate(), (this.started?.drainMs ?? 0) + CLOSE_MS);
     await this.exited;
     clearTimeout(limit);
     this.rejectPending(failure('closed', 'The embedded coordinator has stopped.'));
   }
 
-  private spawn(): Worker {
+  private spawn(): void {
     const worker = spawnThread(this.options, this.instance);
     let reason = 'Its thread has ended.';
     worker.on('message', (message: FromThread) => {
@@ -124,11 +118,10 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     });
     this.exited = new Promise((resolve) => worker.once('exit', () => resolve(this.ended(reason))));
     this.worker = worker;
-    return worker;
   }
 
   private begin({ names, contracts, key }: LocalParticipant): void {
-    (this.worker ?? this.spawn()).ref();
+    this.spawn();
     this.post({ kind: 'start', participant: { names, contracts, key } });
   }
 
@@ -137,6 +130,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     else if (message.kind === 'call') void this.answer(worker, message);
     else if (message.kind === 'log') this.log(JSON.parse(message.line) as LogLine);
     else if (message.kind === 'ping') this.post({ kind: 'pong' });
+    else if (message.kind === 'listening') this.started &&= { ...this.started, url: message.url };
     else if (this.phase === 'starting') {
       this.phase = 'running';
       this.started = { ...message, atNs: nowNs() };
@@ -166,7 +160,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     this.worker = null;
     if (this.firstStart !== null) {
       const error = new Error(`The embedded coordinator cannot start: ${this.phase === 'stopped' ? 'It was stopped.' : reason}`);
-      if (this.phase !== 'stopped') this.phase = 'loading';
+      if (this.phase !== 'stopped') this.phase = 'idle';
       this.firstStart.reject(error);
       this.firstStart = null;
       this.rejectPending(failure('closed', error.message));

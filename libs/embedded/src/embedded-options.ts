@@ -16,7 +16,7 @@ export interface EmbeddedOptions {
   readonly port?: number | undefined;
   /**
    * Further configuration for the coordinator, given as environment variables such as `ASSENT_PARTICIPANTS`. The coordinator does not read
-   * `process.env` unless you pass it here.
+   * `process.env` unless you pass it here, except for the `PG*` variables of the PostgreSQL driver.
    */
   readonly variables?: Readonly<Record<string, string | undefined>> | undefined;
 }

@@ -19,6 +19,8 @@ export type ToThread =
 export type FromThread =
   /** `key` is the participant's signing key, and `url` is `null` if the coordinator is not listening on a port. */
   | { readonly kind: 'started'; readonly key: string; readonly url: string | null; readonly drainMs: number }
+  /** The port, which was in use at the start, is now open. */
+  | { readonly kind: 'listening'; readonly url: string }
   /** The thread has failed and is about to exit. */
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'response'; readonly id: number; readonly response: LocalResponse }

@@ -321,7 +321,7 @@ export class Engine {
     if (reason === 'draining' || reason === 'stopped') {
       throw new EngineError('draining', 'This node is shutting down.', { gid, retryAfterMs: 1_000 });
     }
-    if (reason === 'store_unavailable') throw storeUnavailable(gid);
+    if (reason === 'store_unavailable') throw storeUnavailable(gid, this.phase === 'alive' ? this.session?.reportLapse() : undefined);
     throw new EngineError('not_ready', `This node is not ready yet: ${reason}.`, { gid, retryAfterMs: 1_000 });
   }
 

@@ -52,3 +52,35 @@ describe('a node whose code does not fit a transaction', () => {
     expect(world.statusOf('g')).toBe('aborted');
   });
 });
+
+describe('a node on which the calls of a transaction fail', () => {
+  /** Returns the nodes that have sent a call within 25 s. */
+  async function senders(code: string, local: readonly string[], others: Readonly<Record<string, 'healthy' | 'broken'>>) {
+    const { world, old } = await withOldNode();
+    world.branches.unfitNodes.clear();
+    world.branches.localParticipants.push(...local);
+    for (const name of ['old', ...Object.keys(others)]) if (others[name] !== 'healthy') world.branches.failingNodes.set(name, code);
+    for (const name of Object.keys(others)) await world.start(name);
+    await world.clock.advance(leaseMs);
+    await world.clock.settled(old.engine.begin(saga('g', 'stock')));
+    await world.clock.advance(25_000);
+    return world.branches.sentBy.map(({ by }) => by);
+  }
+
+  it.each(['participant_unknown', 'egress_denied'])('leaves it to another node after one %s', async (code) => {
+    expect(await senders(code, [], { new: 'healthy' })).toEqual(['old', 'new']);
+  });
+
+  it('leaves it to another node after two failures of a handler in its own process', async () => {
+    expect(await senders('http_500', ['stock'], { new: 'healthy' })).toEqual(['old', 'old', 'new']);
+  });
+
+  it('keeps it if the failing handler is in another service', async () => {
+    expect((await senders('http_500', [], { new: 'healthy' })).slice(0, 3)).toEqual(['old', 'old', 'old']);
+  });
+
+  it('retries as often as ever if it is alone, and continues if every node fails', async () => {
+    expect(await senders('http_500', ['stock'], {})).toEqual(await senders('http_500', [], {}));
+    expect((await senders('http_500', ['stock'], { new: 'broken' })).length).toBeGreaterThan(4);
+  });
+});

@@ -66,6 +66,9 @@ export class ScriptedBranches {
   readonly places = new Map<string, Places>();
   /** Nodes that can reach only an old version of the participants, which knows no contract. */
   readonly unfitNodes = new Set<string>();
+  /** The code with which every call of a node fails. */
+  readonly failingNodes = new Map<string, string>();
+  readonly localParticipants: string[] = [];
   private fallback: (call: BranchCall) => Answer = () => ({ kind: 'succeeds' });
 
   constructor(private readonly clock: VirtualClock) {}
@@ -155,6 +158,8 @@ export class ScriptedBranches {
     this.sent.push(line);
     this.calls.push(call);
     this.sentBy.push({ line, by });
+    const code = this.failingNodes.get(by);
+    if (code !== undefined) return { kind: 'ended', outcome: { kind: 'unknown', code, message: '' }, durationMs: 0 };
     if (this.unfitNodes.has(by))
       return { kind: 'ended', outcome: { kind: 'unknown', code: 'http_404', message: '' }, durationMs: 0, isUnfit: true };
     const released = answer.kind === 'held' ? new Promise<void>((release) => this.held.push({ line, release })) : null;

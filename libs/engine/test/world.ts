@@ -54,6 +54,7 @@ export class World<Database extends Tables, Store extends TransactionStore> {
       monitor,
       failpoints,
       hints: this.hints,
+      localParticipants: this.branches.localParticipants,
       isUnfitFor: () => this.branches.unfitNodes.has(nodeName),
       ...(this.participants === undefined ? {} : { participants: this.participants }),
       ...(this.outboxListener === null ? {} : { outboxListener: this.outboxListener }),

@@ -129,8 +129,15 @@ export const engineMutants = [
   {
     name: 'keeps a transaction that its code does not fit',
     file: `${engine}/driver/calls.ts`,
-    original: 'if (end.isUnfit === true && ',
-    mutated: 'if (false && ',
+    original: 'end.isUnfit === true || ',
+    mutated: '',
+    suite: `${engine}/unfit.spec.ts`,
+  },
+  {
+    name: 'keeps a transaction whose calls fail on this node',
+    file: `${engine}/driver/calls.ts`,
+    original: ' || handover.leaves(call.gid)',
+    mutated: '',
     suite: `${engine}/unfit.spec.ts`,
   },
   {

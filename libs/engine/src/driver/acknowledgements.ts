@@ -45,7 +45,7 @@ export class Expectations {
       if (acknowledgement.sinceMs > beforeMs) break;
       const isUnsent = active.durable === null && active.flushing === null;
       if (isUnsent) {
-        const error = storeUnavailable(active.gid);
+        const error = storeUnavailable(active.gid, 'The database is unreachable or slow, or this node is short of CPU time.');
         active.refuseAll(error);
         this.evict(active);
       } else {
@@ -61,8 +61,8 @@ export function outcomeUnknown(gid: string): EngineError {
   return new EngineError('outcome_unknown', detail, { gid, retryAfterMs: RETRY_AFTER_MS });
 }
 
-export function storeUnavailable(gid?: string): EngineError {
-  return new EngineError('store_unavailable', 'The database is unreachable. Nothing was stored.', { gid, retryAfterMs: RETRY_AFTER_MS });
+export function storeUnavailable(gid?: string, cause = 'The database is unreachable.'): EngineError {
+  return new EngineError('store_unavailable', `${cause} Nothing was stored.`, { gid, retryAfterMs: RETRY_AFTER_MS });
 }
 
 /** The result of writing a change to the store. */

@@ -6,5 +6,6 @@ export { type FlushOutcome, outcomeUnknown, storeUnavailable } from './acknowled
 export { ActiveTransaction } from './active-transaction.js';
 export type { Relatives } from './children.js';
 export { Driver, type DriverPorts } from './driver.js';
+export { Handover } from './handover.js';
 export { attentionOfHeld, heldRestOf, stepWithinRowSize } from './images.js';
 export { endOfTry, forwardOf, hasOutcome } from './registration.js';

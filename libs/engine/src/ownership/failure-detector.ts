@@ -35,6 +35,11 @@ export class FailureDetector {
     return this.oldestVersion;
   }
 
+  /** True if the last check has found no other live node. */
+  get isAlone(): boolean {
+    return this.observations.size === 0;
+  }
+
   /** The interval at which `check` must be called. */
   get everyMs(): number {
     return this.leaseMs / CHECKS_PER_LEASE;

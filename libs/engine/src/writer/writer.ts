@@ -55,7 +55,8 @@ export class Writer {
   private isStartScheduled = false;
   private isRunning = false;
   private stopped = false;
-  private isFailing = false;
+  /** True from a failed flush until the next successful one. */
+  isFailing = false;
   /** Conflicts since the last successful flush. */
   private conflicts = 0;
 

@@ -210,6 +210,7 @@ export const alarmCodes = [
   'events_not_published',
   'fenced',
   'flush_in_doubt',
+  'lease_expired',
   'lost_commits',
   'node_dead',
   'node_declared_dead',

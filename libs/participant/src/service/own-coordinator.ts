@@ -7,7 +7,7 @@ import type { Log } from './ports.js';
 /** An in-process coordinator, the address of a separate one, or `null` if the participant has none configured. */
 export type OwnCoordinator = LocalCoordinator | CoordinatorOptions | null;
 
-/** Starts loading an embedded coordinator. Throws `OptionError` if a separate one is used and the participant has no key. */
+/** Throws `OptionError` if a separate one is used and the participant has no key. */
 export function coordinatorOf(options: ParticipantSetup, owner: string, logger: Log): OwnCoordinator {
   requireKey(options, owner);
   const { coordinator = null } = options;

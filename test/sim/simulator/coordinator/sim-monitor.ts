@@ -8,6 +8,7 @@ import type { Findings, Outages } from '../truth/index.js';
 const expected: ReadonlySet<string> = new Set([
   'fenced',
   'flush_in_doubt',
+  'lease_expired',
   'store_unavailable',
   'node_dead',
   'node_declared_dead',
