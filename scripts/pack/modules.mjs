@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { importsOf, linkImports, moduleNamed } from './compile.mjs';
 
 /** Packages of which the application must have the only copy. Wider ranges than this repository needs. */
@@ -31,11 +31,25 @@ export function writeModules(folder, entries, compiled) {
   for (const [format, type] of Object.entries({ esm: 'module', cjs: 'commonjs' })) {
     for (const module of code.modules) {
       const { js, commonJs } = compiled.get(module);
-      write(join(folder, format, `${module}.js`), linkImports(module, format === 'esm' ? js : commonJs));
+      const path = join(folder, format, module);
+      write(`${path}.js`, format === 'esm' ? requireNats(path, linkImports(module, js)) : linkImports(module, commonJs));
     }
     for (const module of types.modules) write(join(folder, format, `${module}.d.ts`), linkImports(module, compiled.get(module).types));
     write(join(folder, format, 'package.json'), `{ "type": "${type}" }\n`);
   }
+}
+
+/**
+ * Makes an ES module get the optional NATS packages through a CommonJS file, which this writes beside it. In an ES module bundle, esbuild
+ * moves every static import of an external package to the top, even from a lazily loaded file, but it leaves `require` in its place. The
+ * file exports a function, so that the error for a missing package is thrown by the ES module.
+ */
+function requireNats(path, text) {
+  return text.replace(/^import (\{[^}]*\}) from '@nats-io\/([\w-]+)';$/gm, (_, names, name) => {
+    write(`${path}.${name}.cjs`, `module.exports = () => require('@nats-io/${name}');\n`);
+    const load = `load_${name.replaceAll('-', '_')}`;
+    return `import ${load} from './${basename(path)}.${name}.cjs';\nconst ${names.replaceAll(' as ', ': ')} = ${load}();`;
+  });
 }
 
 function write(path, text) {

@@ -77,6 +77,21 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
+  it(
+    'can be bundled as an ES module without the optional packages',
+    async () => {
+      await npm('install', tarball, '--omit=optional');
+      const guide = readFileSync('docs/participants.md', 'utf8');
+      const flags = [...(guide.match(/--external:[^\s`]+/g) ?? []), /--banner:js=[^`]+/.exec(guide)?.[0].replaceAll('"', '') ?? ''];
+      const program = "import { createParticipant } from 'assent/participant/standalone'; console.log(typeof createParticipant);";
+      writeFileSync(join(folder, 'main.mjs'), program);
+      const args = ['main.mjs', '--bundle', '--platform=node', '--format=esm', '--outfile=bundle.mjs', ...flags];
+      await runCommand(join(repository, 'node_modules/.bin/esbuild'), args, { cwd: folder });
+      expect(await runCommand(process.execPath, ['bundle.mjs'], { cwd: folder })).toBe('function\n');
+    },
+    COMMAND_WITHIN_MS,
+  );
+
   const drivers = [
     ['mysql2', mariadb],
     ['pg', postgres],

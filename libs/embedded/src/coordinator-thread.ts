@@ -26,7 +26,13 @@ export function spawnThread({ database, port, variables = {} }: EmbeddedOptions,
   const given = Object.entries(variables).filter(([name, value]) => /^(?:ASSENT_|OTEL_|PG)/.test(name) && value !== undefined);
   const assent: ThreadData = { database, port, instance };
   // The application's preloads and NODE_OPTIONS are left out, because they would instrument the coordinator.
-  const options = { name: 'assent', workerData: { assent }, env: Object.fromEntries([...inherited, ...given]), execArgv: [], resourceLimits };
+  const options = {
+    name: 'assent',
+    workerData: { assent },
+    env: Object.fromEntries([...inherited, ...given]),
+    execArgv: [],
+    resourceLimits,
+  };
   return outsideOfRequests.runInAsyncScope(() => new Worker(programPath(), options));
 }
 

@@ -69,8 +69,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
 
   start(participant: LocalParticipant): Promise<string> {
     return new Promise((resolve, reject) => {
-      if (this.phase !== 'idle')
-        throw new Error('An embedded coordinator cannot be started while it runs, or after it has been stopped.');
+      if (this.phase !== 'idle') throw new Error('An embedded coordinator cannot be started while it runs, or after it has been stopped.');
       this.begin(participant);
       this.phase = 'starting';
       this.participant = participant;

@@ -1,6 +1,6 @@
 /** A node that can reach only code which does not fit a transaction leaves it to other nodes (docs/embedding.md#rolling-deployments). */
 import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';
-import { saga } from '../test/requests.js';
+import { codeSaga, saga } from '../test/requests.js';
 import { World } from '../test/world.js';
 import { defaultEngineOptions } from './options.js';
 
@@ -73,6 +73,17 @@ describe('a node on which the calls of a transaction fail', () => {
 
   it('leaves it to another node after two failures of a handler in its own process', async () => {
     expect(await senders('http_500', ['stock'], { new: 'healthy' })).toEqual(['old', 'old', 'new']);
+  });
+
+  it('leaves it to another node if its function names a participant that this node does not know', async () => {
+    const { world, old } = await withOldNode();
+    world.branches.unfitNodes.clear();
+    world.branches.script('_initiator', 'next', { kind: 'names', steps: { mail: { contract: 'nobody.send' } } });
+    await world.start('new');
+    await world.clock.advance(leaseMs);
+    await world.clock.settled(old.engine.begin(codeSaga('g')));
+    await world.allFinal(['g']);
+    expect(world.branches.sentBy.map(({ by }) => by)).toEqual(['old', 'new']);
   });
 
   it('keeps it if the failing handler is in another service', async () => {

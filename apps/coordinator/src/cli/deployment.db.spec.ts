@@ -74,5 +74,8 @@ describeOnStoreServers(
 );
 
 it('migrate does not fall back to the default SQLite file', async () => {
-  expect(await runCommand({}, 'migrate')).toMatchObject({ code: 1, complaint: expect.stringContaining('Set ASSENT_DATABASE_URL') as string });
+  expect(await runCommand({}, 'migrate')).toMatchObject({
+    code: 1,
+    complaint: expect.stringContaining('Set ASSENT_DATABASE_URL') as string,
+  });
 });

@@ -89,7 +89,8 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
 async function refuseSharedBackup(dataSource: DataSource): Promise<void> {
   const embedding = await dataSource.manager.findOneBy(ParticipantEntity, { baseUrl: LOCAL_ADDRESS });
   if (embedding === null && !(await hasParticipantTables(dataSource))) return;
-  const reason = embedding === null ? 'a service keeps its tables in this database' : `the application "${embedding.name}" embeds this coordinator`;
+  const reason =
+    embedding === null ? 'a service keeps its tables in this database' : `the application "${embedding.name}" embeds this coordinator`;
   throw new Error(
     `Nothing was changed, because ${reason}. If its tables were restored to the same moment, skip this command: the undecided ` +
       "transactions continue when the coordinator starts. Then run a reconciliation for the steps in other services. If only the coordinator's " +

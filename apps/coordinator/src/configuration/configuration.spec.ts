@@ -121,7 +121,7 @@ describe('The configuration', () => {
     ['ASSENT_LINKS', 'trace=ftp://user:SECRET@jaeger/{traceId}'],
     ['ASSENT_DATABASE_URL', 'oracle://user:SECRET@db/x'],
     ['ASSENT_DATABASE_URL', 'postgres://user:SECRET@db/x?sslmod=require'],
-    ['ASSENT_DATABASE_URL', 'postgres://user:SECRET%@db/x'],
+    ['ASSENT_DATABASE_URL', 'postgres://user:SECRET%ff@db/x'],
     ['ASSENT_NATS_URL', 'http://user:SECRET@nats'],
     ['ASSENT_ALLOWED_HOSTS', 'https://user:SECRET@assent.internal'],
     ['ASSENT_ALLOWED_HOSTS', 'whsec_SECRET='],

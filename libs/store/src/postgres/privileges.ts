@@ -19,7 +19,7 @@ const TABLES = getMetadataArgsStorage()
   .filterTables(entities)
   .map(({ name }) => `'${name}'`);
 const PROCEDURE = `SELECT FROM pg_proc p WHERE p.pronamespace = n.oid AND p.proname = '${FLUSH_PROCEDURE}'`;
-const TABLE = 'SELECT FROM pg_class c, unnest(ARRAY[\'SELECT\', \'INSERT\', \'UPDATE\', \'DELETE\']) privilege WHERE c.relnamespace = n.oid';
+const TABLE = "SELECT FROM pg_class c, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege WHERE c.relnamespace = n.oid";
 
 /**
  * The columns of `Privileges`, for a query in which `n` is the schema's row of `pg_namespace`. An administrator may have made the audit
@@ -40,7 +40,9 @@ export function missingPrivileges(facts: Privileges, schema: string): readonly S
   const { role } = facts;
   const problems: SettingProblem[] = [];
   if (!facts.may_create && !facts.has_procedure) {
-    const statement = facts.has_schema ? `ALTER SCHEMA "${schema}" OWNER TO "${role}"` : `CREATE SCHEMA "${schema}" AUTHORIZATION "${role}"`;
+    const statement = facts.has_schema
+      ? `ALTER SCHEMA "${schema}" OWNER TO "${role}"`
+      : `CREATE SCHEMA "${schema}" AUTHORIZATION "${role}"`;
     const detail = `The role "${role}" may not create ${facts.has_schema ? 'tables in ' : ''}the schema "${schema}"`;
     problems.push({ detail, remedy: `${RUN_MIGRATE}, or run as an administrator: ${statement}` });
   }

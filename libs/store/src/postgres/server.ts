@@ -99,7 +99,8 @@ function loginAdvice(cause: unknown, { user, password, ssl }: PostgresAddress): 
   const reason = reasonOf(cause);
   if (user === '' && /\b(?:user|role|password)\b/.test(reason))
     return '; the URL names no user, so add one, as in postgresql://user:password@host/database, or set PGUSER';
-  if (password === '' && /\bpassword\b/.test(reason)) return '; the server requires a password, but the URL contains none and PGPASSWORD is not set';
+  if (password === '' && /\bpassword\b/.test(reason))
+    return '; the server requires a password, but the URL contains none and PGPASSWORD is not set';
   if (ssl !== false && /SSL|certificate/.test(reason)) return '; check sslmode and sslrootcert in the URL, and the variable PGSSLMODE';
   return driverCodeOf(cause) === NOT_AUTHORIZED && ssl === false ? '; if the server requires TLS, add ?sslmode=verify-full to the URL' : '';
 }

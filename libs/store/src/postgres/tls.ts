@@ -31,13 +31,23 @@ const SSLMODE: Modes = {
 const LIBPQ_SSLMODE: Modes = { ...SSLMODE, prefer: 'no-verify' };
 /** The variable means what it means to `pg`, so that the coordinator is as well protected as the application beside it. */
 const PGSSLMODE: Modes = { ...SSLMODE, allow: 'disable', require: 'verify-full' };
-const SSL: Modes = { true: 'verify-full', 1: 'verify-full', require: 'verify-full', false: 'disable', 0: 'disable', 'no-verify': 'no-verify' };
+const SSL: Modes = {
+  true: 'verify-full',
+  1: 'verify-full',
+  require: 'verify-full',
+  false: 'disable',
+  0: 'disable',
+  'no-verify': 'no-verify',
+};
 
 /** Reads the files that the settings name. Throws an error with a one-line message. */
 export function tlsOf(parameters: URLSearchParams, environment: Environment): Tls {
   const setting = (name: string) => parameters.get(name) ?? (environment[variableOf(name)] || null);
   const mode = modeOf(parameters, environment);
-  const sslnegotiation = lookUp('sslnegotiation', setting('sslnegotiation') ?? 'postgres', { postgres: 'postgres', direct: 'direct' } as const);
+  const sslnegotiation = lookUp('sslnegotiation', setting('sslnegotiation') ?? 'postgres', {
+    postgres: 'postgres',
+    direct: 'direct',
+  } as const);
   if (mode === 'disable' && sslnegotiation === 'direct') throw new Error('sslnegotiation=direct needs TLS, so add sslmode=verify-full');
   if (mode === 'disable') return { ssl: false };
   const [ca, cert, key] = FILES.map((name) => readNamedFile(parameters.has(name) ? name : variableOf(name), setting(name)));

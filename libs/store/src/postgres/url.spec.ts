@@ -36,8 +36,8 @@ describe('a PostgreSQL URL', () => {
     ['db:99999/shop', /Expected postgresql:/],
     ['db/shop%', /Expected postgresql:/],
     ['db/shop?sslmod=require', /"sslmod" is unknown/],
-['db/shop?ssl=yes', /ssl must be/],
-['db/shop?port=x', /not a port number/],
+    ['db/shop?ssl=yes', /ssl must be/],
+    ['db/shop?port=x', /not a port number/],
     ['db/shop?sslmode=required', /sslmode must be/],
     ['db/shop?sslmode=constructor', /sslmode must be/],
     ['db/shop?sslmode=disable&sslmode=require', /given twice/],
@@ -53,7 +53,8 @@ describe('a PostgreSQL URL', () => {
 
 describe("the URL and variables of an application's driver", () => {
   const variables = { PGHOST: 'other', PGPORT: '6432', PGUSER: 'bob', PGPASSWORD: 'hidden', PGDATABASE: 'bank' };
-  const protectionOf = (ssl: unknown) => ssl && ((ssl as { rejectUnauthorized?: boolean }).rejectUnauthorized === false ? 'encrypted' : 'verified');
+  const protectionOf = (ssl: unknown) =>
+    ssl && ((ssl as { rejectUnauthorized?: boolean }).rejectUnauthorized === false ? 'encrypted' : 'verified');
   beforeEach(() => void jest.spyOn(process, 'emitWarning').mockImplementation());
   afterEach(() => jest.restoreAllMocks());
 
@@ -62,7 +63,8 @@ describe("the URL and variables of an application's driver", () => {
     '/shop',
     'db',
     'ada@db/',
-    'ada:50%!@[::1]:7/shop',
+    'ada:50%!@db/shop',
+    '[::1]:7/shop',
     'ada@corp:p@s:s@db/shop',
     'ada@/shop?host=/cloudsql/project:region:db',
     'ada:a@db:1/shop?host=one&port=2&user=eve&password=b',
