@@ -62,7 +62,7 @@ describeInBrowser('A saga as code in the console', () => {
     // The page loads the transaction and its timeline separately, so one of them could still predate the failure.
     await until('the failure is stored', async () => JSON.stringify(await stage.shown('broken')).includes('http_500'));
     await open(page, '/broken');
-    await state(page).getByText('payment does not complete payment.staged').waitFor();
+    await state(page).getByText('The saga function payment.staged fails: http_500').waitFor();
     await page.getByText('passed to the saga function').waitFor();
     expect(await state(page).innerText()).not.toContain('not yet');
     expect(await page.locator('.waterfall [data-tone="bad"], .stages [data-tone="bad"], .moments [data-tone="bad"]').count()).toBe(0);

@@ -55,6 +55,7 @@ CREATE TABLE `attempt_log` (
   `outcome` varchar(16) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
   `code` varchar(128) NOT NULL,
   `message` varchar(1024) NOT NULL,
+  `error` text DEFAULT NULL,
   PRIMARY KEY (`gid`,`flush`,`place`)
 ) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 
@@ -68,6 +69,10 @@ CREATE TABLE `attention` (
   `op` varchar(16) DEFAULT NULL,
   `cause` varchar(128) DEFAULT NULL,
   `aborts_at` bigint(20) DEFAULT NULL,
+  `saga` varchar(128) DEFAULT NULL,
+  `step` varchar(128) DEFAULT NULL,
+  `error_code` varchar(128) DEFAULT NULL,
+  `repeats` int(11) DEFAULT NULL,
   PRIMARY KEY (`gid`,`branch`,`kind`),
   KEY `by_participant` (`participant`)
 ) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;

@@ -58,7 +58,7 @@ CREATE TABLE attempt_log (
   duration_ms INTEGER NOT NULL,
   outcome TEXT NOT NULL CHECK (length(outcome) <= 16),
   code TEXT NOT NULL CHECK (length(code) <= 128),
-  message TEXT NOT NULL CHECK (length(message) <= 1024),
+  message TEXT NOT NULL CHECK (length(message) <= 1024), error TEXT NULL,
   PRIMARY KEY (gid, flush, place)
 ) STRICT;
 
@@ -68,7 +68,7 @@ CREATE TABLE attention (
   kind TEXT NOT NULL CHECK (length(kind) <= 32),
   code TEXT NOT NULL CHECK (length(code) <= 128),
   participant TEXT NOT NULL CHECK (length(participant) <= 64),
-  since INTEGER NOT NULL, op TEXT NULL CHECK (length(op) <= 16), cause TEXT NULL CHECK (length(cause) <= 128), aborts_at INTEGER NULL,
+  since INTEGER NOT NULL, op TEXT NULL CHECK (length(op) <= 16), cause TEXT NULL CHECK (length(cause) <= 128), aborts_at INTEGER NULL, saga TEXT NULL, step TEXT NULL, error_code TEXT NULL, repeats INTEGER NULL,
   PRIMARY KEY (gid, branch, kind)
 ) STRICT;
 

@@ -2,7 +2,7 @@
  * Runs a saga function in a service that does not use `assent/participant`, by handling the coordinator's `next` call, and
  * its `run` and `undo` calls for inline steps (docs/code-sagas.md#without-nestjs).
  */
-import { type ContractMap, type ContractName, errorOf, isErrorOf, RepeatableWorkError } from '@assent/context';
+import { type ContractMap, type ContractName, errorOf, isErrorOf, RepeatableWorkError, thrownOf } from '@assent/context';
 import {
   findInlineStep,
   forbiddenIn,
@@ -32,6 +32,8 @@ export interface NextCall extends Pick<SagaCall, 'gid' | 'begunAtMs' | 'remainin
   readonly op?: string;
   /** A Standard Schema for the payload. The payload is validated only once, and every replay of the function gets the same output. */
   readonly schema?: PayloadSchema;
+  /** With `sent`, the response has the name and the message of an unexpected error, for operators. Defaults to `withheld`. */
+  readonly errorDetails?: 'sent' | 'withheld';
 }
 
 /** The HTTP response to send to the coordinator. */
@@ -78,7 +80,8 @@ export async function answerNext<C extends ContractMap<C>, Payload, Self extends
     if (isErrorOf(SagaChangedError, error)) return { status: 500, body: problem('saga_changed', error.message), error };
     if (op === 'next' && isErrorOf(RepeatableWorkError, error)) return httpAnswer(forbiddenIn(error));
     // The message may contain SQL or data.
-    return { status: 500, body: problem('internal', 'The function of the saga failed. See the log of the service.'), error };
+    const details = call.errorDetails === 'sent' ? thrownOf(error) : undefined;
+    return { status: 500, body: problem('internal', 'The function of the saga failed. See the log of the service.', details), error };
   }
 }
 
@@ -100,6 +103,6 @@ function httpAnswer(answer: SagaAnswer): NextAnswer {
   }
 }
 
-function problem(code: string, message: string): string {
-  return JSON.stringify({ code, message });
+function problem(code: string, message: string, thrown?: object): string {
+  return JSON.stringify({ code, message, thrown });
 }

@@ -26,7 +26,8 @@ export interface TransactionResult<Results = Record<string, unknown>, Result = u
 }
 
 type WireOp = Omit<OpView, 'nextAtMs'> & { readonly nextAt?: string };
-export type WireBranch = Omit<BranchView, 'forward' | 'end' | 'timeoutAtMs'> & {
+export type WireBranch = Omit<BranchView, 'forward' | 'end' | 'timeoutAtMs' | 'namedAtMs'> & {
+  readonly namedAt?: string;
   readonly timeoutAt?: string;
   readonly forward: WireOp | null;
   readonly end: WireOp | null;
@@ -90,9 +91,10 @@ export function readTransaction<Results>(body: WireTransaction): TransactionResu
 }
 
 /** Converts a branch from its REST representation, as found in a transaction or in the response to a registration. */
-export function readBranch({ timeoutAt, ...branch }: WireBranch): BranchView {
+export function readBranch({ timeoutAt, namedAt, ...branch }: WireBranch): BranchView {
   const timeout = timeoutAt !== undefined && { timeoutAtMs: Date.parse(timeoutAt) };
-  return { ...branch, ...timeout, forward: readOp(branch.forward), end: readOp(branch.end) };
+  const named = namedAt !== undefined && { namedAtMs: Date.parse(namedAt) };
+  return { ...branch, ...timeout, ...named, forward: readOp(branch.forward), end: readOp(branch.end) };
 }
 
 function readWait({ until, ...wait }: WireWait): WaitView {

@@ -29,6 +29,8 @@ export interface LocalCall {
   readonly traceparent?: string | undefined;
   /** For a saga's `action`, the name of the operation that would compensate it if the saga aborted. */
   readonly undoneBy?: string | undefined;
+  /** The mode of the coordinator. Defaults to `production`. */
+  readonly mode?: 'production' | 'development' | undefined;
 }
 
 /** A request to the REST API of a coordinator in the same process. */

@@ -33,6 +33,9 @@ export interface SearchFilter {
   readonly op: string | null;
   readonly cause: string | null;
   readonly recovery: Recovery | null;
+  /** With `attention`: the saga function and the step of the attention row. */
+  readonly stuckIn: string | null;
+  readonly step: string | null;
   /** `createdFromMs` is inclusive, `createdBeforeMs` exclusive; milliseconds since the epoch. */
   readonly createdFromMs: number | null;
   readonly createdBeforeMs: number | null;
@@ -80,6 +83,8 @@ export const everyTransaction: SearchFilter = {
   op: null,
   cause: null,
   recovery: null,
+  stuckIn: null,
+  step: null,
   createdFromMs: null,
   createdBeforeMs: null,
   endedFromMs: null,
@@ -125,7 +130,7 @@ export interface SearchPage {
 }
 
 /** How many transactions wait for one participant for one reason. */
-export interface AttentionCount {
+export interface AttentionCount extends Pick<Attention, 'saga' | 'step' | 'errorCode'> {
   readonly kind: Attention['kind'];
   readonly participant: string;
   readonly code: string;

@@ -2,7 +2,7 @@
  * The port for the engine's durable state (docs/design.md#durability). The adapters in `libs/store` implement it for MySQL, MariaDB, SQLite
  * and tests; one test suite (`test/contract`) runs against all. An `Image` is the stored form of a transaction's state.
  */
-import type { Attention, Image, Policy, Status, StoredText } from '@assent/protocol';
+import type { Attention, Image, ParticipantError, Policy, Status, StoredText } from '@assent/protocol';
 
 /**
  * Identifies one run of a node, and is the owner of its transactions. 63 random bits drawn at boot, as a decimal string because JavaScript
@@ -67,6 +67,7 @@ export interface AttemptRow {
   readonly outcome: string;
   readonly code: string;
   readonly message: string;
+  readonly error?: ParticipantError;
 }
 
 /** Replaces all rows of one transaction in the table `attention`. */

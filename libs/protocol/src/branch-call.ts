@@ -22,6 +22,8 @@ export const header = {
   endedBefore: 'assent-ended-before',
   /** Sent with a saga step's `action`: the op that would compensate the step. Absent for a pivot and for a step without a compensation. */
   undoneBy: 'assent-undone-by',
+  /** Sent in development mode, in which participants disclose their errors. It is the signature of this name, the time 0 and no body. */
+  development: 'assent-development',
   traceparent: 'traceparent',
   /** On a request between services: the global transaction that the request is part of. */
   gid: 'assent-gid',

@@ -87,8 +87,25 @@ export function storedAttention(rows: readonly Attention[]): readonly Attention[
     code: cutText(row.code, columnLimits.code),
     participant: cutText(row.participant, columnLimits.id),
     ...(row.cause !== undefined && { cause: cutText(row.cause, columnLimits.code) }),
+    ...(row.saga !== undefined && { saga: cutText(row.saga, columnLimits.name) }),
+    ...(row.step !== undefined && { step: cutText(row.step, columnLimits.name) }),
   }));
   return [...new Map(kept.map((row) => [`${row.kind} ${row.branch}`, row])).values()];
+}
+
+export type MarkedAttention = Attention & { readonly repeats?: 1 };
+
+/**
+ * Like `storedAttention`, and marks each row whose cause an earlier row of the transaction has too. The overview can then count the
+ * transactions of a cause without `COUNT(DISTINCT)`, which would sort all rows.
+ */
+export function markedAttention(rows: readonly Attention[]): readonly MarkedAttention[] {
+  const causes = new Set<string>();
+  return storedAttention(rows).map((row) => {
+    const { kind, participant, code, op, cause, errorCode, step } = row;
+    const key = JSON.stringify([kind, participant, code, kind === 'waiting' ? [] : [op, cause, errorCode, step]]);
+    return causes.size < causes.add(key).size ? row : { ...row, repeats: 1 };
+  });
 }
 
 export function storedAudit(row: AuditRow): AuditRow {

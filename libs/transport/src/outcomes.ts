@@ -56,6 +56,15 @@ export function refusalIn(value: unknown): Refusal | null {
   return { code, message: clean(typeof message === 'string' ? message : '') };
 }
 
+/** Reads the participant's own code from the body of an error response, and the error of its handler, if the body has them. */
+export function participantErrorIn(body: unknown): Pick<Refusal, 'error'> {
+  const code = refusalIn(body)?.code;
+  if (code === undefined || !isObject(body)) return {};
+  const { name, message } = isObject(body.thrown) ? body.thrown : ({} as Readonly<Record<string, unknown>>);
+  if (typeof name !== 'string' || typeof message !== 'string') return { error: { code } };
+  return { error: { code, thrown: { name: clean(name, MAX_CODE_LENGTH), message: clean(message) } } };
+}
+
 /** Creates a `rejected` outcome. The body of a saga function's rejection may also name the step whose rejection it did not catch. */
 export function rejectedWith(refusal: Refusal, body: unknown, op: BranchCall['op']): Outcome {
   const step = op === 'next' && isObject(body) ? body.step : undefined;

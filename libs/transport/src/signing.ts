@@ -14,11 +14,14 @@ export interface CallHeaderOptions {
   readonly traceparentOf?: (call: BranchCall) => string;
   /** Returns an epoch time in ms such that all transactions started before it have finished. Participants may delete their records. */
   readonly endedBeforeMs?: () => number | null;
+  /** In `development` mode, calls ask participants for the errors of their handlers. */
+  readonly mode?: 'production' | 'development';
 }
 
 export class CallHeaders {
   readonly #signer: Signer;
   readonly #endedBefore: EndedBeforeHeader;
+  readonly #development: string | null;
 
   /** `key`: the key of the participant or origin that is called. */
   constructor(
@@ -27,6 +30,7 @@ export class CallHeaders {
   ) {
     this.#signer = new Signer(key);
     this.#endedBefore = new EndedBeforeHeader(this.#signer, options.endedBeforeMs ?? (() => null));
+    this.#development = options.mode === 'development' ? this.#signer.sign(header.development, 0, Buffer.alloc(0)) : null;
   }
 
   /**
@@ -43,6 +47,7 @@ export class CallHeaders {
     const trace = traceparentOf?.(call) ?? call.trace;
     if (trace !== undefined) add(header.traceparent, trace);
     if (call.undoneBy !== undefined) add(header.undoneBy, call.undoneBy);
+    if (this.#development !== null) add(header.development, this.#development);
     add(header.id, id);
     add(header.timestamp, String(timestampSeconds));
     add(header.signature, this.#signer.sign(id, timestampSeconds, body));

@@ -5,8 +5,17 @@ import type { Cause } from './types.js';
  * Returns the query parameters that select the cause's transactions, in `GET /v1/transactions` or in a bulk job. The field `cause` is the
  * last error code, such as `http_500`.
  */
-export function causeFilter({ kind, participant, code, op, cause }: Cause): Readonly<Record<string, string>> {
-  const all = { attention: kind, participant, code, op: op ?? '', cause: cause ?? '' };
+export function causeFilter({
+  kind,
+  participant,
+  code,
+  op,
+  cause,
+  errorCode,
+  function: saga = '',
+  step = '',
+}: Cause): Readonly<Record<string, string>> {
+  const all = { attention: kind, participant, code, op: op ?? '', cause: errorCode ?? cause ?? '', function: saga, step };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ''));
 }
 

@@ -175,6 +175,12 @@ export type Attention = {
   readonly op: string | null;
   /** Last response of the participant, such as `http_500`. */
   readonly cause: string | null;
+  /** The function of a saga as code. */
+  readonly function?: string;
+  /** The contract of its step. For an inline step, its id, in which `*` replaces a numbered item. */
+  readonly step?: string;
+  /** The participant's own code for the failure, such as `saga_changed`. */
+  readonly errorCode?: string;
   readonly since: string;
 };
 
@@ -223,6 +229,8 @@ export type Branch = {
     readonly code: string;
     readonly message: string;
   };
+  /** When the function requested the step. */
+  readonly namedAt?: string;
   /** When the step times out. */
   readonly timeoutAt?: string;
 };
@@ -272,6 +280,12 @@ export type Cause = {
   readonly firstDeadlineAt: string | null;
   /** Gids of up to three of these transactions. */
   readonly samples: readonly string[];
+  /** The function of a saga as code. */
+  readonly function?: string;
+  /** The contract of its step. For an inline step, its id, in which `*` replaces a numbered item. */
+  readonly step?: string;
+  /** The participant's own code for the failure, such as `saga_changed`. */
+  readonly errorCode?: string;
 };
 
 export type ChainReport = {
@@ -642,6 +656,16 @@ export type ParticipantDetail = Participant & {
   readonly orphansComplete: boolean;
 };
 
+export type ParticipantError = {
+  /** Such as `saga_changed`, or `internal` if a handler has thrown an error. */
+  readonly code: string;
+  /** The error of the handler, if the service sends error details. It is masked for viewers. */
+  readonly thrown?: {
+    readonly name: string;
+    readonly message: string;
+  };
+};
+
 export type ParticipantOrder = Omit<ActionChoice, 'name'> & {
   readonly name: 'pause' | 'resume' | 'reset_breaker' | 'wake';
   /** Path of the action. Send it by POST, with a `reason`. */
@@ -799,6 +823,8 @@ export type Refusal = {
   readonly message: string;
   readonly branch?: string;
   readonly step?: string;
+  /** What the participant reports about a failed call. */
+  readonly error?: ParticipantError;
 };
 
 export type Registry = {
@@ -990,6 +1016,10 @@ export type Summary = {
     readonly since: string;
     /** The next call, if one is planned. */
     readonly nextAt: string | null;
+    /** For a failing function or step of a saga as code: the cause in one sentence. */
+    readonly title?: string;
+    /** What the participant reports about a failed call. */
+    readonly error?: ParticipantError;
   })[];
   /** What happens if no operator acts. */
   readonly withoutAction: {
@@ -1021,6 +1051,8 @@ export type TimelineEntry = {
   readonly outcome?: string;
   readonly code?: string;
   readonly message?: string;
+  /** What the participant reports about a failed call. */
+  readonly error?: ParticipantError;
   readonly principal?: string;
   readonly action?: string;
   readonly reason?: string;
@@ -1131,6 +1163,8 @@ export type TransactionDetail = Transaction & {
     readonly outcome: 'unknown' | 'rejected';
     readonly code: string;
     readonly message: string;
+    /** What the participant reports about a failed call. */
+    readonly error?: ParticipantError;
   })[];
   /** Operator actions, including rejected ones, oldest first. Only with `include=audit`. */
   readonly audit?: readonly ({

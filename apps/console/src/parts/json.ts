@@ -21,7 +21,12 @@ export function indentedJson(text: string): string {
       out += token + line();
     } else out += { ',': `,${line()}`, ':': ': ' }[token] ?? token;
   }
-  return out.replaceAll(DIRECTIONS, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return withVisibleDirections(out);
+}
+
+/** Replaces bidirectional control characters with their escapes. */
+export function withVisibleDirections(text: string): string {
+  return text.replaceAll(DIRECTIONS, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /** Returns the source text of the first number in valid JSON that `JSON.parse` would round, or `undefined` if there is none. */

@@ -59,8 +59,9 @@ export function waitSign({ kind, code }: Pick<Attention, 'kind' | 'code'>): Sign
 }
 
 /** Returns a code for why a transaction is waiting: the participant's last error (`http_500`), or why it is not called (`breaker_open`). */
-export function waitReason({ kind, code, cause }: Pick<Attention, 'kind' | 'code' | 'cause'>): string {
-  return kind === 'waiting' ? code : (cause ?? code);
+export function waitReason({ kind, code, cause, errorCode }: Pick<Attention, 'kind' | 'code' | 'cause' | 'errorCode'>): string {
+  if (errorCode === 'internal') return 'handler_error';
+  return kind === 'waiting' ? code : (errorCode ?? cause ?? code);
 }
 
 /** Returns the call that represents a branch's state: its commit or rollback call once that has started, and otherwise its forward call. */

@@ -8,7 +8,7 @@ import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import type { BranchCall, Monitor } from '@assent/engine';
-import { lineOf, type Outcome, type TransactionView } from '@assent/protocol';
+import { lineOf, type Outcome, type TransactionView, thrownInWords } from '@assent/protocol';
 import { withoutQuotes } from '@assent/runtime/environment';
 import { readKeysFile } from '../calling/participant-keys.js';
 import { isLoopback, readAddress, readName } from '../configuration/index.js';
@@ -172,7 +172,8 @@ export class TransactionLines implements Pick<Monitor, 'called' | 'finished'> {
 
   called({ gid, branch, op }: BranchCall, participant: string, outcome: Outcome): void {
     if (outcome.kind !== 'unknown') return;
-    const { code, message } = outcome;
+    const { code, error } = outcome;
+    const message = error?.thrown === undefined ? outcome.message : thrownInWords(error.thrown);
     const problem = [gid, branch, op, code].join(' ');
     if (this.reported.has(problem)) return;
     if (this.reported.size >= MAX_REPORTED) this.reported.delete(this.reported.values().next().value ?? '');

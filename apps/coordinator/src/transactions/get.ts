@@ -9,7 +9,7 @@ import { Configuration, type LinkTemplate } from '../configuration/index.js';
 import { Caller, Ownership, openTo, type Principal, principalOf } from '../rest/access/index.js';
 import { checked, type QueryText, readGid } from '../rest/api/requests.js';
 import { detailSchema } from '../rest/api/response-schemas.js';
-import { isoTime, sendJson, sendTransaction, transactionBody, viewFor } from '../rest/api/responses.js';
+import { callsFor, isoTime, sendJson, sendTransaction, transactionBody, viewFor } from '../rest/api/responses.js';
 import { engineErrors, Route } from '../rest/api/route.js';
 import { type BodyOf, idSchema, reasonSchema, requestOf, text, timeoutSchema, waitSchema } from '../rest/api/schemas.js';
 import { ApiError } from '../rest/errors.js';
@@ -98,7 +98,9 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
     const body = {
       ...shown,
       links: { ...externalLinks(this.configuration.links, view, this.store.clock.nowMs()), ...shown.links },
-      ...(parts.includes('attempts') ? { attempts: await attemptBodies(history, gid) } : {}),
+      ...(parts.includes('attempts')
+        ? { attempts: callsFor(principalOf(reply).role, await attemptBodies(history, gid), this.configuration.plainFields) }
+        : {}),
       ...(parts.includes('audit') ? { audit: await actionBodies(history, gid) } : {}),
     };
     sendJson(reply.header('etag', `"${view.version}"`), 200, body);
@@ -178,7 +180,7 @@ function resultsOf(ops: readonly (OpView | null)[]): object {
 type History = Pick<TransactionStore, 'readAttempts' | 'readAudit'>;
 
 /** Lists a transaction's failed calls. Successful calls have no row, because the branch's state already shows them. */
-async function attemptBodies(history: History, gid: string): Promise<readonly object[]> {
+async function attemptBodies(history: History, gid: string) {
   const rows = await history.readAttempts(gid);
   return rows.map(({ gid: _gid, startedAtMs, ...row }) => ({ at: isoTime(startedAtMs), ...row }));
 }

@@ -266,7 +266,7 @@ export function attentionAtRest(tx: Transaction, plan: Plan): string | null {
  */
 function comparableTextOf(rows: readonly Attention[]): string {
   let text = '';
-  for (const row of rows) text += `${row.branch}/${row.kind}/${row.code}\n`;
+  for (const row of rows) text += `${row.branch}/${row.kind}/${row.code}/${row.errorCode ?? ''}\n`;
   const deadlineMs = rows[0]?.abortsAtMs;
   return deadlineMs === undefined ? text : `${text}/deadline/${deadlineMs}\n`;
 }

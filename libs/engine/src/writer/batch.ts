@@ -75,7 +75,7 @@ export class Batch {
 
   attempt(row: AttemptRow): void {
     this.attempts.push(row);
-    this.chars += ROW_OVERHEAD + row.message.length;
+    this.chars += ROW_OVERHEAD + row.message.length + (row.error === undefined ? 0 : JSON.stringify(row.error).length);
   }
 
   /** Replaces the attention rows of a transaction. */

@@ -2,7 +2,7 @@
  * The options for NATS connections, which have the same names and meanings as in the NATS client. They do not use the client's types,
  * because a participant that does not use NATS does not install it.
  */
-import { checkOptions, listOf, MAX_TIMER_MS, required, textLike, wholeNumberFrom } from '@assent/protocol';
+import { checkOptions, listOf, MAX_TIMER_MS, required, type ThrownError, textLike, wholeNumberFrom } from '@assent/protocol';
 
 export interface NatsCredentials {
   readonly user?: string | undefined;
@@ -92,6 +92,8 @@ export interface BranchError {
   readonly status: number;
   readonly code: string;
   readonly message: string;
+  /** The error of the handler, if the service sends error details. */
+  readonly thrown?: ThrownError | undefined;
   /** The id of the rejected step, if the error is a rejection that a saga function did not catch. */
   readonly step?: string;
   /** The minimum delay before the next call, in milliseconds. */

@@ -1,4 +1,5 @@
 /** The error responses to branch calls (RFC 9457), other than rejections by the barrier or the service. */
+import type { ThrownError } from '@assent/protocol';
 
 export const problems = {
   signature_invalid: { status: 401, title: 'Missing or invalid signature' },
@@ -48,9 +49,9 @@ export const OVERLOADED_RETRY_MS = 1_000;
 export const PROBLEM_TYPE = 'application/problem+json';
 
 /** The RFC 9457 body of one of the endpoint's errors. */
-export function problemBody(code: ProblemCode, detail: string): string {
+export function problemBody(code: ProblemCode, detail: string, thrown?: ThrownError): string {
   const { status, title } = problems[code];
-  return JSON.stringify({ type: `https://assent.dev/errors/${code}`, title, status, code, detail });
+  return JSON.stringify({ type: `https://assent.dev/errors/${code}`, title, status, code, detail, thrown });
 }
 
 /** Builds the RFC 9457 body for a rejection by the service or by `Barrier`, including its code. The coordinator reads `message`. */

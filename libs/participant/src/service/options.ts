@@ -62,6 +62,11 @@ export interface ParticipantOptions {
   readonly lockWaitMs?: number;
   /** How long a handler may run before its transaction is rolled back, in milliseconds. Defaults to 60,000. */
   readonly workMs?: number;
+  /**
+   * Whether the name and the message of an error that a handler throws are sent to the coordinator, which stores them and shows them to
+   * operators. They may contain SQL or personal data. By default, they are sent only to a coordinator that runs in development mode.
+   */
+  readonly errorDetails?: 'sent' | 'withheld' | undefined;
   /** Returns the current time in milliseconds since the epoch. Defaults to `Date.now`. */
   readonly now?: () => number;
   /** The fault injection points (failpoints) to enable in tests. By default, none are enabled. */
@@ -120,6 +125,7 @@ export function checkParticipantOptions<Options extends ParticipantSetup>(given:
     name: required(participantName),
     formerly: listOf(participantName, 0),
     keys: required(typeof options.keys === 'string' && options.keys !== '' ? credential : listOf(credential, 0)),
+    errorDetails: oneOf('sent', 'withheld'),
     http: oneOf('served', 'off'),
     retentionMs: retentionRule,
     maxBodyBytes: wholeNumberFrom(1, 268_435_456),

@@ -214,6 +214,7 @@ export class ParticipantService<Tx = unknown> {
       xa: this.xa?.barrier ?? null,
       transactions,
       dryRuns: new Barrier(rollingBack(new SqlBarrierStore(transactions)), { retentionMs, now }),
+      errorDetails: this.options.errorDetails,
       maxConcurrentCalls: this.options.maxConcurrentCalls ?? DEFAULT_MAX_CONCURRENT_CALLS,
       maxBodyBytes: this.maxBodyBytes,
       warn: (message, fields) => this.logger.warn({ message, ...fields }),

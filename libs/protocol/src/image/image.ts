@@ -369,10 +369,12 @@ function shortened(opState: OpState): OpState {
       return state.result === undefined ? opState : { ...opState, state: { kind: 'succeeded', by: state.by, resultLeftOut: true } };
     case 'retrying':
     case 'parked':
-      return { ...opState, state: { ...state, problem: { ...state.problem, message: '' } } };
+      return { ...opState, state: { ...state, problem: { code: state.problem.code, message: '' } } };
     case 'pending': {
       const { failed } = state;
-      return failed ? { ...opState, state: { ...state, failed: { ...failed, problem: { ...failed.problem, message: '' } } } } : opState;
+      return failed
+        ? { ...opState, state: { ...state, failed: { ...failed, problem: { code: failed.problem.code, message: '' } } } }
+        : opState;
     }
     case 'rejected':
     case 'failed':

@@ -1,6 +1,7 @@
 /** The JSON format of the `progress` column, which holds the state that status and definition do not imply. Names suit manual queries. */
 import type { EpochMs } from '../model/definition.js';
 import { freshOpState } from '../model/op-states.js';
+import { errorIn, type ParticipantError } from '../model/outcome.js';
 import type {
   AbortReason,
   CallTimes,
@@ -28,6 +29,7 @@ export interface OpStateJson {
   readonly resultLeftOut?: true;
   readonly code?: string;
   readonly message?: string;
+  readonly error?: ParticipantError;
   readonly sinceMs?: number;
   /** Absent if it equals `sinceMs`. */
   readonly failedAtMs?: number;
@@ -138,7 +140,7 @@ export function readOpState(json: OpStateJson, sentWithoutCalls: Sent): OpState 
 }
 
 function readState(json: OpStateJson): OpStatus {
-  const problem = { code: json.code ?? '', message: json.message ?? '' };
+  const problem = { code: json.code ?? '', message: json.message ?? '', ...errorIn(json) };
   const sinceMs = json.sinceMs ?? 0;
   const notBeforeMs = json.notBeforeMs ?? 0;
   switch (json.is) {

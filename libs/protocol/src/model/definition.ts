@@ -29,6 +29,8 @@ export interface BranchDefinition {
   readonly hash?: string;
   /** The length of the journal when the saga function requested this step. This and the following fields need a saga with a journal. */
   readonly namedAfter?: number;
+  /** When the saga function requested this step. Older nodes do not record it. */
+  readonly atMs?: EpochMs;
   /** The step fails and is compensated if it has not finished by `untilMs`, or after `attempts` attempts. */
   readonly untilMs?: EpochMs;
   readonly attempts?: number;

@@ -6,6 +6,27 @@ import type { Policy } from './policy.js';
 export interface Refusal {
   readonly code: string;
   readonly message: string;
+  /** Only for a failed call, if the participant's response has an error code of its own. */
+  readonly error?: ParticipantError;
+}
+
+/** What a participant reports about a failed call (docs/design.md#causes). */
+export interface ParticipantError {
+  /** Such as `saga_changed`, or `internal` if a handler has thrown an error. */
+  readonly code: string;
+  /** The handler's error, if the service sends it. It may contain users' data, so it is never copied into a message or an event. */
+  readonly thrown?: ThrownError;
+}
+
+/** The name and the message of an error that a handler has thrown. */
+export interface ThrownError {
+  readonly name: string;
+  readonly message: string;
+}
+
+/** The `error` member of a problem, for spreading into another one. */
+export function errorIn({ error }: Pick<Refusal, 'error'>): Pick<Refusal, 'error'> {
+  return error === undefined ? {} : { error };
 }
 
 export type Outcome =
@@ -16,7 +37,7 @@ export type Outcome =
   /** Still in progress; poll again after `retryAfterMs`. `named` is the JSON text in which a saga function requests its next steps. */
   | { readonly kind: 'pending'; readonly retryAfterMs?: number; readonly named?: string }
   /** The op may or may not have taken effect. `code` gives the cause, such as `timeout`, `connect_failed` or `http_500`. */
-  | { readonly kind: 'unknown'; readonly code: string; readonly message: string; readonly retryAfterMs?: number };
+  | (Refusal & { readonly kind: 'unknown'; readonly retryAfterMs?: number });
 
 /**
  * Formats the message of an op that is parked because it ran out of attempts. The message includes the last error, because the stored form

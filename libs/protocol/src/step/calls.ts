@@ -19,7 +19,7 @@ import {
   withdraw,
   withOpState,
 } from '../model/op-states.js';
-import { gaveUpMessage, type Outcome, type Refusal } from '../model/outcome.js';
+import { errorIn, gaveUpMessage, type Outcome, type Refusal } from '../model/outcome.js';
 import { type OpState, type OpStatus, type Transaction, withChanges } from '../model/transaction.js';
 import { withAnswer } from './code.js';
 import { afterReturn, decideAbort, decideCommit, settle } from './decide.js';
@@ -159,7 +159,7 @@ function orParked(verdict: Verdict, opState: OpState, atMs: number): OpStatus {
   const { code, problem } = verdict;
   return {
     kind: 'parked',
-    problem: { code, message: gaveUpMessage(opState.attempts, problem) },
+    problem: { code, message: gaveUpMessage(opState.attempts, problem), ...errorIn(problem) },
     sinceMs: atMs,
   };
 }

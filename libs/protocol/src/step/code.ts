@@ -205,6 +205,7 @@ function stepOf({ id, json, content }: Named, { tx, code, atMs, after, namedAfte
   };
   if (json.check !== undefined) step.hash = json.check;
   if (namedAfter !== undefined) step.namedAfter = namedAfter;
+  if (namedAfter !== undefined) step.atMs = atMs;
   if (json.inline) step.inline = true;
   if (json.child !== undefined) step.child = childGidOf(tx.gid, id);
   if (json.timeoutMs !== undefined) step.untilMs = momentAfter(atMs, Math.ceil(json.timeoutMs));

@@ -1,6 +1,6 @@
 /** Applies the retry policy to a call's outcome (docs/design.md#retries), to determine whether the op finishes, is retried or is parked. */
 import { type EpochMs, momentAfter } from '../model/definition.js';
-import type { Outcome, Refusal } from '../model/outcome.js';
+import { errorIn, type Outcome, type Refusal } from '../model/outcome.js';
 import type { Policy } from '../model/policy.js';
 import type { FailedPolls, OpState, OpStatus, Refusals } from '../model/transaction.js';
 
@@ -92,13 +92,14 @@ function afterUnknown(opState: OpState, outcome: Outcome & { kind: 'unknown' }, 
   // A call that timed out may still reach the participant, so the retry waits for at least one more timeout period.
   const distanceMs = ABANDONED.has(outcome.code) ? rules.timeoutMs : 0;
   const requestedMs = outcome.retryAfterMs === undefined ? 0 : acceptedMs(rules.policy, outcome.retryAfterMs);
+  const problem = { code: outcome.code, message: outcome.message, ...errorIn(outcome) };
   if (opState.inFlight?.kind === 'poll' && outcome.code !== AMBIGUOUS) {
-    const failed = failedPollsAfter(opState, { code: outcome.code, message: outcome.message }, atMs);
+    const failed = failedPollsAfter(opState, problem, atMs);
     const waitMs = Math.max(rules.policy.pollIntervalMs, backoffMs(rules.policy, failed.count, random), distanceMs, requestedMs);
     return afterPending(opState, rules, atMs, waitMs, failed);
   }
   const delayMs = Math.max(backoffMs(rules.policy, opState.attempts, random), distanceMs, requestedMs);
-  const judged = retryOrGiveUp(opState, 'attempts_exhausted', { code: outcome.code, message: outcome.message }, rules, atMs, delayMs);
+  const judged = retryOrGiveUp(opState, 'attempts_exhausted', problem, rules, atMs, delayMs);
   return counting(refusalsOf(opState), judged);
 }
 
@@ -120,7 +121,7 @@ function afterPending(opState: OpState, rules: CallRules, atMs: EpochMs, delayMs
     return { kind: 'pending', sinceMs, notBeforeMs: momentAfter(atMs, Math.max(SHORTEST_WAIT_MS, delayMs)), ...(failed && { failed }) };
   const lastPoll = failed === undefined ? '' : `; the last poll failed with ${failed.problem.code}: ${failed.problem.message}`;
   const message = `still pending after ${rules.policy.maxPendingMs} ms, the limit of policy ${rules.policy.name}${lastPoll}`;
-  return { kind: 'parked', problem: { code: 'pending_too_long', message }, sinceMs: atMs };
+  return { kind: 'parked', problem: { code: 'pending_too_long', message, ...errorIn(failed?.problem ?? {}) }, sinceMs: atMs };
 }
 
 /** Returns the delay until the next poll. The participant's `Retry-After` may shorten the policy's interval, but only down to a minimum. */

@@ -69,7 +69,9 @@ export function notBeforeMs({ code, branches, createdAtMs }: TransactionView, po
   const ofNotes = (code?.notes ?? []).map(({ id, namedAfter = 0, namedAtMs = 0, endedAtMs = 0 }) =>
     Math.max(namedAfter <= position ? namedAtMs : 0, ended.has(id) ? endedAtMs : 0),
   );
-  const ofSteps = branches.map(({ id, forward }) => (ended.has(id) ? (forward?.times?.startedAtMs ?? 0) : 0));
+  const ofSteps = branches.map(({ id, forward, namedAfter = 0, namedAtMs = 0 }) =>
+    Math.max(namedAfter <= position ? namedAtMs : 0, ended.has(id) ? (forward?.times?.startedAtMs ?? 0) : 0),
+  );
   return Math.max(createdAtMs, ...ofNotes, ...ofSteps);
 }
 

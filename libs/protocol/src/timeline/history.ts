@@ -5,10 +5,11 @@
  */
 import type { EpochMs } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
-import { missedDeadlineMs } from '../model/outcome.js';
+import { missedDeadlineMs, type ParticipantError, type Refusal } from '../model/outcome.js';
 import type { PolicyRef } from '../model/policy.js';
 import { patterns } from '../patterns.js';
 import { type BranchView, heldMsOf, type OpView, type TransactionView } from '../view/transaction.js';
+import { HANDLER_THREW, thrownInWords } from './causes.js';
 import { type CodeEvent, codeEventsOf, isHandledRejection, notBeforeMs } from './code.js';
 import { durationInWords } from './times.js';
 
@@ -37,6 +38,7 @@ export interface TimelineCall {
   readonly outcome: string;
   readonly code?: string;
   readonly message?: string;
+  readonly error?: ParticipantError;
   /** For a response from a saga function: the id of the first step that it requested. */
   readonly named?: string;
 }
@@ -84,8 +86,8 @@ export function momentsOf(
   const moments: { readonly moment: Moment; readonly rank: number }[] = [
     { moment: { atMs: view.createdAtMs, known: 'time', kind: 'accepted', policy }, rank: rank.accepted },
   ];
-  for (const call of calls) moments.push(callMoment(view, call, 'time'));
   const decidedAtMs = timeOfDecision(view, calls);
+  for (const call of calls) moments.push(callMoment(view, call, 'time'));
   for (const { call, hasTimes } of unloggedCalls(view, decidedAtMs, calls)) {
     moments.push(callMoment(view, call, hasTimes || isQuick(view, call) ? 'time' : 'order'));
   }
@@ -101,7 +103,9 @@ export function momentsOf(
   }
   if (view.finishedAtMs !== null)
     moments.push({ moment: { atMs: view.finishedAtMs, known: 'time', kind: 'finished' }, rank: rank.finished });
-  moments.sort((a, b) => Math.round(a.moment.atMs) - Math.round(b.moment.atMs) || a.rank - b.rank);
+  // The database dates the end, and a node's estimate of that clock dates the calls, which can therefore seem to be later.
+  const timeOf = ({ kind, atMs }: Moment) => Math.round(kind === 'action' ? atMs : Math.min(atMs, view.finishedAtMs ?? atMs));
+  moments.sort((a, b) => timeOf(a.moment) - timeOf(b.moment) || a.rank - b.rank);
   return moments.map(({ moment }) => moment);
 }
 
@@ -128,8 +132,11 @@ function rankAt(position: number): number {
   return rank.forward + position / POSITIONS;
 }
 
-function positionOf({ code, branches }: TransactionView, { branch, named = branch }: TimelineCall): number {
-  return branches.find(({ id }) => id === named)?.namedAfter ?? code?.journal?.length ?? 0;
+function positionOf({ code, branches }: TransactionView, { branch, named }: TimelineCall): number {
+  const position = branches.find(({ id }) => id === (named ?? branch))?.namedAfter;
+  if (position === undefined) return code?.journal?.length ?? 0;
+  // A request precedes the calls of its steps, and follows the values of the same response.
+  return named === undefined ? position : position - 0.05;
 }
 
 /** Returns the time of the decision. If it is unknown, the start of the latest forward call is used instead. */
@@ -188,25 +195,31 @@ function unloggedCall(branch: string, op: OpView | null, startedAtMs: EpochMs, c
 /** The outcome shown for a call in which a saga function requested steps. */
 const NAMED = 'named';
 
-/**
- * Reconstructs the response in which the saga function requested this step, if the step is the first one of that response. The time of the
- * response is not stored, so it is placed just before the first call of the step.
- */
+/** Reconstructs the response in which the saga function requested this step, if the step is the first one of that response. */
 function naming(view: TransactionView, index: number, calls: readonly TimelineCall[]): readonly UnloggedCall[] {
-  const { code, branches, createdAtMs } = view;
+  const { code, branches } = view;
   if (code === undefined || isBeside(branches, index)) return [];
   const beside = branches.slice(index).findIndex((_, at) => at > 0 && !isBeside(branches, index + at));
-  const { id, forward, end, namedAfter } = branches[index]!;
-  const failed = calls.find((call) => call.branch === id);
-  const times = (forward ?? end)?.times;
-  const startedAtMs =
-    failed === undefined ? (times?.startedAtMs ?? notBeforeMs(view, namedAfter)) : Math.max(createdAtMs, failed.startedAtMs - 1);
+  const { id, namedAfter, namedAtMs = estimatedNamingMs(view, index, calls) } = branches[index]!;
+  const startedAtMs = namedAtMs ?? notBeforeMs(view, namedAfter);
   const message = branches
     .slice(index, beside < 0 ? undefined : index + beside)
     .map((step) => labelOf(view, step.id))
     .join(', ');
   const call = { branch: initiatorBranch, op: 'next', attempt: null, startedAtMs, durationMs: null, outcome: NAMED, message, named: id };
-  return [{ call, hasTimes: failed !== undefined || times !== undefined }];
+  return [{ call, hasTimes: namedAtMs !== undefined }];
+}
+
+/** For a request whose time is not stored: a time just before the first known call of this or a later step, and before an abort. */
+function estimatedNamingMs({ branches, createdAtMs, decision }: TransactionView, index: number, calls: readonly TimelineCall[]) {
+  const later = branches.slice(index);
+  const ids = new Set(later.map(({ id }) => id));
+  const failed = calls.find(({ branch }) => ids.has(branch));
+  const bounds = later.flatMap(({ forward, end }) => (forward ?? end)?.times?.startedAtMs ?? []);
+  if (failed !== undefined) bounds.push(Math.max(createdAtMs, failed.startedAtMs - 1));
+  return bounds.length === 0
+    ? undefined
+    : Math.min(...bounds, (decision?.kind === 'abort' ? decision.atMs : null) ?? Number.POSITIVE_INFINITY);
 }
 
 /** True if this step was requested in the same response as the previous one. A step that replaces a rejected one does not count. */
@@ -240,11 +253,11 @@ export function momentInWords(view: TransactionView, moment: Moment): string {
     case 'code':
       return moment.event.words;
     case 'call': {
-      const { branch, op, attempt, outcome, durationMs, code, message } = moment.call;
+      const { branch, op, attempt, outcome, durationMs } = moment.call;
       if (branch === initiatorBranch) return checkInWords(view, moment.call);
       const number = attempt === null ? '' : ` attempt ${attempt}`;
       const took = durationMs === null ? '' : ` in ${Math.round(durationMs)} ms`;
-      const why = outcome === 'succeeded' ? '' : problemInWords({ code, message });
+      const why = outcome === 'succeeded' ? '' : problemInWords(moment.call);
       const nothing = moment.undid === 'nothing' ? ' (nothing to undo)' : '';
       const handled = isHandled(view, moment.call) ? '; passed to the saga function' : '';
       // In a dtm workflow, the id of a step already ends with its op.
@@ -262,17 +275,18 @@ export function isHandled(view: TransactionView, { branch, op, outcome }: Timeli
 }
 
 /** Formats a call to the initiator: `asked order.confirm whether it committed: yes` or `order.checkout requested payment.charge`. */
-function checkInWords({ checkBack, code: saga, workflow }: TransactionView, { outcome, code, message }: TimelineCall): string {
+function checkInWords({ checkBack, code: saga, workflow }: TransactionView, call: TimelineCall): string {
+  const { outcome, message } = call;
   if (saga !== undefined) {
     const name = saga.contract ?? 'the function';
     if (outcome === NAMED) return `${name} requested ${message}`;
     if (outcome === 'succeeded' || outcome === 'by_hand')
       return `${name} has returned${outcome === 'by_hand' ? ', according to an operator' : ''}`;
     // The attempt number is omitted, because it also counts the successful calls that requested steps.
-    return `${name} ${outcome === 'rejected' ? 'rejected' : 'failed'}${problemInWords({ code, message })}`;
+    return `${name} ${outcome === 'rejected' ? 'rejected' : 'failed'}${problemInWords(call)}`;
   }
   const answers: Readonly<Record<string, string>> = { succeeded: 'yes', rejected: 'no', pending: 'not yet' };
-  const answer = answers[outcome] ?? `no answer${problemInWords({ code, message })}`;
+  const answer = answers[outcome] ?? `no answer${problemInWords(call)}`;
   if (workflow !== undefined) return `ran the workflow again to see whether it succeeds: ${answer}`;
   return `asked ${checkBack?.contract ?? 'the initiator'} whether it committed: ${answer}`;
 }
@@ -324,9 +338,11 @@ export function reasonInWords(view: TransactionView): string {
   return ` (${by}: ${code}${message === '' ? '' : `: ${message}`})`;
 }
 
-export function problemInWords({ code, message }: { readonly code?: string; readonly message?: string }): string {
+export function problemInWords({ code, message, error }: Partial<Refusal>): string {
+  if (error?.thrown !== undefined) return ` (${code}: ${thrownInWords(error.thrown)})`;
+  const hint = error?.code === HANDLER_THREW ? "; the service's log has the error" : '';
   const parts = [code, message].filter((part) => part !== undefined && part !== '');
-  return parts.length === 0 ? '' : ` (${parts.join(': ')})`;
+  return parts.length === 0 ? '' : ` (${parts.join(': ')}${hint})`;
 }
 
 /** Returns the display name of a branch or saga function: its contract, or its id if it has no contract or shares it with another step. */

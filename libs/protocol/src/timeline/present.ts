@@ -4,10 +4,12 @@
  */
 import type { EpochMs } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
+import { errorIn, lastAnswerCodeIn, type ParticipantError } from '../model/outcome.js';
 import { patterns } from '../patterns.js';
 import { participantOfContract } from '../reconciliation/differences.js';
 import type { Attention } from '../view/attention.js';
 import { type BranchView, type OpView, type TransactionView } from '../view/transaction.js';
+import { causeInWords } from './causes.js';
 import { intendedWaitsOf } from './code.js';
 import { problemInWords, reasonInWords, type TimelineCall } from './history.js';
 import { durationInWords, timeInWords } from './times.js';
@@ -38,6 +40,9 @@ export interface Wait {
   readonly kind: Attention['kind'] | 'calling' | 'delayed' | 'initiator';
   readonly code: string;
   readonly message: string;
+  readonly error?: ParticipantError;
+  /** For a failing function or step of a saga as code: the cause in one sentence. */
+  readonly title?: string;
   /** When the wait began. For the first call of an op, this is the start of the transaction or the time of its decision. */
   readonly sinceMs: EpochMs;
   /** When the next call is due, or `null` if none is scheduled. */
@@ -88,6 +93,7 @@ function waitsOf(view: TransactionView, nowMs: EpochMs, attention: readonly Atte
       branch: branch.id || null,
       participant,
       ...why,
+      ...failureOf(view, { ...why, participant: participant ?? '' }, branch.id, op),
       sinceMs,
       nextAtMs: why.kind === 'waiting' ? null : (op.nextAtMs ?? null),
     });
@@ -107,6 +113,16 @@ function waitsOnPurpose(view: TransactionView, nowMs: EpochMs, attention: readon
   return intendedWaitsOf(view, nowMs).map(({ id, code, message, sinceMs, untilMs }) => {
     return { branch: code === 'parent' ? null : id, participant: null, kind: 'delayed', code, message, sinceMs, nextAtMs: untilMs };
   });
+}
+
+/** Describes the last failed call of an op. The attention row cannot, because a transaction that is in memory may have none. */
+function failureOf(view: TransactionView, why: Reason & Pick<Attention, 'participant'>, branch: string, { op, problem }: OpView) {
+  const { kind, code, participant } = why;
+  if (problem === undefined || (kind !== 'parked' && kind !== 'retrying')) return {};
+  if (view.code === undefined || participant === '') return errorIn(problem);
+  const location = { saga: view.code.contract ?? view.name, ...(branch !== '' && { step: branch }) };
+  const codes = { code, cause: lastAnswerCodeIn(problem.message), errorCode: problem.error?.code };
+  return { ...errorIn(problem), title: causeInWords({ kind, participant, op, ...location, ...codes }).title };
 }
 
 type Reason = Pick<Wait, 'kind' | 'code' | 'message'>;

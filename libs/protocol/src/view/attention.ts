@@ -2,10 +2,10 @@
  * Derives the rows of the `attention` table from the state of a transaction. These rows tell operators what is parked, paused or mixed.
  * This file also lists the failed calls that will be retried.
  */
-import type { Endpoint, EpochMs } from '../model/definition.js';
+import type { BranchDefinition, Endpoint, EpochMs } from '../model/definition.js';
 import { askOf, askStateOf, forwardOpOf, initiatorBranch, isGoingForward, presentEndOpOf } from '../model/facts.js';
 import { failureOf } from '../model/op-states.js';
-import { lastAnswerCodeIn } from '../model/outcome.js';
+import { lastAnswerCodeIn, type Refusal } from '../model/outcome.js';
 import type { OpState, Transaction } from '../model/transaction.js';
 import type { Op } from '../patterns.js';
 import { abortsAtMs } from '../step/index.js';
@@ -26,6 +26,11 @@ export interface Attention {
   readonly op?: string;
   /** The code of the last failed call, such as `http_500`, if there was one. */
   readonly cause?: string;
+  /** The participant's own code for that failure, such as `saga_changed`. */
+  readonly errorCode?: string;
+  /** Only for a saga as code: the contract of its function, and the name of the affected step, if any (`stepNameOf`). */
+  readonly saga?: string;
+  readonly step?: string;
   /** When the deadline will abort the transaction. It is absent if no deadline will. */
   readonly abortsAtMs?: EpochMs;
 }
@@ -53,7 +58,7 @@ type Residence = 'in memory' | 'at rest';
  * that are waiting for a retry or a poll.
  */
 export function attentionOf(tx: Transaction, residence: Residence, participantOf: ParticipantOf): readonly Attention[] {
-  const ofOps = currentOpsOf(tx, participantOf).map((currentOp) => rowOf(currentOp, residence));
+  const ofOps = currentOpsOf(tx, participantOf).map((currentOp) => rowOf(tx, currentOp, residence));
   const rows = [...pausedRow(tx), ...orphanedRow(tx, ofOps), ...ofOps.filter((row) => row !== null)];
   const abortsMs = rows.length === 0 ? null : abortsAtMs(tx);
   return abortsMs === null ? rows : rows.map((row) => ({ ...row, abortsAtMs: abortsMs }));
@@ -127,18 +132,35 @@ function currentOpsOf(tx: Transaction, participantOf: ParticipantOf): readonly C
   return ops;
 }
 
-function rowOf({ opState, branch, participant, op }: CurrentOp, residence: Residence): Attention | null {
+function rowOf(tx: Transaction, { opState, branch, participant, op }: CurrentOp, residence: Residence): Attention | null {
   const reason = reasonOf(opState, residence);
-  return reason === null ? null : { branch, participant, ...reason, ...(op !== null && { op }) };
+  return reason === null ? null : { branch, participant, ...reason, ...(op !== null && { op }), ...locationOf(tx, branch) };
 }
 
-function reasonOf(opState: OpState, residence: Residence): Pick<Attention, 'kind' | 'code' | 'sinceMs' | 'cause'> | null {
+/** Where in the code of a saga an op belongs. */
+function locationOf({ definition: { code, branches }, graph, name }: Transaction, branch: string): Pick<Attention, 'saga' | 'step'> {
+  if (code === undefined) return {};
+  const saga = 'contract' in code.endpoint ? code.endpoint.contract : name;
+  const step = branches[graph.indexOf.get(branch) ?? -1];
+  return step === undefined ? { saga } : { saga, step: stepNameOf(step) };
+}
+
+/** The name under which failures of a step are grouped: its contract, or else its id without the item, as in `pay-*` for `pay-17`. */
+function stepNameOf({ id, endpoint, inline }: BranchDefinition): string {
+  return 'contract' in endpoint && !inline ? endpoint.contract : id.replace(/([-_.])[^-_.]*\d.*$/, '$1*');
+}
+
+function errorCodeOf({ error }: Refusal): Pick<Attention, 'errorCode'> {
+  return error === undefined ? {} : { errorCode: error.code };
+}
+
+function reasonOf(opState: OpState, residence: Residence): Pick<Attention, 'kind' | 'code' | 'sinceMs' | 'cause' | 'errorCode'> | null {
   const { state } = opState;
   switch (state.kind) {
     case 'parked': {
       const { sinceMs, problem } = state;
       const cause = lastAnswerCodeIn(problem.message);
-      return { kind: 'parked', code: problem.code, sinceMs, ...(cause !== undefined && { cause }) };
+      return { kind: 'parked', code: problem.code, sinceMs, ...(cause !== undefined && { cause }), ...errorCodeOf(problem) };
     }
     case 'failed':
       if (state.settled) return null;
@@ -148,7 +170,13 @@ function reasonOf(opState: OpState, residence: Residence): Pick<Attention, 'kind
       if (residence === 'in memory') return null;
       const failure = failureOf(opState);
       if (failure === undefined) return { kind: 'retrying', code: 'pending', sinceMs: state.sinceMs };
-      return { kind: 'retrying', code: failure.problem.code, sinceMs: failure.sinceMs, cause: failure.problem.code };
+      return {
+        kind: 'retrying',
+        code: failure.problem.code,
+        sinceMs: failure.sinceMs,
+        cause: failure.problem.code,
+        ...errorCodeOf(failure.problem),
+      };
     }
     default:
       return null;

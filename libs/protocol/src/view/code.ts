@@ -78,6 +78,8 @@ export interface CodeStepView {
   readonly childGid?: Gid;
   /** The length of the journal when the function requested this step. The step ran in parallel with all steps that were unfinished then. */
   readonly namedAfter?: number;
+  /** When the function requested this step, unless a node of an older version received the request. */
+  readonly namedAtMs?: EpochMs;
   /** Set if the step is compensated even if the saga commits, because it has failed or the function has undone it. */
   readonly undone?: true;
   /** Why the coordinator stopped calling the step: `timed_out`, `attempts_exhausted` or `undone`. */
@@ -149,11 +151,11 @@ export function waitsOf(tx: Transaction): readonly WaitView[] {
 }
 
 export function codeStepOf(tx: Transaction, index: number): CodeStepView {
-  const { id, inline, child, namedAfter, untilMs } = tx.definition.branches[index]!;
+  const { id, inline, child, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
   const undone = tx.branches[index]!.isUndone;
   const failure = undone && tx.journal?.ended.find((entry) => entry.id === id)?.failed;
   const kind = inline ? 'inline' : child === undefined ? undefined : 'child';
-  return { kind, childGid: child, namedAfter, undone, failure, timeoutAtMs: untilMs };
+  return { kind, childGid: child, namedAfter, namedAtMs, undone, failure, timeoutAtMs: untilMs };
 }
 
 /** Returns the ids of the steps that ran in parallel with this one, meaning that each was requested before the other had finished. */

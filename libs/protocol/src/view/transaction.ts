@@ -358,6 +358,7 @@ function codeBody({ progress, waitsFor, unreadSignals }: CodeStatus, code: NonNu
 
 function branchBody(branch: BranchView, isoTime: IsoTime): object {
   const body = { ...branch, forward: opBody(branch.forward, isoTime), end: opBody(branch.end, isoTime) };
+  if (branch.namedAtMs !== undefined) Object.assign(body, { namedAtMs: undefined, namedAt: isoTime(branch.namedAtMs) });
   return branch.timeoutAtMs === undefined ? body : { ...body, timeoutAtMs: undefined, timeoutAt: isoTime(branch.timeoutAtMs) };
 }
 

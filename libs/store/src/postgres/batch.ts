@@ -1,12 +1,12 @@
 /** Converts a flush to the JSON that the procedure reads (`procedure.ts`): one list of rows for each of its steps. */
 import type { AttemptRow, AuditRow, BeginRow, CommandRow, EventRow, FlushBatch, Incarnation, RowUpdate } from '@assent/engine';
-import type { Attention } from '@assent/protocol';
 import {
   columnLimits,
   isStorableId,
+  type MarkedAttention,
+  markedAttention,
   storable,
   storedAttempt,
-  storedAttention,
   storedAudit,
   storedCommand,
   UnstorableError,
@@ -43,9 +43,19 @@ function alone<Row extends object>(row: Row) {
   return { ...row, alone: true };
 }
 
-function attentionRow(gid: string, { branch, kind, code, participant, sinceMs, op, cause, abortsAtMs }: Attention) {
-  const texts = { code: text(code), participant: text(participant), cause: cause && text(cause) };
-  return { gid: id(gid), branch: id(branch), kind, op, since: whole(sinceMs), aborts_at: whole(abortsAtMs), ...texts };
+function attentionRow(gid: string, { branch, kind, code, participant, sinceMs, op, cause, abortsAtMs, ...row }: MarkedAttention) {
+  const [saga, step, errorCode] = [row.saga, row.step, row.errorCode].map((value) => value && text(value));
+  const texts = { code: text(code), participant: text(participant), cause: cause && text(cause), saga, step, error_code: errorCode };
+  return {
+    gid: id(gid),
+    branch: id(branch),
+    kind,
+    op,
+    since: whole(sinceMs),
+    aborts_at: whole(abortsAtMs),
+    repeats: row.repeats,
+    ...texts,
+  };
 }
 
 function auditRow(row: AuditRow) {
@@ -89,9 +99,10 @@ function updateRow({ gid, fromVersion, knownOwner, owner, dueAtMs, image }: RowU
   };
 }
 
-function attemptRow({ gid, branch, op, attempt, outcome, startedAtMs, durationMs, code, message }: AttemptRow) {
+function attemptRow({ gid, branch, op, attempt, outcome, startedAtMs, durationMs, code, message, error }: AttemptRow) {
+  const texts = { code: text(code), message: text(message), error: error && text(JSON.stringify(error)) };
   const times = { started_at: whole(startedAtMs), duration_ms: whole(durationMs) };
-  return { gid: id(gid), branch: id(branch), op, attempt, outcome, ...times, code: text(code), message: text(message) };
+  return { gid: id(gid), branch: id(branch), op, attempt, outcome, ...times, ...texts };
 }
 
 function eventRow({ gid, version, name, status, body, atMs }: EventRow, incarnation: Incarnation) {
@@ -109,9 +120,9 @@ export function packBatch(batch: FlushBatch): string {
   if (new Set(gids).size < gids.length) throw new UnstorableError('a transaction is written twice');
   const { flush, fence, standaloneAudit = [], standaloneAttention = [], texts = [] } = batch;
   const flagged = standaloneAttention.flatMap(({ gid, attention }) =>
-    storedAttention([attention]).map((row) => alone(attentionRow(gid, row))),
+    markedAttention([attention]).map((row) => alone(attentionRow(gid, row))),
   );
-  const waiting = [...batch.attention.flatMap(({ gid, rows }) => storedAttention(rows).map((row) => attentionRow(gid, row))), ...flagged];
+  const waiting = [...batch.attention.flatMap(({ gid, rows }) => markedAttention(rows).map((row) => attentionRow(gid, row))), ...flagged];
   const deleted = [...batch.applied, ...batch.dismissed.map((dismissed) => alone({ id: dismissed }))];
   const parts = {
     declarations: batch.declarations,

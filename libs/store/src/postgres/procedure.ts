@@ -74,8 +74,8 @@ BEGIN
     DELETE FROM attention a USING ${rows('cleared', 'branch text, kind text')}
     WHERE ${lookedUp('a.gid', 'd.gid')} AND ${WRITTEN} AND (d.kind IS NULL OR (a.branch = d.branch AND a.kind = d.kind));
   END IF;
-  ${sideRows('attention', 'branch text, kind text, code text, participant text, since bigint, op text, cause text, aborts_at bigint')}
-  ${sideRows('attempt_log', 'flush bigint, place integer, branch text, op text, attempt integer, started_at bigint, duration_ms bigint, outcome text, code text, message text')}
+  ${sideRows('attention', 'branch text, kind text, code text, participant text, since bigint, op text, cause text, aborts_at bigint, saga text, step text, error_code text, repeats integer')}
+  ${sideRows('attempt_log', 'flush bigint, place integer, branch text, op text, attempt integer, started_at bigint, duration_ms bigint, outcome text, code text, message text, error text')}
   ${sideRows('audit_log', 'id text, at bigint, principal text, action text, reason text, detail text', 'INSERT INTO audit_unchained SELECT id FROM inserted')}
   IF batch ? 'texts' THEN
     INSERT INTO transaction_text (gid, hash, body) SELECT d.gid, d.hash, d.body FROM ${rows('texts', 'hash text, body text')}

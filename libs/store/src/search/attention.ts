@@ -3,10 +3,13 @@ import type { Recovery } from '@assent/protocol';
 import type { Dialect } from '../dialect.js';
 import { isOneOf, recoveries, type Statement } from './statements.js';
 
+/** The columns that tell failures of sagas as code apart. Rows of the kind `waiting` have none of them. */
+const DETAILS = ['saga', 'step', 'error_code'];
+
 /** The rows of `attention` of these transactions. Index: primary. */
 export function readAttentionOf(gids: readonly string[], dialect: Dialect, max: number): Statement {
   const columns = ['gid', 'branch', 'kind', 'since', 'op', 'aborts_at'].map((column) => `a.${column} AS ${column}`);
-  const texts = ['code', 'participant', 'cause'].map((column) => `${dialect.text(`a.${column}`)} AS ${column}`);
+  const texts = ['code', 'participant', 'cause', ...DETAILS].map((column) => `${dialect.text(`a.${column}`)} AS ${column}`);
   const from = dialect.indexed('attention', 'a', 'primary');
   const where = isOneOf('a.gid', gids);
   return { sql: `SELECT ${[...columns, ...texts].join(', ')} FROM ${from} WHERE ${where} LIMIT ${max}`, parameters: gids };
@@ -29,11 +32,11 @@ export function countWaiting(dialect: Dialect): string {
  * long.
  */
 export function groupAttention(dialect: Dialect, max: number): Statement {
-  const grouped = ['kind', 'participant', 'code', 'op', 'cause'];
+  const grouped = ['kind', 'participant', 'code', 'op', 'cause', ...DETAILS];
   const last = `SELECT l.gid FROM ${dialect.indexed('attention', 'l', 'primary')} ORDER BY l.gid LIMIT 1 OFFSET ${MAX_GROUPED}`;
   const read = [
     ...grouped.map((column) => `a.${column} AS ${column}`),
-    'COUNT(*) AS number',
+    'COUNT(*) - COUNT(a.repeats) AS number',
     'MIN(a.since) AS oldest',
     'MIN(a.aborts_at) AS aborts_at',
     'MIN(a.gid) AS first_gid',
@@ -46,7 +49,7 @@ export function groupAttention(dialect: Dialect, max: number): Statement {
   const columns = [
     'd.kind AS kind',
     `${unlessWaiting('op')} AS op`,
-    ...['participant', 'code'].map((column) => `${dialect.text(`d.${column}`)} AS ${column}`),
+    ...['participant', 'code', ...DETAILS].map((column) => `${dialect.text(`d.${column}`)} AS ${column}`),
     `${dialect.text(unlessWaiting('cause'))} AS cause`,
     'SUM(d.number) AS number',
     'MIN(d.oldest) AS oldest',
@@ -54,7 +57,14 @@ export function groupAttention(dialect: Dialect, max: number): Statement {
     'MIN(d.first_gid) AS first_gid',
     'MAX(d.last_gid) AS last_gid',
   ];
-  const groups = ['d.kind', 'd.participant', 'd.code', unlessWaiting('op'), unlessWaiting('cause')].join(', ');
+  const groups = [
+    'd.kind',
+    'd.participant',
+    'd.code',
+    unlessWaiting('op'),
+    unlessWaiting('cause'),
+    ...DETAILS.map((column) => `d.${column}`),
+  ].join(', ');
   const sql = `SELECT ${columns.join(', ')} FROM (${counted}) d GROUP BY ${groups} ORDER BY SUM(d.number) DESC, MIN(d.oldest) LIMIT ${max}`;
   return { sql, parameters: [] };
 }

@@ -62,7 +62,7 @@ const rows: readonly (readonly [what: string, script: Script, outcome: Outcome])
   [
     '503 with Retry-After is not repeated before',
     answer(503, problem({ code: 'busy', detail: 'come back' }), { 'retry-after': '999999' }),
-    { kind: 'unknown', code: 'http_503', message: 'answered 503: busy come back', retryAfterMs: 300_000 },
+    { kind: 'unknown', code: 'http_503', message: 'answered 503: busy come back', error: { code: 'busy' }, retryAfterMs: 300_000 },
   ],
   ['503 without it is unknown', answer(503), { kind: 'unknown', code: 'http_503', message: 'answered 503' }],
   [

@@ -11,6 +11,7 @@ import {
   COMPARE_KEYS,
   isObject,
   parseJson,
+  participantErrorIn,
   refusalIn,
   rejectedWith,
   signatureRefusalIn,
@@ -56,11 +57,9 @@ export function outcomeOf(answer: HttpAnswer, context: AnswerContext): Outcome {
       );
     case 429:
     case 503:
-      return { ...unknown(`http_${answer.status}`, problemIn(answer)), ...requestedWait(answer, context) };
+      return { ...failed(answer), ...requestedWait(answer, context) };
     default:
-      return isRedirect(answer.status)
-        ? unknown('redirect', `answered ${answer.status}; redirects are not followed`)
-        : unknown(`http_${answer.status}`, problemIn(answer));
+      return isRedirect(answer.status) ? unknown('redirect', `answered ${answer.status}; redirects are not followed`) : failed(answer);
   }
 }
 
@@ -95,6 +94,11 @@ function refused(answer: HttpAnswer, { op }: AnswerContext): Outcome {
   const problem = refusalIn(value);
   if (problem !== null) return rejectedWith(problem, value, op);
   return unknown('malformed_refusal', `answered 409 without a "code" in a JSON body, which is not a valid rejection${quoted(answer)}`);
+}
+
+function failed(answer: HttpAnswer): Outcome & { readonly kind: 'unknown' } {
+  const { body } = answer;
+  return { ...unknown(`http_${answer.status}`, problemIn(answer)), ...(body.kind === 'text' && participantErrorIn(parseJson(body.text))) };
 }
 
 function readProblem({ body }: HttpAnswer): Refusal | null {

@@ -7,6 +7,7 @@ import { memberText, type Outcome } from '@assent/protocol';
 import {
   isObject,
   parseJson,
+  participantErrorIn,
   readBody,
   refusalIn,
   rejectedWith,
@@ -82,7 +83,7 @@ function failed(err: unknown, op: BranchCall['op'], limits: AnswerLimits): Outco
   const words =
     problem === null ? (typeof err.message === 'string' ? err.message : 'no message') : `${problem.code} ${problem.message}`.trimEnd();
   const asked = err.assent === 'unknown' ? requestedWait(err, limits) : {};
-  return { ...unknown('error_answer', `answered with an error: ${words}`), ...asked };
+  return { ...unknown('error_answer', `answered with an error: ${words}`), ...participantErrorIn(err), ...asked };
 }
 
 function requestedWait(

@@ -1,6 +1,7 @@
 /** The Content panel: the transaction's timestamps, and a button that reveals payloads and results once the user gives a reason. */
 import { Link } from 'wouter';
 import type { Transaction } from '../../data/types.js';
+import { withVisibleDirections } from '../../parts/json.js';
 import { Fact, Panel } from '../../parts/panels.js';
 import { IsolatedText, Moment } from '../../parts/text.js';
 import { PayloadsButton } from './payloads-button.js';
@@ -34,7 +35,7 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
         {tx.progress !== undefined && (
           <Fact term="Progress">
             <code>
-              <IsolatedText>{JSON.stringify(tx.progress)}</IsolatedText>
+              <IsolatedText>{withVisibleDirections(JSON.stringify(tx.progress))}</IsolatedText>
             </code>
           </Fact>
         )}

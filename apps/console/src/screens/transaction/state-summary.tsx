@@ -2,6 +2,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { Summary, Transaction, WaitKind } from '../../data/types.js';
+import { Failure } from '../../parts/failure.js';
 import { duration, IsolatedText, Moment } from '../../parts/text.js';
 import { currentCall, needsOperator, type Tone } from '../../parts/tones.js';
 
@@ -162,8 +163,8 @@ function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {
       <IsolatedText>{message}</IsolatedText>
     );
   return (
-    <Cell title={title} tone={tone} words={isFailing ? failure : wait}>
-      {isFailing && <IsolatedText>{message}</IsolatedText>}
+    <Cell title={title} tone={tone} words={isFailing ? (first.title ?? failure) : wait}>
+      {isFailing && <Failure wait={first} />}
       <span>
         since <Moment at={since} asOf={asOf} />, for {duration(Date.parse(asOf) - Date.parse(since))}
         {nextAt !== null && Date.parse(nextAt) > Date.parse(asOf) && (

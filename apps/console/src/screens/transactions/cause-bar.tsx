@@ -2,8 +2,9 @@
 import { Link } from 'wouter';
 import { useRefusal } from '../../data/allowed.js';
 import { useLive } from '../../data/live.js';
-import type { AttentionKind, Cause } from '../../data/types.js';
+import type { AttentionKind, Cause, Timeline } from '../../data/types.js';
 import { ChangeButton } from '../../parts/change-button.js';
+import { Failure } from '../../parts/failure.js';
 import { changeOfOrder, ordersPath, type ParticipantOrders } from '../../parts/participant-order.js';
 import { IsolatedText, Moment } from '../../parts/text.js';
 import { waitSign } from '../../parts/tones.js';
@@ -54,6 +55,7 @@ export function CauseBar({ cause, sampleGid, query, matching, asOf }: CauseBarPr
             </>
           )}
         </p>
+        {cause.errorCode !== undefined && sampleGid !== undefined && <SampleError gid={sampleGid} code={cause.errorCode} />}
       </div>
       <div className="do">
         {isPaused && <Resume participant={participant} />}
@@ -64,6 +66,19 @@ export function CauseBar({ cause, sampleGid, query, matching, asOf }: CauseBarPr
         {kind !== 'waiting' && open}
       </div>
     </section>
+  );
+}
+
+/** The error of the first listed transaction. Those of the others have the same code, but may have other messages. */
+function SampleError({ gid, code }: { readonly gid: string; readonly code: string }) {
+  const timeline = useLive<Timeline>(`v1/transactions/${encodeURIComponent(gid)}/timeline`, 10_000).data;
+  const wait = timeline?.summary.waits.find(({ error }) => error?.code === code);
+  return (
+    wait && (
+      <p>
+        In the first transaction: <Failure wait={wait} />
+      </p>
+    )
   );
 }
 

@@ -53,7 +53,7 @@ function CauseLink({ cause, isChosen, asOf }: { readonly cause: Cause; readonly 
           <IsolatedText>{title}</IsolatedText>
         </b>
         <small>
-          {op !== null && `${op}: `}
+          {op !== null && cause.function === undefined && `${op}: `}
           <IsolatedText>{inWords(waitReason(cause))}</IsolatedText>, for <Since at={oldest} asOf={asOf} />
         </small>
       </span>

@@ -6,7 +6,7 @@ import type { Cause } from '../../data/types.js';
 /** The filter parameters that the page URL may contain. They have the same names as in the REST API. */
 export const FILTERS = [
   ...(['status', 'attention', 'recovery', 'participant', 'op', 'cause', 'code', 'pattern', 'name', 'key', 'find'] as const),
-  ...(['createdBy', 'from', 'to', 'endedFrom', 'endedTo'] as const),
+  ...(['function', 'step', 'createdBy', 'from', 'to', 'endedFrom', 'endedTo'] as const),
 ] as const;
 
 export const isTime = (filter: string) => ['from', 'to', 'endedFrom', 'endedTo'].includes(filter);
@@ -55,6 +55,7 @@ export function filtersIn(query: URLSearchParams): Readonly<Record<string, strin
 export function chosenCause(causes: readonly Cause[], address: URLSearchParams): Cause | undefined {
   if (!address.has('attention')) return undefined;
   const isNamed = (cause: Cause) => Object.entries(causeFilter(cause)).every(([name, value]) => (address.get(name) ?? value) === value);
-  const [first, ...others] = causes.filter(isNamed);
+  const hasLocation = (cause: Cause) => (['function', 'step'] as const).every((name) => !address.has(name) || cause[name] !== undefined);
+  const [first, ...others] = causes.filter(isNamed).filter(hasLocation);
   return others.length === 0 ? first : undefined;
 }

@@ -1,12 +1,11 @@
 /** Derives from the state of all nodes and transactions what is wrong now, and which participant or node causes it, for `GET /v1/now`. */
 import type { AttentionCount, RecentRefusals } from '@assent/engine';
-import { type Attention, recoveryOf } from '@assent/protocol';
+import { type Attention, causeInWords, recoveryOf } from '@assent/protocol';
 import type { Alert } from '../alerts/alert-tables.js';
 import { MAX_NAME_CHARS } from '../alerts/deliveries.js';
 import type { DrivingNode } from '../participants/node-reports.js';
 import { IDLE_MS, type ParticipantStatus } from '../participants/participant.service.js';
 import type { ClockJump } from '../retention/clock-jump.js';
-import { wordsOf } from '../search/list-body.js';
 import { infrastructureProblems, secondsOf } from './infrastructure-problems.js';
 import type { Hour } from './overview.js';
 
@@ -166,15 +165,19 @@ const STUCK = {
   },
 } as const;
 
-/** Returns one problem per participant, titled after its most frequent cause. */
+/** Keeps the causes of one participant from crowding out other problems. */
+const MAX_CAUSES_OF_PARTICIPANT = 3;
+
+/** Returns a problem for each of the most frequent causes of each participant. */
 function stuckCauses({ causes }: Situation, kind: keyof typeof STUCK): readonly Problem[] {
   const all = causes.filter((cause) =>
     kind === 'failing' ? cause.kind === 'retrying' && recoveryOf(cause) === 'manual' : cause.kind === kind,
   );
-  return [...new Set(all.map(({ participant }) => participant))].map((participant) => {
-    const own = all.filter((cause) => cause.participant === participant).toSorted((a, b) => b.count - a.count);
-    const { count, oldestMs, firstDeadlineMs } = sumOf(own);
-    const { title, advice } = wordsOf(own[0]!);
+  return all.flatMap((cause): Problem | readonly Problem[] => {
+    const { participant, count, oldestMs, firstDeadlineMs } = cause;
+    const own = all.filter((other) => other.participant === participant).toSorted((a, b) => b.count - a.count);
+    if (own.indexOf(cause) >= MAX_CAUSES_OF_PARTICIPANT) return [];
+    const { title, advice } = causeInWords(cause);
     const from = participant === '' ? '' : `&participant=${encodeURIComponent(participant)}`;
     return {
       kind,
@@ -186,9 +189,15 @@ function stuckCauses({ causes }: Situation, kind: keyof typeof STUCK): readonly 
       participant: participant === '' ? null : participant,
       message: `${transactionsOf(count)} ${count === 1 ? 'needs' : 'need'} an operator. ${advice}`,
       withoutAction: `${STUCK[kind].outlook}${abortsOf(firstDeadlineMs)}`,
-      query: `${STUCK[kind].filter}${from}`,
+      query: `${STUCK[kind].filter}${from}${own.length === 1 ? '' : filterOf(cause)}`,
     };
   });
+}
+
+/** The parameters that tell a cause from the other causes of its participant. */
+function filterOf({ code, op, cause, errorCode, saga, step }: AttentionCount): string {
+  const parameters = Object.entries({ code, op, cause: errorCode ?? cause, function: saga, step });
+  return parameters.map(([name, value]) => (value ? `&${name}=${encodeURIComponent(value)}` : '')).join('');
 }
 
 /** A pause matters when transactions wait for it, or when it may have been forgotten. */

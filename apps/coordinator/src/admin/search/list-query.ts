@@ -49,7 +49,11 @@ export const listQuery = {
     'Only transactions whose abort reason or failed operation has this error code. With `attention`: only those that need attention with this code.',
   ),
   op: text('Only transactions that are blocked at this operation, such as `compensate`. Implies `attention=any`.'),
-  cause: text('Only transactions blocked by a call that last failed with this code, such as `http_500`. Implies `attention=any`.'),
+  cause: text(
+    'Only transactions blocked by a call that last failed with this code, such as `http_500` or `saga_changed`. Implies `attention=any`.',
+  ),
+  function: text('Only sagas as code that are blocked in this function, or at one of its steps. Implies `attention=any`.'),
+  step: text('Only sagas as code that are blocked at this step, as `attention` names it. Implies `attention=any`.'),
   recovery: {
     type: 'string',
     enum: RECOVERIES,
@@ -104,6 +108,8 @@ export function filterOf(requested: FilterFields): SearchFilter {
   const ofAttention = {
     op: shortText('op', requested.op),
     cause: shortText('cause', requested.cause),
+    stuckIn: shortText('function', requested.function),
+    step: shortText('step', requested.step),
     recovery: readChoice('recovery', requested.recovery, RECOVERIES),
   };
   const isAboutAttention = Object.values(ofAttention).some((value) => value !== null);

@@ -4,7 +4,7 @@ import { Controller, Query } from '@nestjs/common';
 import { Caller, creatorFilterOf, Ownership, openTo, type Principal } from '../../rest/access/index.js';
 import { codeStatusProperties } from '../../rest/api/code-schemas.js';
 import type { QueryText } from '../../rest/api/requests.js';
-import { attentionKind, causeSchema, outcome, status, waitingSchema } from '../../rest/api/response-schemas.js';
+import { attentionKind, causeDetails, causeSchema, outcome, status, waitingSchema } from '../../rest/api/response-schemas.js';
 import { type Feature, Route } from '../../rest/api/route.js';
 import { count, flag, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
@@ -13,16 +13,16 @@ import { findPage, listQuery, readCounts, readListQuery } from './list-query.js'
 
 export const attention = {
   title: 'Attention',
-  type: 'object',
-  properties: {
+  ...partialObject(['function', 'step', 'errorCode'], {
     branch: text,
     kind: attentionKind,
     code: text,
     participant: text,
     op: { ...textOrNull, description: 'The operation that waits, such as `compensate`; `null` if unknown.' },
     cause: { ...textOrNull, description: 'Last response of the participant, such as `http_500`.' },
+    ...causeDetails,
     since: time,
-  },
+  }),
 } as const;
 
 const branch = {

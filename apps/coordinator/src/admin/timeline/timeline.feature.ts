@@ -11,20 +11,20 @@ import {
 } from '@assent/protocol';
 import { Controller, Param, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
-import { Ownership, openTo } from '../../rest/access/index.js';
+import { Configuration } from '../../configuration/index.js';
+import { Ownership, openTo, principalOf } from '../../rest/access/index.js';
 import { readGid } from '../../rest/api/requests.js';
-import { refusalSchema } from '../../rest/api/response-schemas.js';
-import { isoTime } from '../../rest/api/responses.js';
+import { participantErrorSchema, refusalSchema } from '../../rest/api/response-schemas.js';
+import { callsFor, isoTime, viewFor } from '../../rest/api/responses.js';
 import { type Feature, Route } from '../../rest/api/route.js';
-import { count, orNull, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
+import { count, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 import { readHistory } from '../../transactions/get.js';
 import { attentionBody } from '../search/list-body.js';
 import { attention } from '../search/search.feature.js';
 
 const wait = {
-  type: 'object',
-  properties: {
+  ...partialObject(['title', 'error'], {
     branch: { ...textOrNull, description: '`null`: the transaction as a whole.' },
     participant: textOrNull,
     kind: {
@@ -38,7 +38,9 @@ const wait = {
     message: text,
     since: time,
     nextAt: { ...timeOrNull, description: 'The next call, if one is planned.' },
-  },
+    title: { ...text, description: 'For a failing function or step of a saga as code: the cause in one sentence.' },
+    error: participantErrorSchema,
+  }),
 } as const;
 
 const summarySchema = {
@@ -91,6 +93,7 @@ const entry = {
     outcome: text,
     code: text,
     message: text,
+    error: participantErrorSchema,
     principal: text,
     action: text,
     reason: text,
@@ -127,6 +130,7 @@ class TimelineController {
     private readonly store: StoreHandle,
     private readonly engine: EngineHandle,
     private readonly ownership: Ownership,
+    private readonly configuration: Configuration,
   ) {}
 
   @Route('GET /v1/transactions/{gid}/timeline', {
@@ -147,8 +151,10 @@ class TimelineController {
     const gid = readGid(gidText);
     const engine = this.engine.get();
     await this.ownership.check(reply, gid, engine);
-    const view = await engine.get(gid);
-    const { attempts, actions } = await readHistory(this.store.get().store, gid);
+    const { role } = principalOf(reply);
+    const view = viewFor(role, await engine.get(gid), this.configuration.plainFields);
+    const { attempts: calls, actions } = await readHistory(this.store.get().store, gid);
+    const attempts = callsFor(role, calls, this.configuration.plainFields);
     const attention = (await this.store.get().search.attentionOf([gid])).get(gid) ?? [];
     const asOfMs = this.store.clock.nowMs();
     const { status, version } = view;

@@ -29,6 +29,8 @@ export function withFilters(command: Command): Command {
     .option('--code <code>', 'error code of the abort or of a failed call; with --attention, of the current problem')
     .option('--op <op>', 'operation at which the transaction is held up, such as compensate')
     .option('--cause <code>', 'last response to the call that holds up the transaction, such as http_500')
+    .option('--function <contract>', 'saga function in which the saga is held up')
+    .option('--step <name>', 'step at which a saga as code is held up')
     .option('--recovery <kind>', 'manual (needs an operator) or automatic')
     .option('--pattern <pattern>', 'saga, tcc, xa or message')
     .option('--name <name>', 'exact name of the transaction')

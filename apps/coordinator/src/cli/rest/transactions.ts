@@ -1,5 +1,5 @@
 /** Implements the commands that find, show and change transactions over the REST API of a running coordinator. */
-import { durationInWords } from '@assent/protocol';
+import { durationInWords, firstUnsafeNumber } from '@assent/protocol';
 import type { actionResponse } from '../../admin/actions/actions.feature.js';
 import type { pageSchema } from '../../admin/search/search.feature.js';
 import type { timelineSchema } from '../../admin/timeline/timeline.feature.js';
@@ -18,6 +18,8 @@ const unchanged = [
   'code',
   'op',
   'cause',
+  'function',
+  'step',
   'recovery',
   'pattern',
   'name',
@@ -92,7 +94,7 @@ export async function databaseTimeMs(api: CoordinatorApi): Promise<number> {
 /** Summarizes why a transaction needs attention, as in `parked payment INSUFFICIENT_FUNDS, 2 more`. */
 function shortAttention([first, ...others]: Timeline['attention']): string {
   if (first === undefined) return '';
-  const words = [first.kind, first.participant, first.code].filter((word) => word !== '').join(' ');
+  const words = [first.kind, first.function ?? first.participant, first.step, first.code, first.errorCode].filter(Boolean).join(' ');
   return others.length === 0 ? words : `${words}, ${others.length} more`;
 }
 
@@ -210,8 +212,9 @@ type Result = ResponseOf<typeof actionResponse>;
 export async function act(terminal: Terminal, action: string, gid: string, options: ActOptions): Promise<void> {
   const { url: _url, json, ifVersion, payload, ...others } = options;
   const api = await CoordinatorApi.of(terminal, options);
-  // The coordinator refuses the action if the transaction changes between these requests.
-  const etag = ifVersion === undefined ? (await api.get(`${pathOf(gid)}/actions`)).etag : `"${ifVersion}"`;
+  // The coordinator refuses the action if the transaction changes between these requests. A signal is valid in any version.
+  const presentEtag = async () => (action === 'signal' ? null : (await api.get(`${pathOf(gid)}/actions`)).etag);
+  const etag = ifVersion === undefined ? await presentEtag() : `"${ifVersion}"`;
   const body = payload === undefined ? others : { ...others, payload: parseJson(payload) };
   const answer = await api.postOnce(`${pathOf(gid)}/actions/${action}`, body, etag === null ? {} : { 'if-match': etag });
   if (json) return terminal.print(answer.json);
@@ -225,11 +228,15 @@ export function statusChange(before = 'unknown', after = before): string {
 
 /** Parses the value of an option as JSON. Throws `UsageError`. */
 export function parseJson(text: string): unknown {
+  let value: unknown;
   try {
-    return JSON.parse(text);
+    value = JSON.parse(text);
   } catch {
     throw new UsageError(`${text.slice(0, 80)} is not JSON. Put it in single quotes: '{ "amount": 1200 }'.`);
   }
+  const unsafe = firstUnsafeNumber(text);
+  if (unsafe !== null) throw new UsageError(`The number ${unsafe.slice(0, 80)} would be rounded (unsafe_number). Send it as a string.`);
+  return value;
 }
 
 function resultInWords(action: string, gid: string, reason: string, result: Result): string {

@@ -111,5 +111,6 @@ export const codeStepProperties = {
       'Why the coordinator stopped calling the step: `timed_out`, `attempts_exhausted` or `undone` (the saga function called `saga.undo` ' +
       'for it).',
   },
+  namedAt: { ...time, description: 'When the function requested the step.' },
   timeoutAt: { ...time, description: 'When the step times out.' },
 } as const;

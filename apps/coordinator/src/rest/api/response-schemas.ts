@@ -5,11 +5,30 @@
 import { codeRecordProperties, codeStatusProperties, codeStepProperties } from './code-schemas.js';
 import { count, orNull, partialObject, text, textOrNull, time, timeOrNull } from './schemas.js';
 
+export const participantErrorSchema = {
+  title: 'ParticipantError',
+  description: 'What the participant reports about a failed call.',
+  ...partialObject(['thrown'], {
+    code: { ...text, description: 'Such as `saga_changed`, or `internal` if a handler has thrown an error.' },
+    thrown: {
+      type: 'object',
+      description: 'The error of the handler, if the service sends error details. It is masked for viewers.',
+      properties: { name: text, message: text },
+    },
+  }),
+} as const;
+
 export const refusalSchema = {
   title: 'Refusal',
   type: 'object',
   required: ['code', 'message'],
-  properties: { code: text, message: text, branch: text, step: text },
+  properties: { code: text, message: text, branch: text, step: text, error: participantErrorSchema },
+} as const;
+
+export const causeDetails = {
+  function: { ...text, description: 'The function of a saga as code.' },
+  step: { ...text, description: 'The contract of its step. For an inline step, its id, in which `*` replaces a numbered item.' },
+  errorCode: { ...text, description: "The participant's own code for the failure, such as `saga_changed`." },
 } as const;
 
 /** `OpView` in `libs/protocol` explains the values. */
@@ -227,8 +246,7 @@ export const transactionSchema = {
 } as const;
 
 const attempt = {
-  type: 'object',
-  properties: {
+  ...partialObject(['error'], {
     at: time,
     branch: text,
     op: text,
@@ -237,7 +255,8 @@ const attempt = {
     outcome: { type: 'string', enum: ['unknown', 'rejected'] },
     code: text,
     message: text,
-  },
+    error: participantErrorSchema,
+  }),
 } as const;
 
 const operatorAction = {
@@ -312,8 +331,7 @@ export const waitingSchema = {
 /** Transactions that need attention for one reason. */
 export const causeSchema = {
   title: 'Cause',
-  type: 'object',
-  properties: {
+  ...partialObject(['function', 'step', 'errorCode'], {
     kind: attentionKind,
     participant: text,
     code: text,
@@ -330,5 +348,6 @@ export const causeSchema = {
     oldest: time,
     firstDeadlineAt: { ...timeOrNull, description: 'The earliest deadline at which one of these transactions aborts.' },
     samples: { type: 'array', items: text, maxItems: 3, description: 'Gids of up to three of these transactions.' },
-  },
+    ...causeDetails,
+  }),
 } as const;

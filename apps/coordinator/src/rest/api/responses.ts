@@ -1,5 +1,5 @@
 /** Sends transactions and other JSON, and masks results for callers who may not read them. */
-import { type BeginExtra, type BranchView, type OpView, type TransactionView } from '@assent/protocol';
+import { type BeginExtra, type BranchView, type OpView, type Refusal, type TransactionView } from '@assent/protocol';
 import { transactionBody, writeBody } from '@assent/transport/api';
 import type { FastifyReply } from 'fastify';
 import type { Role } from '../access/index.js';
@@ -48,7 +48,10 @@ function withMaskedData(value: unknown, plain: PlainFields): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((item) => withMaskedData(item, plain));
   return Object.fromEntries(
-    Object.entries(value).map(([name, inner]) => [name, DATA_MEMBERS.has(name) ? masked(inner, plain) : withMaskedData(inner, plain)]),
+    Object.entries(withMaskedError(value, plain)).map(([name, inner]) => [
+      name,
+      DATA_MEMBERS.has(name) ? masked(inner, plain) : withMaskedData(inner, plain),
+    ]),
   );
 }
 
@@ -62,7 +65,19 @@ function maskedCode(code: NonNullable<TransactionView['code']>, plain: PlainFiel
 }
 
 function maskedOp(op: OpView | null, plain: PlainFields): OpView | null {
+  if (op?.problem !== undefined) return { ...op, problem: withMaskedError(op.problem, plain) };
   return op?.result === undefined ? op : { ...op, result: maskedValue(op.result, plain) };
+}
+
+/** Masks the errors of handlers in failed calls for viewers. */
+export function callsFor<Call extends Pick<Refusal, 'error'>>(role: Role, calls: readonly Call[], plain: PlainFields): readonly Call[] {
+  return role === 'viewer' ? calls.map((call) => withMaskedError(call, plain)) : calls;
+}
+
+/** Only the plain field `thrown` unmasks an error. `name` and `message` do not, because they are common fields of payloads. */
+function withMaskedError<Failed extends Pick<Refusal, 'error'>>(failed: Failed, plain: PlainFields): Failed {
+  if (failed.error?.thrown === undefined || plain.has('thrown')) return failed;
+  return { ...failed, error: { ...failed.error, thrown: { name: '***', message: '***' } } };
 }
 
 /** Masks a value. Serializes it first, because it may be a wrapper around its exact JSON text (`ExactJson`). */

@@ -4,9 +4,9 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { errorOf, isErrorOf, RepeatableWorkError, runInContext } from '@assent/context';
+import { errorOf, isErrorOf, RepeatableWorkError, runInContext, thrownOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
-import { header, MAX_TIMER_MS, parseMessageId, repeatedOp } from '@assent/protocol';
+import { header, MAX_TIMER_MS, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
 import { isInlineOp, type SagaAnswer } from '@assent/saga';
 import {
   type Barrier,
@@ -97,6 +97,7 @@ interface EndpointParts {
   /** The barrier for `dry-run-<op>` calls, which rolls back every local transaction. */
   readonly dryRuns: Barrier;
   readonly maxConcurrentCalls: number;
+  readonly errorDetails?: 'sent' | 'withheld' | undefined;
   /** The payload size limit. It does not apply to ops that follow a forward op, because their payload has already been accepted. */
   readonly maxBodyBytes: number;
   /** Logs expected problems, for which the endpoint has a specific response. The transports log unexpected errors. */
@@ -133,6 +134,13 @@ export class BranchEndpoint {
     } finally {
       this.inProgress -= 1;
     }
+  }
+
+  /** The name and the message of an unexpected error from `answer`, if the response to this request may contain them. */
+  disclosed(error: unknown, { headers, local }: Pick<BranchRequest, 'headers' | 'local'>): ThrownError | undefined {
+    const { errorDetails, verifier } = this.parts;
+    if (error instanceof ProblemError || errorDetails === 'withheld') return undefined;
+    return errorDetails === 'sent' || local?.mode === 'development' || verifier.isFromDevelopment(headers) ? thrownOf(error) : undefined;
   }
 
   private async answerVerified(request: BranchRequest): Promise<EndpointAnswer> {

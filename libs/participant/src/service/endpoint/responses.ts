@@ -1,5 +1,5 @@
 import type { LocalCall } from '@assent/embedded';
-import { formatMessageId, header } from '@assent/protocol';
+import { formatMessageId, header, type ThrownError } from '@assent/protocol';
 import { OVERLOADED_RETRY_MS, PROBLEM_TYPE, ProblemError, problemBody, problems, refusalBody } from '../../core/problems.js';
 import { type BranchEndpoint, callFields, type EndpointAnswer, type OnUnexpected } from './branch-endpoint.js';
 
@@ -31,11 +31,11 @@ export function httpAnswer(answer: EndpointAnswer): HttpAnswer {
   }
 }
 
-/** Converts an error into an HTTP response. Details of unexpected errors are omitted, because they may contain SQL or data. */
-export function errorAnswer(error: unknown): HttpAnswer {
+/** Converts an error into an HTTP response. An unexpected error may contain SQL or data, so only `thrown` describes it. */
+export function errorAnswer(error: unknown, thrown?: ThrownError): HttpAnswer {
   const { code, message } = error instanceof ProblemError ? error : new ProblemError('internal');
   const headers = { ...problem, ...(code === 'overloaded' && retryAfter(OVERLOADED_RETRY_MS)) };
-  return { status: problems[code].status, headers, body: problemBody(code, message) };
+  return { status: problems[code].status, headers, body: problemBody(code, message, thrown) };
 }
 
 /** `Retry-After` in whole seconds, rounded up. */
@@ -57,7 +57,7 @@ export function localResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexp
       return httpAnswer(await endpoint.answer({ contract, op, headers, body: Buffer.from(local.text), local }));
     } catch (error) {
       if (!(error instanceof ProblemError)) onUnexpected(error, `${contract} ${op}`, callFields(headers));
-      return errorAnswer(error);
+      return errorAnswer(error, endpoint.disclosed(error, { headers, local }));
     }
   };
 }

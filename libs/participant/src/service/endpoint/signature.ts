@@ -83,6 +83,12 @@ export class SignatureVerifier {
     return this.lastEndedBefore.ms;
   }
 
+  /** True if a coordinator that has the key says that it runs in development mode. */
+  isFromDevelopment(headers: IncomingHttpHeaders): boolean {
+    const signature = headers[header.development];
+    return typeof signature === 'string' && this.isSigned('', { id: header.development, timestamp: '0' }, signature);
+  }
+
   private isSigned(text: string, { id, timestamp }: SignedParts, signature: string): boolean {
     return TIMESTAMP.test(timestamp) && isSigned(this.keys, { id, timestamp: Number(timestamp) }, text, signature);
   }

@@ -45,7 +45,7 @@ export function responderOf(endpoint: BranchEndpoint, options: ResponderOptions)
       return httpAnswer(await endpoint.answer({ ...path, headers: request.headers, body }));
     } catch (error) {
       if (!(error instanceof ProblemError)) onUnexpected(error, `${request.method} ${request.url}`, callFields(request.headers));
-      return errorAnswer(error);
+      return errorAnswer(error, endpoint.disclosed(error, { headers: request.headers }));
     }
   };
 }

@@ -113,7 +113,7 @@ export class BranchServer {
       return natsReply(await this.parts.endpoint.answer({ contract, op, headers, body: bodyOf(message, headers) }));
     } catch (error) {
       if (!(error instanceof ProblemError)) this.parts.onUnexpected(error, subject, callFields(headers));
-      return { err: natsError(error) };
+      return { err: natsError(error, this.parts.endpoint.disclosed(error, { headers })) };
     }
   }
 
@@ -195,11 +195,11 @@ export function natsReply(answer: EndpointAnswer): BranchReply {
   }
 }
 
-/** Converts an error into a NATS reply. Details of unexpected errors are omitted, because they may contain SQL or data. */
-export function natsError(error: unknown): BranchError {
+/** Converts an error into a NATS reply. An unexpected error may contain SQL or data, so only `thrown` describes it. */
+export function natsError(error: unknown, thrown?: BranchError['thrown']): BranchError {
   const { code, message } = error instanceof ProblemError ? error : new ProblemError('internal');
   const { status } = problems[code];
-  return { assent: 'unknown', status, code, message, ...(code === 'overloaded' && { retryAfterMs: OVERLOADED_RETRY_MS }) };
+  return { assent: 'unknown', status, code, message, thrown, ...(code === 'overloaded' && { retryAfterMs: OVERLOADED_RETRY_MS }) };
 }
 
 /** Returns the first response that the coordinator has signed for this request, and ignores all others. Throws if there is none. */

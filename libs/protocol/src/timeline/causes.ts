@@ -1,0 +1,113 @@
+/** Says why transactions need attention, and what an operator can do about it (docs/design.md#causes). */
+import type { ThrownError } from '../model/outcome.js';
+import { type Attention, recoveryOf } from '../view/attention.js';
+
+/** An attention row, or a group of such rows. */
+interface Cause extends Pick<Attention, 'kind' | 'code' | 'participant' | 'saga' | 'step' | 'errorCode'> {
+  readonly op?: string | null;
+  readonly cause?: string | null;
+}
+
+interface Words {
+  readonly title: string;
+  readonly advice: string;
+}
+
+const LASTS = 'Retries are unlikely to help.';
+
+/** Verbs for titles such as "payment refuses to act". Other ops are verbs themselves: "payment refuses to compensate". */
+const verbs: Readonly<Record<string, string>> = {
+  action: 'act',
+  check: 'decide',
+};
+
+/** Describes a cause in one sentence, with advice. It names no thrown error, so everyone may read it. */
+export function causeInWords(group: Cause): Words {
+  const { kind, code } = group;
+  const who = group.participant === '' ? 'The coordinator' : group.participant;
+  const answer = (group.errorCode === HANDLER_THREW ? undefined : group.errorCode) ?? group.cause ?? code;
+  const isFailing = (kind === 'parked' || kind === 'retrying') && code !== 'pending' && group.participant !== '';
+  const subject = isFailing ? subjectOf(group) : null;
+  if (subject !== null) return sagaWords(subject, answer, group);
+  if (kind === 'waiting') return waitingWords(who, code);
+  if (kind === 'retrying') return retryingWords(who, answer, group);
+  if (kind === 'paused')
+    return { title: 'Paused by an operator', advice: 'Ask the operator whether the reason still holds, then resume them.' };
+  const verb = verbs[group.op ?? ''] ?? group.op ?? 'do its part';
+  if (kind === 'mixed')
+    return {
+      title: `${who} failed to ${verb}: ${answer}`,
+      advice: 'Some branches do not match the decision. Correct the data of the participant manually.',
+    };
+  if (code === 'parent_resolved')
+    return {
+      title: 'The parent of a child saga will never decide it',
+      advice: 'An operator has resolved its step in the parent. Resolve the child with "force" to commit it, or abort it with "force".',
+    };
+  if (group.participant === '')
+    return { title: `The coordinator cannot continue: ${code}`, advice: 'Open a transaction to see why, and what is possible.' };
+  const refuses = code === 'contract_broken' ? 'refuses' : 'fails';
+  return {
+    title: `${who} ${refuses} to ${verb}: ${answer}`,
+    advice: `Correct the cause at ${who}, then retry; or do the step by hand and resolve it.`,
+  };
+}
+
+function retryingWords(who: string, answer: string, group: Cause): Words {
+  const title = troubleOf(who, answer);
+  if (recoveryOf(group) === 'automatic') {
+    if (answer === 'pending') return { title, advice: 'The coordinator polls until the work has finished. No action is needed.' };
+    return { title, advice: `The coordinator retries the calls. If they keep failing, check ${who} and its log.` };
+  }
+  if (answer === 'result_not_kept')
+    return {
+      title: `${who} returns a result that cannot be stored`,
+      advice: `${LASTS} Open a transaction to see which limit the result exceeds, then change the result of ${who}.`,
+    };
+  return { title, advice: `${LASTS} Open a transaction to see the error, then correct the code or the configuration of ${who}.` };
+}
+
+function waitingWords(who: string, code: string): Words {
+  if (code === 'dispatch_paused') return { title: `${who} is paused`, advice: `Resume ${who} when the reason for the pause is gone.` };
+  if (code === 'participant_busy') return { title: `${who} is busy`, advice: `Calls continue when ${who} has responded to earlier ones.` };
+  return { title: `${who} does not respond`, advice: `Calls continue when ${who} responds again.` };
+}
+
+/** Describes what is wrong with a participant. `answer` is the code of its last response, or of the reason why there was none. */
+function troubleOf(who: string, answer: string): string {
+  if (answer === 'pending') return `${who} is still working`;
+  if (answer === 'contract_unserved' || answer === 'no_responders') return `No instance of ${who} is running`;
+  if (answer === 'answer_not_signed') return `The responses of ${who} do not have its signature`;
+  if (answer === 'timeout' || answer === 'connect_failed' || answer === 'reset') return `${who} does not respond: ${answer}`;
+  return `${who} responds with an error: ${answer}`;
+}
+
+/** The code with which the participant library reports that a handler has thrown an error. */
+export const HANDLER_THREW = 'internal';
+
+/** Names the function or step of a saga as code. Older nodes store no function. Returns `null` for other transactions. */
+function subjectOf({ saga, step, op, participant }: Cause): string | null {
+  if (saga === undefined) return op === 'next' ? `The saga function of ${participant}` : null;
+  if (step === undefined) return `The saga function ${saga}`;
+  return `${op === 'compensate' || op === 'undo' ? 'The compensation of the step' : 'The step'} ${step} in ${saga}`;
+}
+
+function sagaWords(subject: string, answer: string, group: Cause): Words {
+  const { kind, code, saga, step, errorCode, participant: who } = group;
+  const then = kind === 'parked' ? ', then retry' : '';
+  if (errorCode === 'saga_changed')
+    return {
+      title: `The code of ${saga ?? who} no longer matches its running sagas: saga_changed`,
+      advice: `Deploy the previous code, or guard the change with saga.patched${then}.`,
+    };
+  const hasThrown = errorCode === HANDLER_THREW;
+  const title = `${subject} ${hasThrown ? 'throws an error' : `${code === 'contract_broken' ? 'is rejected' : 'fails'}: ${answer}`}`;
+  const find = `Open a transaction to see the error, or find its gid in the log of ${who}.`;
+  if (recoveryOf(group) === 'automatic') return { title, advice: `The coordinator retries the call. ${find}` };
+  const repair = step === undefined && hasThrown ? 'Deploy a fix' : 'Correct the cause';
+  return { title, advice: `${kind === 'retrying' ? `${LASTS} ` : ''}${find} ${repair}${then}.` };
+}
+
+export function thrownInWords({ name, message }: ThrownError): string {
+  return [name, message].filter((part) => part !== '').join(': ');
+}
