@@ -53,6 +53,7 @@ export {
   type DeadLetter,
   DeadLetterService as DeadLetterDesk,
   type DeadLetterState,
+  Inbox,
   OnOutcome,
   type OnOutcomeOptions,
   type OutcomeContext,
@@ -128,10 +129,13 @@ export {
 export {
   type BeginOptions,
   type BuiltTransaction,
+  EventRejectedError,
   type NewEvent,
   type NewTransaction,
   OutboxError,
   OutboxMetrics,
+  type OutgoingEvent,
+  type Publish,
   type PublishOptions,
 } from './features/outbox/index.js';
 export {
@@ -145,6 +149,7 @@ export {
 export type { BranchOp, BranchOptions, Moves } from './service/contract/declarations.js';
 export type { ParticipantOptions, ParticipantSetup } from './service/options.js';
 export type { OutboxOptions } from './service/outbox-service.js';
+export { publishToClientProxy, publishToKafka, publishToRabbitMq } from './transports/brokers/index.js';
 
 /**
  * The migrations that create the deduplication table, in which a participant records the coordinator's calls. Add them to the `migrations`

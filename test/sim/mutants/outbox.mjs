@@ -40,6 +40,20 @@ export const outboxMutants = [
     suite: worlds,
   },
   {
+    name: 'lets a batch of failing events block all other keys',
+    file: `${outbox}/event-relay.ts`,
+    original: 'return [...events, ...ahead];',
+    mutated: 'return events;',
+    suite: worlds,
+  },
+  {
+    name: 'never reports an event that fails with an ordinary error',
+    file: `${outbox}/failing-events.ts`,
+    original: 'passedAtMs.set(seq, nowMs);',
+    mutated: 'passedAtMs.set(seq, null);',
+    suite: worlds,
+  },
+  {
     name: 'appends messages outside the local transaction',
     file: `${outbox}/outbox.ts`,
     original: 'isNew = (await insertAllOrNone(statements, ',

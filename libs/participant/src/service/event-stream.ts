@@ -9,7 +9,7 @@ import {
   serviceEvents,
 } from '@assent/nats';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { type Delivery, EVENT_KEY_HEADER, type OutboxEvent, writeServiceEvent } from '../features/outbox/index.js';
+import { type Delivery, EVENT_KEY_HEADER, type OutboxEvent, outgoingEventOf } from '../features/outbox/index.js';
 
 const kinds = { away: 'away', refused: 'failed', forbidden: 'held' } as const;
 
@@ -50,16 +50,14 @@ export class EventStream {
   }
 
   /** Publishes one event, and reports failures in its result instead of throwing. */
-  async publish({ topic, id, key, seq, createdAtMs, trace, payload }: OutboxEvent): Promise<Delivery> {
-    const { service, source } = this;
-    const names = { topic, id, service, ...(source !== undefined && { source }) };
-    const body = writeServiceEvent({ ...names, key, seq, atMs: createdAtMs, ...(trace !== null && { trace }) }, payload);
+  async publish(event: OutboxEvent): Promise<Delivery> {
+    const { topic, messageId, key, body } = outgoingEventOf({ service: this.service, source: this.source }, event);
     const headers = key === null ? {} : { headers: { [EVENT_KEY_HEADER]: key } };
     try {
       const subject = `${serviceEventPrefix}.${topic}`;
       return {
         kind: 'sent',
-        brokerSeq: await this.publisher.publish({ subject, id: `${source ?? service}/${topic}/${id}`, body, ...headers }),
+        brokerSeq: await this.publisher.publish({ subject, id: messageId, body, ...headers }),
       };
     } catch (error) {
       const kind = error instanceof PublishError ? kinds[error.code] : 'away';

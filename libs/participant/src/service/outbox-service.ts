@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { checkOptions, credential, noFailpoints, nullOr, optionGroup } from '@assent/protocol';
+import { checkOptions, credential, MAX_TIMER_MS, noFailpoints, nullOr, OptionError, optionGroup, wholeNumberFrom } from '@assent/protocol';
 import { type LoopClock, PeriodicTask } from '@assent/runtime/tasks';
 import type { CoordinatorLink } from '../core/coordinator/link.js';
 import type { Transactions } from '../core/local/index.js';
@@ -16,9 +16,11 @@ import {
   beginTransaction,
   EventRelay,
   EventRows,
+  FunctionPublisher,
   MessageRows,
   Outbox,
   OutboxMetrics,
+  type Publish,
   type RelayLog,
   TransactionRelay,
   TransactionRows,
@@ -28,8 +30,12 @@ import type { ParticipantSetup } from './options.js';
 import type { Log, Storage } from './ports.js';
 
 export interface OutboxOptions {
-  /** The NATS servers to which events are published. With `null` (the default), the outbox can only start transactions and send signals. */
+  /** The NATS servers to which events are published. Without `nats` or `publish`, the outbox can only start transactions and send signals. */
   readonly nats?: NatsAddress | null | undefined;
+  /** Publishes events to another broker than NATS. See `publishToKafka`, `publishToRabbitMq` and `publishToClientProxy`. */
+  readonly publish?: Publish | undefined;
+  /** How long the outbox waits for a call of `publish` before it tries again, in milliseconds. Defaults to 10,000. */
+  readonly publishTimeoutMs?: number | undefined;
   /**
    * The key that operators must send to use the outbox routes (`Authorization: Bearer <key>`). If it is not set, requests to these routes
    * are rejected in production.
@@ -44,13 +50,21 @@ export interface OutboxOptions {
 /** Validates the options and returns them. Throws `OptionError` if one is invalid. */
 export function checkOutboxOptions(options: OutboxOptions, owner = 'OutboxModule'): OutboxOptions {
   const { nats = null } = options;
-  checkOptions(owner, options, { operatorKey: credential, mode: serviceMode, nats: nullOr(optionGroup) });
+  checkOptions(owner, options, {
+    operatorKey: credential,
+    mode: serviceMode,
+    nats: nullOr(optionGroup),
+    publish: { allowed: 'a function', accepts: (value) => typeof value === 'function', isSecret: true },
+    publishTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
+  });
+  if (nats !== null && options.publish !== undefined) throw new OptionError(`${owner}: set either nats or publish, but not both`);
   if (nats !== null) checkNatsAddress(owner, nats);
   return options;
 }
 
 /** How long the relays may keep sending at shutdown, in milliseconds. The rest is sent by other instances or after the next start. */
 const STOP_MS = 500;
+const PUBLISH_TIMEOUT_MS = 10_000;
 const PURGE_INTERVAL_MS = 600_000;
 
 /** The relays' real-time clock, which database tests also use. Simulations use a virtual clock instead. */
@@ -78,6 +92,7 @@ export class OutboxService<Tx = unknown> {
   private readonly logger: Log;
   private readonly transactionRelay: TransactionRelay | null;
   private readonly eventRelay: EventRelay | null;
+  private readonly publisher: FunctionPublisher | null;
   private isRunning = false;
   private stream: EventStream | null = null;
   private readonly purging = new PeriodicTask({
@@ -101,7 +116,10 @@ export class OutboxService<Tx = unknown> {
     this.messages = new MessageRows(this.transactions, now);
     this.metrics = new OutboxMetrics(participant.name, () => this.messages.backlog());
     const hasCoordinator = participant.coordinator !== undefined;
-    const hasEvents = (options.nats ?? null) !== null;
+    const { publish, publishTimeoutMs = PUBLISH_TIMEOUT_MS } = options;
+    const sender = { service: participant.name, source: participant.formerly?.[0] };
+    this.publisher = publish === undefined ? null : new FunctionPublisher(publish, sender, clock, publishTimeoutMs);
+    const hasEvents = (options.nats ?? this.publisher) !== null;
     this.transactionRelay = hasCoordinator ? this.openTransactionRelay() : null;
     this.eventRelay = hasEvents ? this.openEventRelay() : null;
     const commits = storage.watchCommits((appended) => {
@@ -131,8 +149,10 @@ export class OutboxService<Tx = unknown> {
     this.isRunning = false;
     void this.purging.stop();
     const withinMs = this.parts.storage.isOpen() ? STOP_MS : 0;
+    const deadline = clock.after(withinMs, () => this.publisher?.abort());
     await Promise.all([this.transactionRelay?.stop(withinMs), this.eventRelay?.stop(withinMs)]);
-    await this.stream?.close();
+    deadline.cancel();
+    await (this.publisher ?? this.stream)?.close();
   }
 
   private async openStream(): Promise<void> {
@@ -173,7 +193,7 @@ export class OutboxService<Tx = unknown> {
     return new EventRelay({
       holder: randomUUID(),
       rows: new EventRows(transactions, now),
-      publish: (event) => this.stream?.publish(event) ?? Promise.resolve({ kind: 'away', problem: 'not started' }),
+      publish: (event) => (this.publisher ?? this.stream)?.publish(event) ?? Promise.resolve({ kind: 'away', problem: 'not started' }),
       clock,
       log: this.logOf('Events are waiting in the outbox'),
     });

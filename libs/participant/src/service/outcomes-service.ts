@@ -14,12 +14,14 @@ import {
   DeliveryMetrics,
   defaultNameOf,
   handlerOf,
-  Inbox,
+  InboxRows,
   idOf,
   type OutcomeHandler,
   OutcomeMetrics,
   OutcomeProcessor,
   type OutcomesOptions,
+  Receiver,
+  unhandledConsumerOf,
 } from '../features/outcomes/index.js';
 import type { Log, Storage } from './ports.js';
 import type { OutcomeSubscription } from './stream/subscription.js';
@@ -43,10 +45,11 @@ export interface OutcomesParts {
 
 export class OutcomesService {
   readonly deadLetters: DeadLetterService;
+  readonly receiver: Receiver;
   readonly metrics: OutcomeMetrics;
   private readonly logger: Log;
   private readonly deliveries: DeliveryMetrics;
-  private readonly inbox: Inbox;
+  private readonly inbox: InboxRows;
   private readonly records: ConsumerRecords;
   private readonly processor: OutcomeProcessor;
   private handlers: OutcomeHandler[] = [];
@@ -69,14 +72,17 @@ export class OutcomesService {
     const { transactions } = parts.storage;
     this.logger = parts.logger;
     const letters = new DeadLetters(transactions.dialect);
-    this.inbox = new Inbox(transactions, now, (...reuse) => this.logReuse(...reuse));
+    this.inbox = new InboxRows(transactions, now, (...reuse) => this.logReuse(...reuse));
     this.records = new ConsumerRecords(transactions, now);
     this.deliveries = new DeliveryMetrics(service);
     this.processor = new OutcomeProcessor(transactions, this.inbox, letters, this.deliveries, now, (...restart) =>
       this.logRestart(...restart),
     );
-    const { inbox, deliveries, processor } = this;
-    this.deadLetters = new DeadLetterService({ transactions, inbox, letters, processor, handlers: () => this.handlers, now });
+    const { inbox, deliveries, processor, records, logger } = this;
+    const shared = { transactions, letters, processor, handlers: () => this.handlers, now };
+    const unhandled = [service, ...(options.formerly ?? [])].map(unhandledConsumerOf);
+    this.deadLetters = new DeadLetterService({ ...shared, inbox, unhandled });
+    this.receiver = new Receiver(options, { ...shared, records, metrics: deliveries, logger });
     this.metrics = new OutcomeMetrics({
       service,
       deliveries,
@@ -87,12 +93,16 @@ export class OutcomesService {
     });
   }
 
-  /** Returns each consumer's lag, or nothing while NATS is unavailable. Rejects if NATS does not respond. */
+  /** Returns each consumer's lag, in `inbox.receive` or on NATS while that is available. Rejects if NATS does not respond. */
   async lags(): Promise<readonly ConsumerLag[]> {
-    if (this.nats?.connected !== true) return [];
+    const lags = this.receiver.lagsMs();
     const nowMs = (this.options.now ?? Date.now)();
-    const lags = this.subscriptions.map((subscription) => subscription.lagMs(nowMs));
-    return (await Promise.all(lags)).map((lagMs, at) => ({ consumer: this.handlers[at]?.consumer ?? '', lagMs }));
+    const onNats = this.nats?.connected === true ? await Promise.all(this.subscriptions.map((one) => one.lagMs(nowMs))) : [];
+    for (const [at, lagMs] of onNats.entries()) {
+      const consumer = this.handlers[at]?.consumer ?? '';
+      lags.set(consumer, Math.max(lagMs, lags.get(consumer) ?? 0));
+    }
+    return [...lags].map(([consumer, lagMs]) => ({ consumer, lagMs }));
   }
 
   /** Redelivers all events since this time, to one consumer or to all. Returns their names, or `null` if NATS is unavailable. */
@@ -110,9 +120,11 @@ export class OutcomesService {
     this.handlers = this.handlersOf(consumers);
     for (const { consumer, name } of this.handlers) if (name.isNamed) this.deliveries.begin(consumer);
     await this.parts.storage.requireTables('outcomes');
-    // Without NATS, operators can still list and replay dead letters.
+    const declared = this.handlers;
+    this.handlers = await this.underStoredNames(declared);
     const { nats: address } = this.options;
-    if (address !== null && this.handlers.length > 0) await this.subscribe(address);
+    if (address !== null && this.handlers.length > 0) await this.subscribe(address, declared);
+    this.receiver.start();
     // The database may be temporarily read-only. The check is repeated with the next purge.
     await this.reportSharedNames().catch(() => undefined);
     this.purging.start();
@@ -122,7 +134,7 @@ export class OutcomesService {
   async stop(): Promise<void> {
     // Do not wait for a purge, which may take a long time. The next purge continues its work.
     void this.purging.stop();
-    const stopping = Promise.all(this.subscriptions.map((subscription) => subscription.stop()));
+    const stopping = Promise.all([this.receiver, ...this.subscriptions].map((source) => source.stop()));
     // A subscription that is still waiting to connect ends only when the client closes. Connected ones need it to send acknowledgements.
     if (this.nats?.connected !== true) await this.nats?.close();
     await stopping;
@@ -150,7 +162,24 @@ export class OutcomesService {
     return [...byName.values()];
   }
 
-  private async subscribe(address: NatsAddress): Promise<void> {
+  /** Gives unnamed `@OnMessage` handlers the names under which the inbox has their events, so that `receive` recognizes duplicates. */
+  private async underStoredNames(handlers: readonly OutcomeHandler[]): Promise<OutcomeHandler[]> {
+    const storedNameOf = async ({ consumer, name, topic }: OutcomeHandler) => {
+      if (name.isNamed || topic === null) return consumer;
+      const inherited = await this.records.inheritedNames();
+      for (const one of [consumer, ...name.formerly])
+        if (inherited.has(one) || (await this.records.hasEvents(one))) return inherited.get(one) ?? one;
+      return consumer;
+    };
+    const named: OutcomeHandler[] = [];
+    for (const handler of handlers) {
+      const consumer = await storedNameOf(handler);
+      named.push([...handlers, ...named].some((other) => other.consumer === consumer) ? handler : { ...handler, consumer });
+    }
+    return named;
+  }
+
+  private async subscribe(address: NatsAddress, handlers: readonly OutcomeHandler[]): Promise<void> {
     const { NatsClient, OutcomeSubscription } = await loadWith(
       natsPackages,
       `The option "nats" of ${this.parts.owner}`,
@@ -159,7 +188,7 @@ export class OutcomesService {
     const nats = NatsClient.open({ address, name: `${this.options.name} outcomes` });
     this.nats = nats;
     const { now = Date.now, retentionMs = DEFAULT_INBOX_RETENTION_MS } = this.options;
-    this.subscriptions = this.handlers.map((declared, at) => {
+    this.subscriptions = handlers.map((declared, at) => {
       let handler = declared;
       const subscription = new OutcomeSubscription({
         nats,
@@ -185,7 +214,7 @@ export class OutcomesService {
 
   /** Logs an error if another service uses the same consumer name in this database. Default names include the service, so are safe. */
   private async reportSharedNames(): Promise<void> {
-    if (this.options.nats === null) return;
+    if (this.options.nats === null && !this.receiver.isUsed) return;
     const services = [this.options.name, ...(this.options.formerly ?? [])];
     for (const { consumer, name } of this.handlers) {
       const other = name.isNamed ? await this.records.otherOwner(consumer, services) : null;

@@ -3,13 +3,8 @@
  * stop and die, the database and the broker fail, and the broker forgets which events it has. Then everything heals.
  */
 import { SimProcess, SimRandom, Timeline } from '../../../../test/sim/simulator/kernel/index.js';
-import {
-  defaultEventRelayOptions,
-  EventRelay,
-  type EventRelayParts,
-  type OutboxEvent,
-  type PublishedEvent,
-} from '../../src/features/outbox/event-relay.js';
+import { defaultEventRelayOptions, EventRelay, type EventRelayParts } from '../../src/features/outbox/event-relay.js';
+import type { OutboxEvent, PublishedEvent } from '../../src/features/outbox/event-rows.js';
 import type { Delivery } from '../../src/features/outbox/message.js';
 
 interface Row {
@@ -42,7 +37,11 @@ export class OutboxWorld {
   private instances = 0;
   private isHealed = false;
 
-  constructor(seed: number) {
+  /** With `unexplained`, errors do not tell an outage from a rejection, as with a plain `publish` function, and batches are small. */
+  constructor(
+    seed: number,
+    private readonly errors: 'explained' | 'unexplained' = 'explained',
+  ) {
     this.random = new SimRandom(seed);
   }
 
@@ -53,11 +52,20 @@ export class OutboxWorld {
     this.recur(8_000, () => this.remembered.clear());
     await this.timeline.run(TROUBLE_MS);
     this.isHealed = true;
+    if (this.errors === 'unexplained') await this.judgeIsolation();
     this.refused.clear();
     // The operator republishes what has failed, now and once more for events that were in flight.
     for (const delayMs of [0, HEALED_MS / 2]) this.timeline.after(delayMs, () => this.republish());
     await this.timeline.run(HEALED_MS);
     this.judge();
+  }
+
+  /** While the broker still refuses some events, they must be visible as failed, and hold up only their own keys. */
+  private async judgeIsolation(): Promise<void> {
+    await this.timeline.run(HEALED_MS);
+    this.append(null, 0);
+    await this.timeline.run(HEALED_MS);
+    for (const { event, state } of this.rows) if (state === 'waiting') this.violations.push(`${event.id} is still waiting`);
   }
 
   /** Every event must be in the stream, and those of one key in order. */
@@ -75,11 +83,10 @@ export class OutboxWorld {
     }
   }
 
-  private append(): void {
+  private append(key = this.random.pick([null, 'a', 'a', 'b']), refusalChance = 0.08): void {
     const seq = this.rows.length + 1;
     const id = `e${seq}`;
-    const key = this.random.pick([null, 'a', 'a', 'b']);
-    if (this.random.chance(0.08)) this.refused.add(id);
+    if (this.random.chance(refusalChance)) this.refused.add(id);
     const event = { seq, id, key, topic: 'order.placed', payload: '{}', trace: null, createdAtMs: this.timeline.nowMs, attempts: 0 };
     this.rows.push({ event, state: 'waiting' });
   }
@@ -92,11 +99,20 @@ export class OutboxWorld {
     this.instances += 1;
     const holder = `instance-${this.instances}`;
     const clock = new SimProcess(this.timeline, holder, this.random);
-    const relay = new EventRelay({
-      ...{ holder, clock, rows: this.rowsFor(clock, holder) },
-      publish: (event) => this.publish(clock, event),
-      log: { sent: () => undefined, held: () => undefined, waiting: () => undefined, recovered: () => undefined, failed: () => undefined },
-    });
+    const relay = new EventRelay(
+      {
+        ...{ holder, clock, rows: this.rowsFor(clock, holder) },
+        publish: (event) => this.publish(clock, event),
+        log: {
+          sent: () => undefined,
+          held: () => undefined,
+          waiting: () => undefined,
+          recovered: () => undefined,
+          failed: () => undefined,
+        },
+      },
+      { ...defaultEventRelayOptions, ...(this.errors === 'unexplained' && { maxOutstanding: 4 }) },
+    );
     relay.start();
     this.recur(15_000, () => {
       clock.stop();
@@ -138,6 +154,13 @@ export class OutboxWorld {
           const waiting = rows.filter(({ state }) => state === 'waiting').slice(0, limit);
           return waiting.map(({ event }) => ({ ...event, isBehind: isBehind(event) }));
         }),
+      readAhead: (afterSeq, limit) =>
+        ask(() => {
+          const unsent = rows.filter(({ state }) => state !== 'sent');
+          const heads = unsent.filter((row) => row.event.key === null || unsent.find(({ event }) => event.key === row.event.key) === row);
+          const ahead = heads.filter(({ event, state }) => state === 'waiting' && event.seq > afterSeq);
+          return ahead.slice(0, limit).map(({ event }) => ({ ...event, isBehind: false }));
+        }),
       storeOutcomes: (published) => ask(() => this.settle(published)),
       offerAgain: () => ask(() => undefined),
       unblockKeys: () =>
@@ -152,6 +175,7 @@ export class OutboxWorld {
       const row = this.rows[event.seq - 1];
       const hasEnded = delivery.kind === 'sent' || delivery.kind === 'failed' || delivery.kind === 'behind';
       if (row?.state === 'waiting' && hasEnded) row.state = delivery.kind;
+      if (row?.state === 'waiting' && delivery.kind === 'held') row.state = 'failed';
     }
   }
 
@@ -175,7 +199,9 @@ export class OutboxWorld {
       this.violations.push(`${process.name} publishes ${id} without the lease`);
     const fate = this.isHealed ? 1 : random.fraction();
     return new Promise((resolve) => {
-      const answer = (afterMs: number, delivery: Delivery) => timeline.after(afterMs, () => process.deliver(() => resolve(delivery)));
+      const told = (delivery: Delivery): Delivery =>
+        this.errors === 'explained' || delivery.kind === 'sent' ? delivery : { ...delivery, kind: 'busy' };
+      const answer = (afterMs: number, delivery: Delivery) => timeline.after(afterMs, () => process.deliver(() => resolve(told(delivery))));
       if (fate < 0.1) answer(ACKNOWLEDGE_MS, { kind: 'away', problem: 'the event was lost' });
       else
         timeline.after(random.between(1, 200), () => {

@@ -21,7 +21,10 @@ export class Batcher<Item, Result> {
   private readonly outside = AsyncLocalStorage.snapshot();
 
   /** `run` returns a result for each item, in their order. If it throws, it must have changed nothing. */
-  constructor(private readonly run: (items: readonly Item[]) => Promise<readonly Result[]>) {}
+  constructor(
+    private readonly run: (items: readonly Item[]) => Promise<readonly Result[]>,
+    private readonly maxItems = MAX_ITEMS,
+  ) {}
 
   /** Adds an item and resolves with its result. If a batch fails, its items are retried individually, so each gets only its own error. */
   add(item: Item): Promise<Result> {
@@ -38,7 +41,7 @@ export class Batcher<Item, Result> {
   }
 
   private runBatch(): void {
-    const entries = this.waiting.splice(0, MAX_ITEMS);
+    const entries = this.waiting.splice(0, this.maxItems);
     let isNextStarted = false;
     const startNext = () => {
       clearTimeout(patience);

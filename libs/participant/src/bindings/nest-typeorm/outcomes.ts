@@ -25,7 +25,7 @@ export type {
   OutcomesOptions,
   RetryRule,
 } from '../../features/outcomes/index.js';
-export { DeadLetterService, OutcomeMetrics, type ReplayReport } from '../../features/outcomes/index.js';
+export { DeadLetterService, Inbox, OutcomeMetrics, type ReplayReport } from '../../features/outcomes/index.js';
 export { type ConsumerLag, OutcomeLags } from '../../service/outcomes-service.js';
 export { OnMessage, OnOutcome } from '../nest/on-event.js';
 export type { OutcomesDataSource } from './modules.js';

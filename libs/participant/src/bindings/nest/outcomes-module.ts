@@ -16,6 +16,7 @@ import {
   consumerRoutes,
   DeadLetterService,
   deadLetterRoutes,
+  Inbox,
   OutcomeMetrics,
   type OutcomesOptions,
 } from '../../features/outcomes/index.js';
@@ -48,10 +49,11 @@ export function outcomesModule(
       { ...storage, provide: STORAGE },
       { provide: OutcomesService, inject: [OUTCOMES_OPTIONS, STORAGE], useFactory: openService },
       { provide: DeadLetterService, inject: [OutcomesService], useFactory: ({ deadLetters }: OutcomesService) => deadLetters },
+      { provide: Inbox, inject: [OutcomesService], useFactory: ({ receiver }: OutcomesService): Inbox => receiver },
       { provide: OutcomeLags, inject: [OutcomesService], useFactory: (service: OutcomesService) => new OutcomeLags(service) },
       { provide: OutcomeMetrics, inject: [OutcomesService], useFactory: ({ metrics }: OutcomesService) => withPromClient(metrics) },
     ],
-    exports: [DeadLetterService, OutcomeLags, OutcomeMetrics],
+    exports: [DeadLetterService, Inbox, OutcomeLags, OutcomeMetrics],
   };
 }
 

@@ -52,10 +52,13 @@ export {
 export {
   type BeginOptions,
   type BuiltTransaction,
+  EventRejectedError,
   type NewEvent,
   type NewTransaction,
   Outbox,
   OutboxError,
+  type OutgoingEvent,
+  type Publish,
   type PublishOptions,
   type ServiceEvent,
 } from '../../features/outbox/index.js';
@@ -64,6 +67,7 @@ export {
   DeadLetterService,
   type DeadLetterState,
   type EventContext,
+  Inbox,
   type OnMessageOptions,
   type OnOutcomeOptions,
   type OutcomesOptions,
@@ -74,4 +78,5 @@ export type { CountedSnapshot, Difference, SharedTotalOptions, Snapshot, TotalOf
 export type { Branch, BranchOp, BranchOptions, Moves } from '../../service/contract/declarations.js';
 export type { OutboxOptions } from '../../service/outbox-service.js';
 export type { ConsumerLag } from '../../service/outcomes-service.js';
+export { publishToClientProxy, publishToKafka, publishToRabbitMq } from '../../transports/brokers/index.js';
 export type { ClientOptions } from './client-options.js';

@@ -20,6 +20,7 @@ import {
   consumerRoutes,
   DeadLetterService,
   deadLetterRoutes,
+  type Inbox,
   type OutcomesOptions,
 } from '../../features/outcomes/index.js';
 import { callFields } from '../../service/endpoint/branch-endpoint.js';
@@ -86,6 +87,14 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
    * sends them after the commit.
    */
   readonly outbox: Outbox<Tx>;
+  /** Passes messages from Kafka, RabbitMQ or any other broker to the `onMessage` handlers. The first message starts the participant. */
+  readonly inbox: Inbox = {
+    receive: async (body) => {
+      if (this.options.outcomes === undefined) throw new Error(`inbox.receive() needs the option "outcomes" of ${OWNER}.`);
+      // The message takes its place in the order at once, even if the start fails.
+      await Promise.all([this.outcomesService.receiver.receive(body), this.stopping === null ? this.start() : Promise.resolve()]);
+    },
+  };
   /** Lists, replays and discards the events that a handler has failed to process. */
   readonly deadLetters: DeadLetterService;
   /** `null` unless the coordinator runs in this process. */

@@ -12,7 +12,7 @@ import { CreateOutbox1767000000000 } from '../../databases/migrations/outbox.mig
 import { CreateOutcomeTables1764000000100 } from '../../databases/migrations/outcomes.migration.js';
 import { statementsOn } from '../../databases/typeorm/tables.js';
 import { MessageRows } from '../../features/outbox/message-rows.js';
-import { DeadLetters, Inbox } from '../../features/outcomes/inbox.js';
+import { DeadLetters, InboxRows } from '../../features/outcomes/inbox.js';
 import {
   Barrier,
   CreateBranchBarrier1764000000000,
@@ -95,8 +95,8 @@ describeOnPostgres('the tables of the library', (server) => {
         await begin(manager, gid);
         await app.get(Outbox).markBegun(manager, gid);
         const event = { topic: 'placed', id: gid, service: 'shop', key: null, seq: 1, atMs: 0, payload: {} };
-        await new Inbox(transactions, Date.now).enter(statementsOn(manager), 'c', event, 0);
-        await new Inbox(transactions, Date.now).advance(statementsOn(manager), 'c', event, 0);
+        await new InboxRows(transactions, Date.now).enter(statementsOn(manager), 'c', event, 0);
+        await new InboxRows(transactions, Date.now).advance(statementsOn(manager), 'c', event, 0);
         const letter = { consumer: 'c', id: gid, subject: '', body: '', attempts: 1, cause: '', failedAtMs: 0 };
         await new DeadLetters(LocalTransactions.of(dataSource).dialect).store(statementsOn(manager), letter);
         return { kind: 'done', result: '7' };
@@ -138,7 +138,7 @@ describeOnPostgres('the tables of the library', (server) => {
     expect([await storedIn('Shop $&'), await tablesIn('public')]).toEqual([['a'], []]);
     expect(await countOpenReservations(dataSource, Date.now() + 1)).toBe(1);
     expect(await readCompleteSince(statementsOn(dataSource), 'postgres')).toBeGreaterThan(0);
-    expect([await app.get(MessageRows).purge(), await new Inbox(transactions, Date.now).purge(1)]).toEqual([0, 0]);
+    expect([await app.get(MessageRows).purge(), await new InboxRows(transactions, Date.now).purge(1)]).toEqual([0, 0]);
   });
 
   it.each(['SET LOCAL search_path = acme', "SELECT set_config('search_path', 'acme', true)", "SET LOCAL search_path = ''"])(

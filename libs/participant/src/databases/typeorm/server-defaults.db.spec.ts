@@ -10,7 +10,7 @@ import type { SqlServer } from '../../../../../test/support/sql-server.js';
 import { aCall, answer, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
-import { EventRows } from '../../features/outbox/event-relay.js';
+import { EventRows } from '../../features/outbox/event-rows.js';
 import { Outbox } from '../../features/outbox/outbox.js';
 import { LocalTransactions, openDataSource, outboxMigrations } from '../../index.js';
 import { CommitListener } from './commit-listener.js';

@@ -1,13 +1,13 @@
 /**
- * Publishes the events in a service's outbox to NATS. Only one instance of the service publishes at a time: it holds a lease in the table
+ * Publishes the events in a service's outbox to its broker. Only one instance publishes at a time: it holds a lease in the table
  * `outbox_relay`, and stops when the lease expires. Events with the same key are published sequentially in outbox order, and others
  * concurrently. A row is marked as sent only after the acknowledgement, so an interrupted round is repeated and consumers drop duplicates.
  */
 
-import { SERVER_NOW_MS } from '@assent/database/mysql';
 import { chainsOf, type LoopClock, type LoopOptions, Outage, RelayLoop, type RoundEnd } from '@assent/runtime/tasks';
-import { changedOwnRows, queryOwn, type Transactions } from '../../core/local/index.js';
-import { type Delivery, messageState, type OutboxMessage, type RelayLog } from './message.js';
+import type { EventRows, OutboxEvent, PublishedEvent } from './event-rows.js';
+import { FailingEvents } from './failing-events.js';
+import type { Delivery, RelayLog } from './message.js';
 
 interface EventRelayOptions extends LoopOptions {
   /** The maximum number of unacknowledged events, which is also the batch size of one round. */
@@ -16,7 +16,7 @@ interface EventRelayOptions extends LoopOptions {
   readonly leaseMs: number;
   /** The interval between checks for events that are no longer blocked by a failed event, in milliseconds. */
   readonly unblockEveryMs: number;
-  /** The retry interval for events that the NATS account lacks permission to publish, in milliseconds. */
+  /** The retry interval for events that the broker rejects for now, in milliseconds. */
   readonly offerEveryMs: number;
 }
 
@@ -33,7 +33,7 @@ export const defaultEventRelayOptions: EventRelayOptions = {
 export interface EventRelayParts {
   /** Identifies this instance in the lease. */
   readonly holder: string;
-  readonly rows: Pick<EventRows, 'takeLease' | 'releaseLease' | 'read' | 'storeOutcomes' | 'offerAgain' | 'unblockKeys'>;
+  readonly rows: Pick<EventRows, 'takeLease' | 'releaseLease' | 'read' | 'readAhead' | 'storeOutcomes' | 'offerAgain' | 'unblockKeys'>;
   /** Publishes one event, and reports failures in its result instead of throwing. */
   readonly publish: (event: OutboxEvent) => Promise<Delivery>;
   readonly clock: LoopClock;
@@ -50,6 +50,9 @@ export class EventRelay {
   /** True if the last round may have left a backlog. Failed events are not retried then, because as older events they would starve it. */
   private hasBacklog = false;
   private readonly outage: Outage;
+  private readonly failing = new FailingEvents();
+  /** While a whole batch keeps failing, the `seq` after which the relay looks for events of other keys. Otherwise `null`. */
+  private aheadOfSeq: number | null = null;
 
   constructor(
     private readonly parts: EventRelayParts,
@@ -91,16 +94,29 @@ export class EventRelay {
     try {
       if (!(await this.renewLease())) return 'nothing';
       await this.unblockKeys();
-      const events = await rows.read(this.options.maxOutstanding);
-      this.hasBacklog = events.length === this.options.maxOutstanding;
+      const events = await this.read();
       if (events.length === 0) return 'nothing';
-      const published = (await Promise.all(chainsOf(events, ({ key }) => key).map((chain) => this.publishChain(chain)))).flat();
+      const startedAtMs = this.parts.clock.monotonicMs();
+      const chains = await Promise.all(chainsOf(events, ({ key }) => key).map((chain) => this.publishChain(chain)));
+      const published = this.failing.judge(chains.flat(), startedAtMs);
       await rows.storeOutcomes(published);
       return this.report(published);
     } catch (error) {
       this.outage.begins(`the outbox cannot be read: ${error instanceof Error ? error.message : String(error)}`);
       return 'failed';
     }
+  }
+
+  private async read(): Promise<readonly OutboxEvent[]> {
+    const { rows } = this.parts;
+    const { maxOutstanding } = this.options;
+    const events = await rows.read(maxOutstanding);
+    this.hasBacklog = events.length === maxOutstanding;
+    if (events.length === 0) this.failing.clear();
+    if (!this.hasBacklog || this.aheadOfSeq === null) return events;
+    const ahead = await rows.readAhead(Math.max(this.aheadOfSeq, events.at(-1)?.seq ?? 0), maxOutstanding);
+    this.aheadOfSeq = ahead.at(-1)?.seq ?? 0;
+    return [...events, ...ahead];
   }
 
   /** Takes or renews the lease if that is due. Locally it is timed from before the request, so it never outlasts the database's lease. */
@@ -146,9 +162,13 @@ export class EventRelay {
     for (const { event, delivery } of published) {
       if (delivery.kind === 'sent') this.parts.log.sent(event);
       else if (delivery.kind === 'failed') this.parts.log.failed(event, delivery.problem);
-      else if (delivery.kind === 'away') problem ??= delivery.problem;
+      else if (delivery.kind === 'away' || delivery.kind === 'busy') problem ??= delivery.problem;
       else if (delivery.kind === 'held' && event.attempts === 0) this.parts.log.held(event, delivery.problem);
     }
+    const kinds = new Set(published.map(({ delivery }) => delivery.kind));
+    this.aheadOfSeq = kinds.has('busy') && !kinds.has('sent') ? (this.aheadOfSeq ?? 0) : null;
+    // The broker is up, so the failing events must not make the others wait longer and longer.
+    if (kinds.has('busy') && kinds.has('sent')) this.loop.retry();
     if (problem !== null) {
       this.outage.begins(problem);
       return 'failed';
@@ -160,121 +180,4 @@ export class EventRelay {
 
 function waitingBehind(event: OutboxEvent): PublishedEvent {
   return { event, delivery: { kind: 'behind' } };
-}
-
-export interface OutboxEvent extends OutboxMessage {
-  /** Events with the same key are published in order. */
-  readonly key: string | null;
-  /** True if an older event with the same key has failed, or is itself blocked by a failed event. */
-  readonly isBehind: boolean;
-}
-
-/** An event with the result of its publish attempt, or with `behind` if a failed event blocked it. */
-export interface PublishedEvent {
-  readonly event: OutboxEvent;
-  readonly delivery: Delivery | { readonly kind: 'behind' };
-}
-
-const { waiting, sent, failed, behind } = messageState;
-
-/** SQL for the database's current time, which is used because the instances' clocks may differ. */
-const NOW_MS = {
-  mysql: SERVER_NOW_MS,
-  postgres: 'CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)',
-  sqlite: "CAST(ROUND(unixepoch('now', 'subsec') * 1000) AS INTEGER)",
-} as const;
-
-/** Index: (kind, state, seq), and (order_key, state) for the subquery. */
-const READ = `SELECT seq, topic, id, payload, trace, created_at AS "createdAtMs", attempts, order_key AS "orderKey",
-  EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = m.order_key AND f.state IN (${failed}, ${behind}) AND f.seq < m.seq) AS "isBehind"
-  FROM outbox_message m WHERE kind = 'event' AND state = ${waiting} ORDER BY seq LIMIT ?`;
-const LAST_PUBLISHED = `SELECT broker_seq AS "brokerSeq", created_at AS "createdAtMs" FROM outbox_message
-  WHERE kind = 'event' AND state = ${sent} ORDER BY seq DESC LIMIT 1`;
-const MARK_SENT = `UPDATE outbox_message SET state = ${sent}, broker_seq = ?, ended_at = ? WHERE seq = ? AND state = ${waiting}`;
-const MARK_FAILED = `UPDATE outbox_message SET state = ${failed}, attempts = attempts + 1, problem = ?, ended_at = ? WHERE seq = ? AND state = ${waiting}`;
-/** Requeues the failed events that may be retried, which are those whose `ended_at` is NULL. */
-const OFFER_AGAIN = `UPDATE outbox_message SET state = ${waiting} WHERE kind = 'event' AND state = ${failed} AND ended_at IS NULL`;
-const MARK_BEHIND = `UPDATE outbox_message SET state = ${behind} WHERE seq = ? AND state = ${waiting}`;
-const UNBLOCKED_KEYS = `SELECT DISTINCT order_key AS "orderKey" FROM outbox_message b WHERE kind = 'event' AND state = ${behind}
-  AND NOT EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = b.order_key AND f.state = ${failed}) LIMIT 100`;
-const UNBLOCK_KEY = `UPDATE outbox_message SET state = ${waiting} WHERE order_key = ? AND state = ${behind}`;
-
-type Row = Omit<OutboxEvent, 'key' | 'isBehind'> & { readonly orderKey: string | null; readonly isBehind: number | string };
-
-/** Database access for the outbox's events and the publishing lease. See `TransactionRows` for why reads use local transactions. */
-export class EventRows {
-  constructor(
-    private readonly transactions: Transactions,
-    private readonly now: () => number,
-  ) {}
-
-  /** Takes or renews the lease for `leaseMs` from now, on the database's clock. Returns false if another instance holds it. */
-  takeLease(holder: string, leaseMs: number): Promise<boolean> {
-    const nowMs = NOW_MS[this.transactions.dialect.name];
-    // A lease that expires more than twice its duration from now was written while the clock was ahead, so it counts as free.
-    const isFree = `held_until < ${nowMs} OR held_until > ${nowMs} + ?`;
-    const sql = `UPDATE outbox_relay SET holder = ?, held_until = ${nowMs} + ? WHERE name = 'events' AND (holder = ? OR ${isFree})`;
-    return this.transactions.execute(
-      async (statements) => (await changedOwnRows(statements, sql, [holder, leaseMs, holder, 2 * leaseMs])) === 1,
-    );
-  }
-
-  /** Returns the last published event's stream sequence number and append time, or `null` if there is none. Index: (kind, state, seq). */
-  async lastPublished(): Promise<{ readonly brokerSeq: number; readonly createdAtMs: number } | null> {
-    type Row = Readonly<Record<'brokerSeq' | 'createdAtMs', number | string | null>>;
-    const [row] = await this.transactions.execute((statements) => queryOwn<Row[]>(statements, LAST_PUBLISHED));
-    return row === undefined ? null : { brokerSeq: Number(row.brokerSeq), createdAtMs: Number(row.createdAtMs) };
-  }
-
-  /** Lets another instance take the lease at once. */
-  async releaseLease(holder: string): Promise<void> {
-    const sql = "UPDATE outbox_relay SET held_until = 0 WHERE name = 'events' AND holder = ?";
-    await this.transactions.execute((statements) => queryOwn(statements, sql, [holder]));
-  }
-
-  /** The oldest waiting events, in order. */
-  async read(limit: number): Promise<readonly OutboxEvent[]> {
-    return (await this.transactions.execute((statements) => queryOwn<Row[]>(statements, READ, [limit]))).map(eventOf);
-  }
-
-  /** Stores the outcomes of publish attempts. Events that did not reach the broker stay unchanged. Index: primary. */
-  async storeOutcomes(published: readonly PublishedEvent[]): Promise<void> {
-    const nowMs = this.now();
-    await this.transactions.execute(async (statements) => {
-      for (const { event, delivery } of published) {
-        if (delivery.kind === 'sent') await queryOwn(statements, MARK_SENT, [delivery.brokerSeq ?? null, nowMs, event.seq]);
-        else if (delivery.kind === 'failed' || delivery.kind === 'held')
-          await queryOwn(statements, MARK_FAILED, [delivery.problem.slice(0, 1_024), delivery.kind === 'held' ? null : nowMs, event.seq]);
-        else if (delivery.kind === 'behind') await queryOwn(statements, MARK_BEHIND, [event.seq]);
-      }
-    });
-  }
-
-  /** Requeues events that NATS denied permission to publish, in case an administrator has since granted it. Index: (kind, state, seq). */
-  async offerAgain(): Promise<void> {
-    await this.transactions.execute((statements) => queryOwn(statements, OFFER_AGAIN));
-  }
-
-  /** Unblocks a key's events once an operator has republished or discarded the failed event that precedes them. */
-  async unblockKeys(): Promise<void> {
-    const keys = await this.transactions.execute((statements) => queryOwn<{ readonly orderKey: string }[]>(statements, UNBLOCKED_KEYS));
-    if (keys.length === 0) return;
-    await this.transactions.execute(async (statements) => {
-      for (const { orderKey } of keys) await queryOwn(statements, UNBLOCK_KEY, [orderKey]);
-    });
-  }
-}
-
-function eventOf({ seq, topic, id, payload, trace, createdAtMs, attempts, orderKey, isBehind }: Row): OutboxEvent {
-  return {
-    seq: Number(seq),
-    topic,
-    id,
-    key: orderKey,
-    payload,
-    trace,
-    createdAtMs: Number(createdAtMs),
-    attempts: Number(attempts),
-    isBehind: Number(isBehind) === 1,
-  };
 }

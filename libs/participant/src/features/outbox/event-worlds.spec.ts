@@ -3,10 +3,13 @@ import { OutboxWorld } from '../../../test/support/outbox-world.js';
 
 const SEEDS = 60;
 
-it('publishes every event, in order for each key, and only with the lease', async () => {
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const world = new OutboxWorld(seed);
-    await world.run();
-    expect({ seed, violations: world.violations }).toEqual({ seed, violations: [] });
-  }
-});
+it.each(['explained', 'unexplained'] as const)(
+  'publishes every event, in order for each key, and only with the lease, with %s errors',
+  async (errors) => {
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const world = new OutboxWorld(seed, errors);
+      await world.run();
+      expect({ seed, violations: world.violations }).toEqual({ seed, violations: [] });
+    }
+  },
+);

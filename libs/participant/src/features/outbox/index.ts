@@ -1,7 +1,8 @@
 /** The transactional outbox: a service appends messages in a local transaction, and they are sent if and only if it commits. */
 
 export { type Appended, type Commits, LentCommits } from './commits.js';
-export { EventRelay, EventRows, type OutboxEvent } from './event-relay.js';
+export { EventRelay } from './event-relay.js';
+export { EventRows, type OutboxEvent } from './event-rows.js';
 export {
   type Delivery,
   EVENT_KEY_HEADER,
@@ -22,5 +23,6 @@ export {
   OutboxError,
   type PublishOptions,
 } from './outbox.js';
+export { EventRejectedError, FunctionPublisher, type OutgoingEvent, outgoingEventOf, type Publish } from './publish.js';
 export { outboxRoutes } from './routes.js';
 export { beginTransaction, TransactionRelay, TransactionRows } from './transaction-relay.js';

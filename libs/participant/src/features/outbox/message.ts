@@ -84,7 +84,7 @@ export const keyRule = textLike(/^[!-~]{1,64}$/, '1 to 64 visible ASCII characte
 /** The NATS header that carries an event's ordering key. Consumers handle events with the same key in order. */
 export const EVENT_KEY_HEADER = 'assent-key';
 
-/** Serializes an event as a NATS message body. `payload` is JSON text, which is published unchanged. */
+/** Serializes an event as a message body. `payload` is JSON text, which is published unchanged. */
 export function writeServiceEvent(event: Omit<ServiceEvent, 'payload'>, payload: string): string {
   return `${JSON.stringify(event).slice(0, -1)},"payload":${payload}}`;
 }

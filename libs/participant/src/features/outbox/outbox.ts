@@ -230,7 +230,8 @@ export class Outbox<Tx = unknown> {
    * batch must fit in `max_allowed_packet`.
    */
   async publishAll(tx: Tx, events: readonly NewEvent[]): Promise<boolean> {
-    if (!this.parts.hasEvents) throw new OutboxError('events_not_configured', 'Set the option "nats" of the outbox to publish events.');
+    if (!this.parts.hasEvents)
+      throw new OutboxError('events_not_configured', 'Set the option "nats" or "publish" of the outbox to publish events.');
     if (events.length === 0) return true;
     if (events.length > MAX_AT_ONCE) throw new OutboxError('message_too_large', `Publish at most ${MAX_AT_ONCE} events at once.`);
     const rows = events.map(({ topic, id, key, trace, payload }): NewRow => {

@@ -6,7 +6,7 @@ import { recordEffect } from '../../../test/support/test-service.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { statementsOn } from '../../databases/typeorm/tables.js';
 import { LocalTransactions } from '../../index.js';
-import { DeadLetters, Inbox } from './inbox.js';
+import { DeadLetters, InboxRows } from './inbox.js';
 
 const EVENTS = 40;
 const consumer = 'books';
@@ -40,7 +40,7 @@ describeOnGalera('a consumer with two instances, each on its own node of a Galer
       const transactions = LocalTransactions.of(dataSource);
       const event = { gid, version: 1 } as TransactionEvent;
       return transactions.run(async (manager) => {
-        const isNew = await new Inbox(transactions, Date.now).enter(statementsOn(manager), consumer, event, Date.now());
+        const isNew = await new InboxRows(transactions, Date.now).enter(statementsOn(manager), consumer, event, Date.now());
         if (isNew) await recordEffect(manager, gid, consumer, 'handled');
       });
     });

@@ -2,8 +2,8 @@
  * Dead letters are events whose handler has failed too often. `DeadLetterService` lists, replays and discards them.
  */
 import type { Transactions } from '../../core/local/index.js';
-import type { OutcomeHandler } from './handler.js';
-import type { DeadLetter, DeadLetterKey, DeadLetterState, DeadLetters, Inbox } from './inbox.js';
+import { matches, type OutcomeHandler } from './handler.js';
+import type { DeadLetter, DeadLetterKey, DeadLetterState, DeadLetters, InboxRows } from './inbox.js';
 import { causeOf, type Handling, type OutcomeProcessor } from './processor.js';
 import { readEvent } from './read-event.js';
 
@@ -28,10 +28,12 @@ interface LetterPage {
 
 interface DeadLetterServiceParts {
   readonly transactions: Transactions;
-  readonly inbox: Inbox;
+  readonly inbox: InboxRows;
   readonly letters: DeadLetters;
   readonly processor: OutcomeProcessor;
   readonly handlers: () => readonly OutcomeHandler[];
+  /** The consumer names under which this service stores the messages that belong to no handler. */
+  readonly unhandled?: readonly string[];
   readonly now: () => number;
 }
 
@@ -66,16 +68,25 @@ export class DeadLetterService {
     const handlers = this.parts.handlers();
     const handler =
       handlers.find(({ consumer }) => consumer === key.consumer) ?? handlers.find(({ name }) => name.continues(key.consumer, ''));
-    if (handler === undefined) return refused('no_handler', `This service has no consumer "${key.consumer}". Discard the dead letter.`);
+    const isUnhandled = this.parts.unhandled?.includes(key.consumer) === true;
+    if (handler === undefined && !isUnhandled)
+      return refused('no_handler', `This service has no consumer "${key.consumer}". Discard the dead letter.`);
     const read = readEvent(letter.body);
     if ('problem' in read) return refused('no_event', `The dead letter cannot be handled, because ${read.problem}. Discard it.`);
+    const chosen = handler === undefined ? handlers.filter((one) => matches(one, read.event)) : [handler];
+    if (chosen.length === 0)
+      return refused('no_handler', `No handler subscribes to "${letter.subject}". Deploy one, or discard the dead letter.`);
     const { transactions, letters, processor, now } = this.parts;
     try {
       return await transactions.inTransaction<Replay>(async (transaction) => {
         const present = await letters.lock(transaction.statements, key);
         if (present?.state !== 'waiting') return { end: 'commit', value: notWaiting(present) };
-        // The attempt 0 tells the handler that this is a replay.
-        const kind = await processor.handle(transaction, handler, read.event, { attempt: 0 });
+        let kind: Handling = 'repeated';
+        for (const one of chosen) {
+          // The attempt 0 tells the handler that this is a replay.
+          const handling = await processor.handle(transaction, one, read.event, { attempt: 0 });
+          if (kind !== 'handled') kind = handling;
+        }
         await letters.end(transaction.statements, key, 'replayed', kind, now());
         return { end: 'commit', value: { kind } };
       });

@@ -39,7 +39,7 @@ export interface EventContext<Tx = unknown> {
   /** The handler's local transaction. Make all writes through it, so that they commit atomically with the inbox (deduplication) row. */
   readonly tx: Tx;
   readonly consumer: string;
-  /** The number of times the broker has delivered the event, or 0 if an operator is replaying it. */
+  /** The number of this attempt to handle the event, or 0 if an operator is replaying it. */
   readonly attempt: number;
 }
 
@@ -158,6 +158,7 @@ interface ServiceNames {
 
 const SEPARATOR = '=';
 const LONGEST = 64;
+const UNHANDLED = '.unhandled';
 
 /** Derives a consumer's names. `isAlone` means that no other class handles the same events in a method with the same name. */
 function consumerNameOf(service: ServiceNames, declaration: OutcomeDeclaration, type: string, isAlone: boolean): ConsumerName {
@@ -203,4 +204,9 @@ function durableOf(service: string, consumer: string): string {
 
 function plain(text: string): string {
   return text.replace(/[^A-Za-z0-9_-]/g, '_');
+}
+
+/** The consumer name of the dead letters that belong to no handler. The dot keeps it apart from the names of real consumers. */
+export function unhandledConsumerOf(service: string): string {
+  return `${service.slice(0, LONGEST - UNHANDLED.length)}${UNHANDLED}`;
 }

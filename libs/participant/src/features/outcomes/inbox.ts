@@ -1,5 +1,5 @@
 /**
- * The event consumers' state in the service's database. `Inbox` stores the events that each consumer has handled, `DeadLetters` stores
+ * The event consumers' state in the service's database. `InboxRows` stores the events that each consumer has handled, `DeadLetters` stores
  * those that it failed to handle, and `ConsumerRecords` stores its position in the stream.
  */
 import { changedOwnRows, type Dialect, queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
@@ -44,7 +44,7 @@ const PURGE_BATCHES = 1_000;
  * For service events, the `gid` column holds the id or key that the publisher chose. This matches earlier releases, so that old and new
  * instances recognize each other's rows. If another publisher's event already occupies that row, a second row is used, keyed by a digest.
  */
-export class Inbox {
+export class InboxRows {
   constructor(
     private readonly transactions: Transactions,
     private readonly now: () => number,

@@ -10,10 +10,12 @@ export {
   type OnOutcomeOptions,
   type OutcomeDeclaration,
   type OutcomeHandler,
+  unhandledConsumerOf,
 } from './handler.js';
-export { ConsumerRecords, type DeadLetter, type DeadLetterKey, type DeadLetterState, DeadLetters, Inbox } from './inbox.js';
+export { ConsumerRecords, type DeadLetter, type DeadLetterKey, type DeadLetterState, DeadLetters, InboxRows } from './inbox.js';
 export { DeliveryMetrics, OutcomeMetrics } from './metrics.js';
 export { checkOutcomesOptions, DEFAULT_INBOX_RETENTION_MS, type FormerRetryRule, type OutcomesOptions, type RetryRule } from './options.js';
 export { causeOf, type DeliveryVerdict, type EventDelivery, OutcomeProcessor } from './processor.js';
 export { type AnyEvent, idOf, readEvent } from './read-event.js';
+export { Inbox, Receiver } from './receiver.js';
 export { consumerRoutes, deadLetterRoutes } from './routes.js';

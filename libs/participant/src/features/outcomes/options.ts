@@ -7,6 +7,7 @@ import {
   MAX_TIMER_MS,
   nullOr,
   numberFrom,
+  oneOf,
   optionGroup,
   required,
   textLike,
@@ -35,9 +36,16 @@ export interface OutcomesOptions {
   readonly name: string;
   /** The service's previous names. Its consumers resume from the stream positions that they reached under these names. */
   readonly formerly?: readonly string[] | undefined;
-  /** The NATS servers to consume from. With `null`, no events are consumed, but dead letters can still be listed and replayed. */
+  /** The NATS servers to consume from. With `null`, events arrive only through `inbox.receive`. */
   readonly nats: NatsAddress | null;
   readonly retry?: Partial<RetryRule> & FormerRetryRule;
+  /**
+   * How long `inbox.receive` may take, in milliseconds. It retries a failing handler for at most half of this time. Keep it below the
+   * broker's session or visibility timeout. Defaults to 20,000.
+   */
+  readonly receiveTimeoutMs?: number | undefined;
+  /** What `inbox.receive` does with an event that no handler subscribes to. Defaults to `dead-letter`. */
+  readonly unhandled?: 'dead-letter' | 'ignore' | undefined;
   /**
    * The key that operators must send to use the dead letter routes (`Authorization: Bearer <key>`). If it is not set, requests to these
    * routes are rejected in production.
@@ -70,6 +78,8 @@ export function checkOutcomesOptions(options: OutcomesOptions, owner = 'Outcomes
     retentionMs: retentionRule,
     nats: required(nullOr(optionGroup)),
     retry: optionGroup,
+    receiveTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
+    unhandled: oneOf('dead-letter', 'ignore'),
   });
   if (nats !== null) checkNatsAddress(owner, nats);
   return retry === undefined ? options : { ...options, retry: readRetryRule(`retry of ${owner}`, retry) };

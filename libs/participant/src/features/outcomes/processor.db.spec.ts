@@ -11,7 +11,7 @@ import type { OutcomeContext } from '../../databases/typeorm/contexts.js';
 import { LocalTransactions } from '../../index.js';
 import { DeadLetterService } from './dead-letters.js';
 import { handlerOf, type OnOutcomeOptions, type OutcomeHandler } from './handler.js';
-import { DeadLetters, Inbox } from './inbox.js';
+import { DeadLetters, InboxRows } from './inbox.js';
 import { DeliveryMetrics } from './metrics.js';
 import { type EventDelivery, OutcomeProcessor } from './processor.js';
 
@@ -47,7 +47,7 @@ describeOnEachDatabase('a consumer of events', (open, database) => {
     handlers = [];
     const now = () => nowMs;
     const transactions = LocalTransactions.of(dataSource);
-    const inbox = new Inbox(transactions, now);
+    const inbox = new InboxRows(transactions, now);
     const letters = new DeadLetters(LocalTransactions.of(dataSource).dialect);
     const deliveries = await withPromClient(new DeliveryMetrics('shop'));
     registry = new Registry();
@@ -295,7 +295,7 @@ describeOnEachDatabase('a consumer of events', (open, database) => {
     trouble = () => 'broken';
     for (const gid of ['a', 'b']) await processor.process(books, deliveryOf(anEvent(gid), 3));
     await service.discard({ consumer: 'books', id: 'a:1' }, 'a test');
-    await new Inbox(LocalTransactions.of(dataSource), () => nowMs).purge(NOW_MS + 1);
+    await new InboxRows(LocalTransactions.of(dataSource), () => nowMs).purge(NOW_MS + 1);
     expect(await service.find({ consumer: 'books', id: 'a:1' })).toBeNull();
     expect(await service.find({ consumer: 'books', id: 'b:1' })).toMatchObject({ state: 'waiting' });
   });
@@ -305,7 +305,7 @@ describeOnEachDatabase('a consumer of events', (open, database) => {
     await processor.process(view, deliveryOf(anEvent('old')));
     nowMs += 1_000;
     await processor.process(view, deliveryOf(anEvent('new')));
-    const inbox = new Inbox(LocalTransactions.of(dataSource), () => nowMs);
+    const inbox = new InboxRows(LocalTransactions.of(dataSource), () => nowMs);
     expect(await inbox.purge(NOW_MS + 500)).toBe(2);
     await processor.process(view, deliveryOf(anEvent('new')));
     expect(await effects()).toEqual(['new v1', 'old v1']);
@@ -313,7 +313,7 @@ describeOnEachDatabase('a consumer of events', (open, database) => {
 
   it('keeps the inbox rows of a waiting dead letter, however old', async () => {
     const view = aHandler({ takes: 'newest' });
-    const inbox = new Inbox(LocalTransactions.of(dataSource), () => nowMs);
+    const inbox = new InboxRows(LocalTransactions.of(dataSource), () => nowMs);
     trouble = () => 'broken';
     for (const gid of ['behind', 'lost-ack']) await processor.process(view, deliveryOf(anEvent(gid), 3));
     trouble = null;

@@ -7,7 +7,7 @@ import { errorOf, isErrorOf, runInContext } from '@assent/context';
 import { bothNames, type LocalTransaction, TransactionLostError, type Transactions } from '../../core/local/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import { matches, type OutcomeHandler } from './handler.js';
-import type { DeadLetters, Inbox } from './inbox.js';
+import type { DeadLetters, InboxRows } from './inbox.js';
 import type { DeliveryEnd, DeliveryMetrics } from './metrics.js';
 import { retryDelayMs } from './options.js';
 import { type AnyEvent, idOf, isServiceEvent, readEvent } from './read-event.js';
@@ -38,7 +38,7 @@ const DONE: DeliveryVerdict = { kind: 'done' };
 export class OutcomeProcessor {
   constructor(
     private readonly transactions: Transactions,
-    private readonly inbox: Inbox,
+    private readonly inbox: InboxRows,
     private readonly letters: DeadLetters,
     private readonly metrics: Pick<DeliveryMetrics, 'ended' | 'handledAfter'>,
     private readonly now: () => number,

@@ -8,7 +8,7 @@ import { LocalTransactions } from '../../index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import { DeadLetterService } from './dead-letters.js';
 import { handlerOf, type OnMessageOptions, type OutcomeHandler } from './handler.js';
-import { ConsumerRecords, DeadLetters, Inbox } from './inbox.js';
+import { ConsumerRecords, DeadLetters, InboxRows } from './inbox.js';
 import { DeliveryMetrics } from './metrics.js';
 import { type EventDelivery, OutcomeProcessor } from './processor.js';
 
@@ -39,7 +39,7 @@ describeOnEachDatabaseInCi('a consumer of events of several services', (open) =>
     const now = () => NOW_MS;
     const transactions = LocalTransactions.of(dataSource);
     reused = [];
-    const inbox = new Inbox(transactions, now, (_consumer, { id }) => void reused.push(id));
+    const inbox = new InboxRows(transactions, now, (_consumer, { id }) => void reused.push(id));
     const letters = new DeadLetters(LocalTransactions.of(dataSource).dialect);
     processor = new OutcomeProcessor(transactions, inbox, letters, new DeliveryMetrics('shop'), now);
     service = new DeadLetterService({ transactions, inbox, letters, processor, handlers: () => handlers, now });

@@ -1,0 +1,146 @@
+/** The queries with which `EventRelay` reads the waiting events, stores their outcomes, and holds its lease. */
+
+import { SERVER_NOW_MS } from '@assent/database/mysql';
+import { chainsOf } from '@assent/runtime/tasks';
+import { changedOwnRows, queryOwn, type Transactions } from '../../core/local/index.js';
+import { type Delivery, messageState, type OutboxMessage } from './message.js';
+
+export interface OutboxEvent extends OutboxMessage {
+  /** Events with the same key are published in order. */
+  readonly key: string | null;
+  /** True if an older event with the same key has failed, or is itself blocked by a failed event. */
+  readonly isBehind: boolean;
+}
+
+/** An event with the result of its publish attempt, or with `behind` if a failed event blocked it. */
+export interface PublishedEvent {
+  readonly event: OutboxEvent;
+  readonly delivery: Delivery | { readonly kind: 'behind' };
+}
+
+const { waiting, sent, failed, behind } = messageState;
+
+/** SQL for the database's current time, which is used because the instances' clocks may differ. */
+const NOW_MS = {
+  mysql: SERVER_NOW_MS,
+  postgres: 'CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)',
+  sqlite: "CAST(ROUND(unixepoch('now', 'subsec') * 1000) AS INTEGER)",
+} as const;
+
+const COLUMNS = 'seq, topic, id, payload, trace, created_at AS "createdAtMs", attempts, order_key AS "orderKey"';
+/** Index: (kind, state, seq), and (order_key, state) for the subquery. */
+const READ = `SELECT ${COLUMNS},
+  EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = m.order_key AND f.state IN (${failed}, ${behind}) AND f.seq < m.seq) AS "isBehind"
+  FROM outbox_message m WHERE kind = 'event' AND state = ${waiting} ORDER BY seq LIMIT ?`;
+const READ_AHEAD = `SELECT ${COLUMNS}, 0 AS "isBehind" FROM outbox_message m WHERE kind = 'event' AND state = ${waiting} AND seq > ? AND seq <= ?
+  AND NOT EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = m.order_key AND f.state IN (${waiting}, ${failed}, ${behind}) AND f.seq < m.seq)
+  ORDER BY seq LIMIT ?`;
+/** Limits the rows that `READ_AHEAD` examines, because it runs in every round of an outage. */
+const AHEAD_ROWS = 100_000;
+const LAST_PUBLISHED = `SELECT broker_seq AS "brokerSeq", created_at AS "createdAtMs" FROM outbox_message
+  WHERE kind = 'event' AND state = ${sent} ORDER BY seq DESC LIMIT 1`;
+const MARK_SENT = `state = ${sent}, broker_seq = ?, problem = NULL, ended_at = ?`;
+const NOTE_PROBLEM = 'problem = ?';
+const MARK_FAILED = `state = ${failed}, attempts = attempts + 1, problem = ?, ended_at = ?`;
+/** Requeues the failed events that may be retried, which are those whose `ended_at` is NULL. */
+const OFFER_AGAIN = `UPDATE outbox_message SET state = ${waiting} WHERE kind = 'event' AND state = ${failed} AND ended_at IS NULL`;
+const MARK_BEHIND = `state = ${behind}`;
+const UNBLOCKED_KEYS = `SELECT DISTINCT order_key AS "orderKey" FROM outbox_message b WHERE kind = 'event' AND state = ${behind}
+  AND NOT EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = b.order_key AND f.state = ${failed}) LIMIT 100`;
+const UNBLOCK_KEY = `UPDATE outbox_message SET state = ${waiting} WHERE order_key = ? AND state = ${behind}`;
+
+type Row = Omit<OutboxEvent, 'key' | 'isBehind'> & { readonly orderKey: string | null; readonly isBehind: number | string };
+
+/** Database access for the outbox's events and the publishing lease. See `TransactionRows` for why reads use local transactions. */
+export class EventRows {
+  constructor(
+    private readonly transactions: Transactions,
+    private readonly now: () => number,
+  ) {}
+
+  /** Takes or renews the lease for `leaseMs` from now, on the database's clock. Returns false if another instance holds it. */
+  takeLease(holder: string, leaseMs: number): Promise<boolean> {
+    const nowMs = NOW_MS[this.transactions.dialect.name];
+    // A lease that expires more than twice its duration from now was written while the clock was ahead, so it counts as free.
+    const isFree = `held_until < ${nowMs} OR held_until > ${nowMs} + ?`;
+    const sql = `UPDATE outbox_relay SET holder = ?, held_until = ${nowMs} + ? WHERE name = 'events' AND (holder = ? OR ${isFree})`;
+    return this.transactions.execute(
+      async (statements) => (await changedOwnRows(statements, sql, [holder, leaseMs, holder, 2 * leaseMs])) === 1,
+    );
+  }
+
+  /** Returns the last published event's stream sequence number and append time, or `null` if there is none. Index: (kind, state, seq). */
+  async lastPublished(): Promise<{ readonly brokerSeq: number; readonly createdAtMs: number } | null> {
+    type Row = Readonly<Record<'brokerSeq' | 'createdAtMs', number | string | null>>;
+    const [row] = await this.transactions.execute((statements) => queryOwn<Row[]>(statements, LAST_PUBLISHED));
+    return row === undefined ? null : { brokerSeq: Number(row.brokerSeq), createdAtMs: Number(row.createdAtMs) };
+  }
+
+  /** Lets another instance take the lease at once. */
+  async releaseLease(holder: string): Promise<void> {
+    const sql = "UPDATE outbox_relay SET held_until = 0 WHERE name = 'events' AND holder = ?";
+    await this.transactions.execute((statements) => queryOwn(statements, sql, [holder]));
+  }
+
+  /** The oldest waiting events, in order. */
+  async read(limit: number): Promise<readonly OutboxEvent[]> {
+    return (await this.transactions.execute((statements) => queryOwn<Row[]>(statements, READ, [limit]))).map(eventOf);
+  }
+
+  /** The waiting events after `afterSeq` that are the next of their key. Indexes: as for `read`. */
+  async readAhead(afterSeq: number, limit: number): Promise<readonly OutboxEvent[]> {
+    const values = [afterSeq, afterSeq + AHEAD_ROWS, limit];
+    return (await this.transactions.execute((statements) => queryOwn<Row[]>(statements, READ_AHEAD, values))).map(eventOf);
+  }
+
+  /** Stores the outcomes of publish attempts, with one statement for all events that have the same outcome. Index: primary. */
+  async storeOutcomes(published: readonly PublishedEvent[]): Promise<void> {
+    const nowMs = this.now();
+    // MySQL would scan a small table, and then wait for the rows that open transactions have appended.
+    const table = this.transactions.dialect.name === 'mysql' ? 'outbox_message FORCE INDEX (PRIMARY)' : 'outbox_message';
+    await this.transactions.execute(async (statements) => {
+      for (const alike of chainsOf(published, ({ delivery }) => JSON.stringify(delivery))) {
+        const [update, ...values] = updateFor(alike[0]!.delivery, nowMs);
+        if (update === null) continue;
+        const sql = `UPDATE ${table} SET ${update} WHERE seq IN (${alike.map(() => '?').join(', ')}) AND state = ${waiting}`;
+        await queryOwn(statements, sql, [...values, ...alike.map(({ event }) => event.seq)]);
+      }
+    });
+  }
+
+  /** Requeues events that the broker rejected for now, in case an administrator has removed the cause. Index: (kind, state, seq). */
+  async offerAgain(): Promise<void> {
+    await this.transactions.execute((statements) => queryOwn(statements, OFFER_AGAIN));
+  }
+
+  /** Unblocks a key's events once an operator has republished or discarded the failed event that precedes them. */
+  async unblockKeys(): Promise<void> {
+    const keys = await this.transactions.execute((statements) => queryOwn<{ readonly orderKey: string }[]>(statements, UNBLOCKED_KEYS));
+    if (keys.length === 0) return;
+    await this.transactions.execute(async (statements) => {
+      for (const { orderKey } of keys) await queryOwn(statements, UNBLOCK_KEY, [orderKey]);
+    });
+  }
+}
+
+function updateFor(delivery: PublishedEvent['delivery'], nowMs: number): [sql: string | null, ...values: unknown[]] {
+  if (delivery.kind === 'sent') return [MARK_SENT, delivery.brokerSeq ?? null, nowMs];
+  if (delivery.kind === 'behind') return [MARK_BEHIND];
+  const problem = delivery.problem.slice(0, 1_024);
+  if (delivery.kind === 'failed' || delivery.kind === 'held') return [MARK_FAILED, problem, delivery.kind === 'held' ? null : nowMs];
+  return delivery.kind === 'busy' ? [NOTE_PROBLEM, problem] : [null];
+}
+
+function eventOf({ seq, topic, id, payload, trace, createdAtMs, attempts, orderKey, isBehind }: Row): OutboxEvent {
+  return {
+    seq: Number(seq),
+    topic,
+    id,
+    key: orderKey,
+    payload,
+    trace,
+    createdAtMs: Number(createdAtMs),
+    attempts: Number(attempts),
+    isBehind: Number(isBehind) === 1,
+  };
+}

@@ -1,0 +1,147 @@
+/**
+ * Publishes the outbox's events with the settings of a `ClientProxy` of `@nestjs/microservices` (docs/brokers.md#with-nest). It opens its
+ * own connection instead of calling `emit`, which does not notice an unroutable message. Nest also closes the client before the outbox has
+ * sent its last events.
+ */
+
+import { OptionError } from '@assent/protocol';
+import type { OutgoingEvent, Publish } from '../../features/outbox/index.js';
+import { type KafkaProducer, publishToKafka } from './kafka.js';
+import { type ConfirmChannel, publishToRabbitMq, type RabbitMqConnection } from './rabbitmq.js';
+
+type Settings = Readonly<Record<string, unknown>>;
+
+interface KafkaClient {
+  readonly options?: { readonly serializer?: unknown; readonly producer?: Settings; readonly send?: Settings };
+  createClient(): Promise<{ producer(options: Settings): KafkaProducer }>;
+}
+
+interface RmqClient {
+  readonly queue: string;
+  readonly queueOptions?: Settings & { readonly arguments?: Settings };
+  readonly noAssert: boolean;
+  readonly options?: Settings & { readonly exchange?: string; readonly exchangeType?: string; readonly headers?: Record<string, string> };
+  createClient(): ConnectionManager | Promise<ConnectionManager>;
+}
+
+interface DeclaringChannel extends ConfirmChannel {
+  assertQueue(queue: string, options: unknown): Promise<unknown>;
+  assertExchange(exchange: string, type: string, options: unknown): Promise<unknown>;
+}
+
+/** Of the package amqp-connection-manager. */
+interface ConnectionManager {
+  readonly connection: RabbitMqConnection<DeclaringChannel> | undefined;
+  on(event: 'connect' | 'connectFailed' | 'disconnect', listener: (detail: { readonly err?: Error }) => void): unknown;
+  close(): Promise<void>;
+}
+
+/**
+ * Returns a `publish` function for a `ClientProxy` whose transport is Kafka or RabbitMQ. Throws `OptionError` for any other transport, and
+ * for settings that can lose events.
+ *
+ * @example
+ * ```ts
+ * const imports = [OutboxModule.forRootAsync({ inject: ['EVENTS'], useFactory: (proxy: ClientProxy) => ({ publish: publishToClientProxy(proxy) }) })];
+ * ```
+ */
+export function publishToClientProxy(client: { emit(pattern: string, data: unknown): unknown }): Publish {
+  // The fields identify the transport even in a subclass or a minified bundle.
+  const fields = Object(client) as object;
+  if ('producerOnlyMode' in fields) return throughKafka(client as unknown as KafkaClient);
+  if ('replyQueue' in fields) return throughRabbitMq(client as unknown as RmqClient);
+  throw new OptionError(
+    `publishToClientProxy: ${client?.constructor?.name} does not confirm that a broker has stored an event. ` +
+      'Use Transport.KAFKA or Transport.RMQ, or the option "nats" of the outbox.',
+  );
+}
+
+/** Throws if any of the problems applies. */
+function refuse(problems: Readonly<Record<string, boolean>>): void {
+  const found = Object.keys(problems).filter((problem) => problems[problem]);
+  if (found.length > 0) throw new OptionError(`publishToClientProxy: ${found.join('; ')}`);
+}
+
+const NO_SERIALIZER = 'serializer must not be set, because the inbox reads the format of the outbox';
+
+function throughKafka(client: KafkaClient): Publish {
+  const { serializer, producer: settings, send } = client.options ?? {};
+  refuse({
+    'send.acks must be -1, because Kafka can lose an event that only the leader has stored': (send?.acks ?? -1) !== -1,
+    'producer.transactionalId must not be set, because producers with the same id fence each other':
+      settings?.transactionalId !== undefined,
+    [NO_SERIALIZER]: serializer !== undefined,
+  });
+  let producer: KafkaProducer;
+  return publishToKafka({
+    async connect() {
+      producer ??= (await client.createClient()).producer({ allowAutoTopicCreation: false, ...settings });
+      await producer.connect();
+    },
+    disconnect: () => producer.disconnect(),
+    send: (record) => producer.send({ ...send, ...record }),
+  });
+}
+
+function checkRabbitMq({ options = {}, queue, queueOptions = {} }: RmqClient, destination: string): void {
+  const setting = (name: string, argument: string) => queueOptions[name] ?? queueOptions.arguments?.[argument];
+  const isLimited = (setting('maxLength', 'x-max-length') ?? queueOptions.arguments?.['x-max-length-bytes']) !== undefined;
+  refuse({
+    'queue must be set, or else exchange and wildcards': !destination && !queue,
+    'persistent must not be false, because a restart of RabbitMQ would lose events': options.persistent === false,
+    'queueOptions.durable must not be false, because a restart of RabbitMQ would lose events': queueOptions.durable === false,
+    'queueOptions must not set autoDelete, exclusive or expires, which delete the queue with its events':
+      Boolean(queueOptions.autoDelete) || Boolean(queueOptions.exclusive) || setting('expires', 'x-expires') !== undefined,
+    'queueOptions must not set messageTtl, which deletes events': setting('messageTtl', 'x-message-ttl') !== undefined,
+    'a queue with a maximum length needs "x-overflow": "reject-publish", because it drops its oldest events otherwise':
+      isLimited && !String(setting('overflow', 'x-overflow')).startsWith('reject-publish'),
+    [NO_SERIALIZER]: options.serializer !== undefined,
+  });
+}
+
+/** Routes and wraps events as `emit` does, so that `@EventPattern` receives them. */
+function throughRabbitMq(client: RmqClient): Publish {
+  const { options = {}, queue } = client;
+  const exchange = options.wildcards === true || options.exchangeType === 'fanout' ? (options.exchange ?? queue) : '';
+  checkRabbitMq(client, exchange);
+  let opening: ReturnType<typeof openManager> | null = null;
+  const createConfirmChannel = async () => {
+    opening ??= openManager(client);
+    const channel = await (await opening).createConfirmChannel();
+    // A failed declaration also rejects its promise.
+    channel.on('error', () => undefined);
+    if (exchange !== '')
+      await channel.assertExchange(exchange, options.exchangeType ?? 'topic', { durable: true, arguments: options.exchangeArguments });
+    else if (!client.noAssert) await channel.assertQueue(queue, client.queueOptions);
+    return channel;
+  };
+  const send = publishToRabbitMq({ createConfirmChannel }, { exchange });
+  const publish = (event: OutgoingEvent) =>
+    send({
+      ...event,
+      topic: exchange === '' ? queue : event.topic,
+      body: `{"pattern":${JSON.stringify(event.topic)},"data":${event.body}}`,
+      headers: { ...options.headers, ...event.headers },
+    });
+  return Object.assign(publish, { close: async () => (await opening)?.close() });
+}
+
+async function openManager(client: RmqClient) {
+  const manager = await client.createClient();
+  let failure: Error | undefined;
+  const firstAttempt = new Promise<void>((resolve) => {
+    for (const event of ['connect', 'connectFailed', 'disconnect'] as const)
+      manager.on(event, ({ err }) => {
+        failure = err;
+        resolve();
+      });
+  });
+  return {
+    async createConfirmChannel() {
+      await firstAttempt;
+      if (manager.connection === undefined) throw new Error(`RabbitMQ is not connected: ${String(failure)}`);
+      return manager.connection.createConfirmChannel();
+    },
+    close: () => manager.close(),
+  };
+}
