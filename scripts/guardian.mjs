@@ -2,14 +2,15 @@
  * Runs `commands/jest.mjs` with a temporary folder of its own, then ends all processes that it has started and removes the folder. The same happens
  * when the pipe from `commands/test.mjs` closes, because that process has ended, even by SIGKILL.
  */
+
 import { spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { cache } from './mysql-server.mjs';
 import { descendants } from './processes.mjs';
+import { cache } from './programs/provide.mjs';
 import { root } from './root.mjs';
 
 /**
@@ -22,10 +23,8 @@ const V8_OPTIONS = [
   isNode20 ? '--interrupt-budget=2000000' : '--invocation-count-for-turbofan=45000',
 ];
 
-/** A package manager that is killed while it installs leaves the packages of the whole system in disorder. */
-const PACKAGE_MANAGERS = ['dpkg', 'dnf', 'apk'];
-/** `server-programs.mjs` ends an installation after this time. */
-const MAX_END_MS = 600_000;
+/** A process that waits for a device does not end at once when it is killed. */
+const MAX_END_MS = 60_000;
 
 const folder = mkdtempSync(join(tmpdir(), 'assent-'));
 // For PostgreSQL, which runs as another user if the tests run as root.
@@ -53,7 +52,7 @@ async function endProcesses() {
   for (;;) {
     const left = descendants(`TMPDIR=${folder}`);
     if (left.length === 0 || Date.now() > givesUpAtMs) return;
-    if (!left.some(({ name }) => PACKAGE_MANAGERS.includes(name))) for (const { pid } of left) kill(pid);
+    for (const { pid } of left) kill(pid);
     await pause(20);
   }
 }
@@ -62,6 +61,6 @@ function kill(pid) {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It has ended, or runs as root, as an installation by sudo does. That ends by itself.
+    // It has ended.
   }
 }

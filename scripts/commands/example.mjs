@@ -2,6 +2,7 @@
  * `npm run example`: runs one of the example shops with a temporary PostgreSQL server and a coordinator, and places two orders. It also
  * runs the travel example, which starts everything that it needs itself.
  */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -11,7 +12,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { PRISMA_OFFLINE } from '../database-clients.mjs';
 import { installPackages } from '../packages.mjs';
-import { postgresIsInstalled, providePostgres } from '../postgres-server.mjs';
+import { provideOrExit } from '../programs/provide.mjs';
 import { root } from '../root.mjs';
 import { giveUp, say } from '../say.mjs';
 import { provideSqliteDriver } from '../sqlite-driver.mjs';
@@ -53,8 +54,7 @@ function runTravel(args) {
 async function install(folder) {
   installPackages(NAME);
   provideSqliteDriver(NAME);
-  providePostgres();
-  if (!postgresIsInstalled()) giveUp(NAME, 'PostgreSQL not found. Install it and try again');
+  provideOrExit(NAME, 'postgres');
   buildTestProjects(NAME, ['support']);
   // It needs the packages that were installed just now.
   await (await import('../pack/assent.mjs')).buildPackage();

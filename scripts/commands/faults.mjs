@@ -1,10 +1,9 @@
 /** Installs what the fault campaign needs, then runs it. */
+
 import { provideChosenServer } from '../chosen-server.mjs';
 import { provideDatabaseClients } from '../database-clients.mjs';
-import { provideGalera } from '../galera-server.mjs';
-import { provideNats } from '../nats-server.mjs';
 import { installPackages } from '../packages.mjs';
-import { providePostgres } from '../postgres-server.mjs';
+import { provideOptional } from '../programs/provide.mjs';
 import { provideSqliteDriver } from '../sqlite-driver.mjs';
 import { buildTestProgram, runProgram } from '../test-program.mjs';
 
@@ -13,9 +12,7 @@ export function run(args) {
   installPackages('faults');
   provideSqliteDriver('faults');
   provideChosenServer('faults', args);
-  provideNats('faults');
-  providePostgres();
-  provideGalera();
+  provideOptional('faults', ['nats', 'postgres', 'mariadb', 'galera']);
   provideDatabaseClients('faults');
   runProgram(buildTestProgram('faults', ['travel']), args);
 }

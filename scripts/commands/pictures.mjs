@@ -1,18 +1,18 @@
 /** `npm run pictures`: takes the pictures of the console in docs/images/console. */
+
 import { join } from 'node:path';
-import { provideBrowser } from '../browser.mjs';
 import { build } from '../build.mjs';
 import { installPackages } from '../packages.mjs';
+import { provideOrExit } from '../programs/provide.mjs';
 import { root } from '../root.mjs';
-import { giveUp, say } from '../say.mjs';
+import { say } from '../say.mjs';
 
 const NAME = 'pictures';
 
 export async function run() {
   installPackages(NAME);
   build(NAME);
-  const browser = provideBrowser(NAME);
-  if (browser === null) giveUp(NAME, 'no browser found. Install Chromium and try again');
+  const browser = process.env.ASSENT_BROWSER || provideOrExit(NAME, 'chromium');
   // These need the packages that were installed just now.
   const { startInstallation } = await import('../pictures/installation.mjs');
   const { answers, makeTrouble } = await import('../pictures/trouble.mjs');

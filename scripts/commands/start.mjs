@@ -1,11 +1,12 @@
 /** Prepares a fresh clone for the demo, and runs the demo in this process, so that it receives Ctrl-C. */
+
 import { readFileSync, statfsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from '../build.mjs';
-import { provideNats } from '../nats-server.mjs';
 import { installPackages, packagesAreThere } from '../packages.mjs';
+import { provideOrExit } from '../programs/provide.mjs';
 import { root } from '../root.mjs';
 import { giveUp, say } from '../say.mjs';
 
@@ -58,14 +59,9 @@ function firstPort() {
   return port;
 }
 
-/** Finds or installs the program of the NATS server that the demo runs. */
+/** Finds or downloads the program of the NATS server that the demo runs. */
 function requireNats() {
-  const { path, byHand } = provideNats('assent');
-  if (path === null)
-    giveUp(
-      'assent',
-      `nats-server not found. Install it (${byHand}), or use a running server: ASSENT_NATS_URL=nats://host:4222 npm start -- --nats`,
-    );
+  const path = provideOrExit('assent', 'nats', 'Install it, or use a running server: ASSENT_NATS_URL=nats://host:4222 npm start -- --nats');
   process.env.ASSENT_NATS_SERVER = path;
   say('assent', `using ${path}`);
 }

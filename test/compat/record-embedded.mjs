@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const [program, dump] = process.argv.slice(2);
-const { postgresProgram, startPostgres } = await import(`${process.cwd()}/test/support/postgres.ts`);
+const { findProgram, startPostgres } = await import(`${process.cwd()}/test/support/postgres.ts`);
 
 async function until(what, condition) {
   const deadline = Date.now() + 60_000;
@@ -19,9 +19,9 @@ async function until(what, condition) {
 
 const server = await startPostgres();
 const tables = execFileSync(process.execPath, ['dist/apps/coordinator/src/cli.js', 'schema', 'postgres']);
-execFileSync(postgresProgram('psql'), [server.url], { input: tables });
+execFileSync(findProgram('psql'), [server.url], { input: tables });
 await (await import(program)).leaveEmbedded({ database: server.url, logger: console, until });
-execFileSync(postgresProgram('pg_dump'), ['--inserts', '--no-owner', '--file', dump, server.url]);
+execFileSync(findProgram('pg_dump'), ['--inserts', '--no-owner', '--file', dump, server.url]);
 // The program's connections break when the server stops.
 process.on('uncaughtException', () => undefined);
 await server.stop();

@@ -9,8 +9,9 @@ import { inspectDatabase, MigrationBlockedError, type OpenedStore, openTransacti
 import pg from 'pg';
 import { certificate, keyOfNobody } from '../support/certificate.js';
 import { freePort } from '../support/ports.js';
-import { type PostgresServer, postgresIsInstalled, postgresProgram, startPostgres } from '../support/postgres.js';
+import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 import { administer } from '../support/postgres-client.js';
+import { findProgram } from '../support/programs.js';
 import { aBegin, anAttempt, anAudit, anImage, anUpdate, Node } from './support/rows.js';
 import { until } from './support/until.js';
 
@@ -216,7 +217,7 @@ function operation(): void {
     const [from, to] = [urlOf(await newDatabase('OWNER plain'), 'plain'), urlOf(await newDatabase('OWNER plain'), 'plain')];
     const { store } = await open(from);
     await (await Node.enter(store)).commit({ begins: [aBegin('saved', null, { name: 'a\0b' })] });
-    const run = (program: string, ...args: string[]) => promisify(execFile)(postgresProgram(program) ?? program, args);
+    const run = (program: string, ...args: string[]) => promisify(execFile)(findProgram(program) ?? program, args);
     await run('pg_dump', '-Fc', '-n', 'assent', '-f', fileOf('assent.dump'), from);
     await run('pg_restore', '--no-owner', '--single-transaction', '-d', to, fileOf('assent.dump'));
     expect(await complaints(to)).toBe('');

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Webhook } from 'standardwebhooks';
 import { describeOnEachServer } from '../support/databases.js';
-import { type PostgresServer, postgresProgram, startPostgres } from '../support/postgres.js';
+import { type PostgresServer, startPostgres } from '../support/postgres.js';
+import { findProgram } from '../support/programs.js';
 import { testFolder } from './support/coordinators.js';
 import { mysqlSession, postgresSession, type SqlSession, sqliteSession } from './support/sql-session.js';
 
@@ -99,7 +100,7 @@ describeOnEachServer('the barrier', (server) => {
   });
 });
 
-(postgresProgram('postgres') === null ? describe.skip : describe)('the barrier on PostgreSQL', () => {
+(findProgram('postgres') === null ? describe.skip : describe)('the barrier on PostgreSQL', () => {
   let postgres: PostgresServer;
   afterAll(() => postgres.stop());
   barrierOf('PostgreSQL', 'BEGIN', async () => {

@@ -1,13 +1,13 @@
 /** The participant in Python (examples/python) with a PostgreSQL of its own. */
 import { execFileSync } from 'node:child_process';
-import { postgresProgram, startPostgres } from '../support/postgres.js';
+import { startPostgres } from '../support/postgres.js';
+import { findProgram } from '../support/programs.js';
 import { canRunPython, preparePython } from './support/hotel-process.js';
 import { type Example, hotelSuite } from './support/hotel-suite.js';
 
 async function prepare(_folder: string, port: number): Promise<Example> {
   const [command, postgres] = await Promise.all([preparePython(port), startPostgres()]);
-  const sql = (statement: string) =>
-    execFileSync(postgresProgram('psql') ?? 'psql', [postgres.url, '-Atc', statement], { encoding: 'utf8' });
+  const sql = (statement: string) => execFileSync(findProgram('psql') ?? 'psql', [postgres.url, '-Atc', statement], { encoding: 'utf8' });
   return {
     command,
     environment: { DATABASE_URL: postgres.url },

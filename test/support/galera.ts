@@ -4,14 +4,14 @@
  */
 import { type ExecFileOptions, execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { chownSync, cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir, userInfo } from 'node:os';
-import { join } from 'node:path';
+import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import mysql, { type RowDataPacket } from 'mysql2/promise';
 import { mariadbIsInstalled } from './mariadb.ts';
 import { freePortsInARow } from './ports.ts';
-import { findProgram } from './programs.ts';
+import { findProgram, findUnprivileged, unprivileged as user } from './programs.ts';
 import { folderOptions, runSqlServer, type SqlServer } from './sql-server.ts';
 
 export interface GaleraCluster {
@@ -25,11 +25,8 @@ export interface GaleraCluster {
   stop(): Promise<void>;
 }
 
-/** What `scripts/galera-server.mjs` has fetched: Galera itself, and the programs by which a node fetches data. */
-const fetched = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'assent/galera');
-/** rsync, by which nodes copy their data, refuses them as root. Everything then runs as `nobody`. */
-const NOBODY = 65_534;
-const user = userInfo().uid === 0 ? { uid: NOBODY, gid: NOBODY } : {};
+/** With this script, a node copies the data of another one. It uses rsync, which refuses to do so as root. */
+const COPY_SCRIPT = 'wsrep_sst_rsync';
 
 const NODES = 3;
 /** For SQL; for the group, for missed changes, and for whole copies. */
@@ -42,7 +39,13 @@ const SMALL_LOG = '--innodb-log-file-size=8M';
 
 /** True if this machine can run a Galera cluster. */
 export function galeraIsInstalled(): boolean {
-  return mariadbIsInstalled() && existsSync(fetched);
+  const script = findProgram(COPY_SCRIPT);
+  return mariadbIsInstalled() && script !== null && providerNear(dirname(script)) !== undefined;
+}
+
+/** Galera's library, in a download or in the system. */
+function providerNear(programs: string): string | undefined {
+  return ['../usr/lib', '../lib'].map((folder) => join(programs, folder, 'galera/libgalera_smm.so')).find((path) => existsSync(path));
 }
 
 /** Starts three nodes and waits until they are one cluster. `port`: the first of `GALERA_PORTS`, those of the nodes for SQL come first. */
@@ -53,14 +56,10 @@ export async function startGalera({
   readonly port?: number;
   readonly args?: readonly string[];
 } = {}): Promise<GaleraCluster> {
-  const program = findProgram('mariadbd', 'mysqld');
-  const installer = findProgram('mariadb-install-db', 'mysql_install_db');
-  if (program === null || installer === null || !existsSync(fetched)) throw new Error('Galera is not installed');
+  const [program, installer] = [findUnprivileged('mariadbd'), findUnprivileged('mariadb-install-db')];
   const first = port ?? (await freePortsInARow(GALERA_PORTS));
   const folder = mkdtempSync(join(tmpdir(), 'assent-galera-'));
-  // Other users cannot read the cache of root.
-  const programs = join(folder, 'programs');
-  cpSync(fetched, programs, { recursive: true, verbatimSymlinks: true });
+  const programs = dirname(findUnprivileged(COPY_SCRIPT));
   const run = runIn(folder, programs);
   if (user.uid !== undefined) chownSync(folder, user.uid, user.gid);
   await installData(installer, join(folder, 'new'), run);
@@ -94,11 +93,7 @@ export async function startGalera({
 
 /** Runs programs as the user of the servers, which find the fetched ones. */
 function runIn(folder: string, programs: string) {
-  const env = {
-    ...process.env,
-    PATH: `${join(programs, 'bin')}:${process.env.PATH}:/usr/sbin:/usr/bin`,
-    LD_LIBRARY_PATH: join(programs, 'lib'),
-  };
+  const env = { ...process.env, PATH: `${programs}:${process.env.PATH}:/usr/sbin:/usr/bin` };
   const options: ExecFileOptions = { ...user, cwd: folder, env };
   const run = (program: string, args: readonly string[]) =>
     promisify(execFile)(program, args, { ...options, encoding: 'utf8', maxBuffer: 2 ** 24 });
@@ -140,7 +135,7 @@ function clusterOptions(programs: string, first: number, at: number): string[] {
     '--innodb-buffer-pool-size=64M',
     '--wsrep-on=ON',
     '--log-error=server.log',
-    `--wsrep-provider=${join(programs, 'lib/libgalera_smm.so')}`,
+    `--wsrep-provider=${providerNear(programs)}`,
     '--wsrep-cluster-name=assent',
     `--wsrep-cluster-address=gcomm://${addresses.join(',')}`,
     `--wsrep-node-name=node-${at + 1}`,

@@ -16,13 +16,13 @@ export type MariadbOptions = SqlServerOptions;
 
 /** True when this machine can run a private MariaDB. */
 export function mariadbIsInstalled(): boolean {
-  return findProgram('mariadbd', 'mysqld') !== null && findProgram('mariadb-install-db', 'mysql_install_db') !== null;
+  return findProgram('mariadbd') !== null && findProgram('mariadb-install-db') !== null;
 }
 
 /** Starts a server and waits until it answers. Throws when MariaDB is not installed or does not come up. */
 export async function startMariadb(options: MariadbOptions = {}): Promise<MariadbServer> {
-  const program = findProgram('mariadbd', 'mysqld');
-  const installer = findProgram('mariadb-install-db', 'mysql_install_db');
+  const program = findProgram('mariadbd');
+  const installer = findProgram('mariadb-install-db');
   if (program === null || installer === null) throw new Error('MariaDB is not installed');
   const dataDir = options.dataDir ?? mkdtempSync(join(tmpdir(), 'assent-mariadb-'));
   if (!existsSync(join(dataDir, 'mysql'))) {

@@ -1,14 +1,12 @@
-/** A private MySQL, as `mariadb.ts` has a private MariaDB: the installed one, or the one that `scripts/mysql-server.mjs` has fetched. */
+/** A private MySQL, as `mariadb.ts` has a private MariaDB. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { freePort } from './ports.ts';
-import { findProgram } from './programs.ts';
+import { cache, findProgram } from './programs.ts';
 import { firstOptions, folderOptions, runSqlServer, type SqlServer, type SqlServerOptions } from './sql-server.ts';
-
-const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'assent');
 
 /** True when this machine can run a private MySQL. */
 export function mysqlIsInstalled(): boolean {
@@ -32,12 +30,10 @@ interface Program {
 
 /** Debian's `mysqld` is MariaDB. */
 function findMysql(): Program | null {
-  for (const program of [findProgram('mysqld'), join(cache, 'mysql', 'mysqld')]) {
-    if (program === null || !existsSync(program)) continue;
-    const version = /Ver (\S+)/.exec(execFileSync(program, ['--no-defaults', '--version'], { encoding: 'utf8' }))?.[1];
-    if (version !== undefined && !version.includes('MariaDB')) return { program, version };
-  }
-  return null;
+  const program = findProgram('mysqld');
+  if (program === null) return null;
+  const version = /Ver (\S+)/.exec(execFileSync(program, ['--no-defaults', '--version'], { encoding: 'utf8' }))?.[1];
+  return version === undefined || version.includes('MariaDB') ? null : { program, version };
 }
 
 /** The data of a new server, made once for each version: MySQL takes seconds for it. */

@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type PostgresServer, postgresIsInstalled, postgresUser, untilItAnswers } from './postgres.ts';
-import { findProgram } from './programs.ts';
+import { type PostgresServer, postgresIsInstalled, untilItAnswers } from './postgres.ts';
+import { findProgram, findUnprivileged, unprivileged } from './programs.ts';
 
 export interface Pgbouncer {
   readonly process: ChildProcess;
@@ -35,7 +35,7 @@ server_round_robin = 1
 max_client_conn = 300
 `,
   );
-  const pooler = spawn(findProgram('pgbouncer') ?? 'pgbouncer', [settings], { ...postgresUser, cwd: folder, stdio: 'ignore' });
+  const pooler = spawn(findUnprivileged('pgbouncer'), [settings], { ...unprivileged, cwd: folder, stdio: 'ignore' });
   const killOnExit = () => pooler.kill('SIGKILL');
   process.once('exit', killOnExit);
   const ended = once(pooler, 'exit');

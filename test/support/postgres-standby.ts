@@ -4,7 +4,8 @@ import { chownSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type PostgresOptions, type PostgresServer, postgresProgram, postgresUser, startPostgres } from './postgres.ts';
+import { type PostgresOptions, type PostgresServer, startPostgres } from './postgres.ts';
+import { findUnprivileged, unprivileged } from './programs.ts';
 import { queryOnce } from './sql-connection.ts';
 
 /** On a busy machine. */
@@ -13,9 +14,9 @@ const WITHIN_MS = 120_000;
 /** Copies `primary`, starts the copy as its asynchronous standby, and waits until it streams. */
 export async function startStandby(primary: PostgresServer, options: Omit<PostgresOptions, 'folder'> = {}): Promise<PostgresServer> {
   const folder = mkdtempSync(join(tmpdir(), 'assent-standby-'));
-  if (postgresUser.uid !== undefined) chownSync(folder, postgresUser.uid, postgresUser.gid);
+  if (unprivileged.uid !== undefined) chownSync(folder, unprivileged.uid, unprivileged.gid);
   const args = ['-d', primary.url, '-D', join(folder, 'data'), '--write-recovery-conf', '--checkpoint=fast', '--no-sync'];
-  await promisify(execFile)(postgresProgram('pg_basebackup') ?? 'pg_basebackup', args, { ...postgresUser, cwd: folder });
+  await promisify(execFile)(findUnprivileged('pg_basebackup'), args, { ...unprivileged, cwd: folder });
   const standby = await startPostgres({ ...options, folder });
   await untilFound(primary, "SELECT FROM pg_stat_replication WHERE state = 'streaming'");
   return standby;

@@ -12,8 +12,6 @@ export interface ServerProgram {
   readonly name: string;
   /** Its path; `null` if it is not installed. */
   readonly path: string | null;
-  /** The name under which it runs, if that is not its own. */
-  readonly argv0?: string;
   /** What a client says first (nothing, if the server does), and the begin of the answer of a server that is ready. */
   readonly greeting: readonly [said: string, answered: string];
   options(port: number, storeDir: string): readonly string[];
@@ -40,9 +38,9 @@ export class PrivateProcess {
 
   /** Starts it, after `kill` again on the same port and data, and waits until it answers (at most a minute). */
   async restart(): Promise<void> {
-    const { name, path, argv0, options } = this.program;
+    const { name, path, options } = this.program;
     if (path === null) throw new Error(`${name} is not installed`);
-    const child = spawn(path, options(this.port, this.storeDir), { stdio: 'ignore', ...(argv0 !== undefined && { argv0 }) });
+    const child = spawn(path, options(this.port, this.storeDir), { stdio: 'ignore' });
     const killOnExit = () => child.kill('SIGKILL');
     process.once('exit', killOnExit);
     this.child = child;

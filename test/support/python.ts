@@ -2,9 +2,9 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { cache } from './programs.ts';
 
 const run = promisify(execFile);
 
@@ -17,7 +17,6 @@ export function hasPython(): boolean {
 /** The path of a Python with these requirements, which later runs find in the user's cache. */
 export async function pythonWith(requirements: string, withinMs: number): Promise<string> {
   const hash = createHash('sha256').update(readFileSync(requirements)).digest('hex');
-  const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'assent');
   const environment = join(cache, `python-${hash.slice(0, 16)}`);
   if (!existsSync(environment)) {
     mkdirSync(cache, { recursive: true });

@@ -4,11 +4,9 @@ import { freePort } from './ports.js';
 import { PrivateProcess, type ServerProgram } from './private-process.js';
 import { findProgram } from './programs.js';
 
-/** Debian's package `redis-tools` contains the whole server under this name. */
 const program = (): ServerProgram => ({
   name: 'redis',
-  path: findProgram('redis-server', 'redis-check-rdb'),
-  argv0: 'redis-server',
+  path: findProgram('redis-server'),
   greeting: ['PING', '+PONG'],
   options(port, storeDir) {
     mkdirSync(storeDir, { recursive: true });

@@ -9,7 +9,6 @@ import { describeOnMariadb } from '../support/databases.js';
 
 const WITHIN_MS = 240_000;
 const repository = process.cwd();
-const onLinux = process.platform === 'linux' ? it : it.skip;
 
 /** Runs until it is killed, with a file, processes in a session of their own, and one that has only its group in common with the others. */
 const ENDLESS = `
@@ -39,7 +38,7 @@ beforeEach(() => {
   writeFileSync(
     join(folder, 'jest.config.mjs'),
     `import { project, run } from '${repository}/jest.config.mjs';
-     export default { ...run, ...project, rootDir: '${repository}', roots: ${JSON.stringify(roots)}, testRegex: 'one\\\\.spec\\\\.ts$' };`,
+     export default { ...run, ...project, rootDir: '${repository}', roots: ${JSON.stringify(roots)}, testRegex: 'one\\\\.db\\\\.spec\\\\.ts$' };`,
   );
 });
 afterEach(() => {
@@ -49,7 +48,7 @@ afterEach(() => {
 
 /** Runs `npm test` with one suite. */
 function test(suite: string, ...args: readonly string[]): { npm: ChildProcess; ended: Promise<number | null>; told: () => string } {
-  writeFileSync(join(folder, 'one.spec.ts'), suite);
+  writeFileSync(join(folder, 'one.db.spec.ts'), suite);
   const { ASSENT_TEST_MARIADB_URL: _, ASSENT_TEST_MYSQL_URL: __, ...env } = process.env;
   const npm = spawn('npm', ['test', '--', `--config=${join(folder, 'jest.config.mjs')}`, ...args], {
     env: { ...env, PATH: `${join(folder, 'programs')}:${env.PATH}`, TMPDIR: temporary, RUNS: join(folder, 'runs'), ...environment },
@@ -89,9 +88,9 @@ function program(name: string, commands: string): void {
   chmodSync(join(folder, 'programs', name), 0o755);
 }
 
-/** An installation calls `installer` instead of the package manager. Debian's `mysqld` is MariaDB, so MySQL is missing. */
+/** A download calls `installer` instead of the package manager. Debian's `mysqld` is MariaDB, so MySQL is missing. */
 function withoutMysql(installer: string): void {
-  environment = { XDG_CACHE_HOME: join(folder, 'cache') };
+  environment = { XDG_CACHE_HOME: join(folder, 'cache'), ASSENT_TEST_DATABASES: 'each' };
   program('mysqld', 'echo Ver 10-MariaDB');
   program('dpkg', 'exit 1');
   program('apt-get', installer);
@@ -129,15 +128,6 @@ describe('npm test leaves no process and no file', () => {
     expect(readdirSync(join(folder, 'cache/assent'))).toEqual([]);
   });
 
-  onLinux('when it is killed during an installation, which is finished first', async () => {
-    program('dpkg', `sleep 1; touch '${join(folder, 'installed')}'`);
-    const { told } = test(`require('node:child_process').spawn('dpkg'); ${ENDLESS}`);
-    await until('the suite runs', () => existsSync(join(folder, 'runs')), told);
-    process.kill(script(), 'SIGKILL');
-    await nothingIsLeft(told);
-    expect(existsSync(join(folder, 'installed'))).toBe(true);
-  });
-
   it('when its suites end, whose result is its own', async () => {
     const { ended, told } = test(`${ENDLESS.replace(/await new Promise.*/, '')} it('fails', () => expect(1).toBe(2));`);
     expect(await ended).toBe(1);
@@ -151,7 +141,7 @@ describe('npm test of a suite without databases', () => {
     withoutMysql(`touch '${join(folder, 'installs')}'`);
     const { ended, told } = test(`it('runs', () => undefined);`);
     expect([await ended, existsSync(join(folder, 'installs'))]).toEqual([0, false]);
-    expect(told()).not.toContain('SKIPPED');
+    expect(told()).not.toContain('Skipped');
   });
 });
 

@@ -11,6 +11,8 @@ function runPlanted(...names: string[]): string {
   const options = [
     `--config=${JSON.stringify({ ...project, rootDir: root, roots: ['test/tooling'], testRegex: 'planted\\.ts$' })}`,
     '--maxWorkers=1',
+    // Without a limit, Jest would use its own process instead of a worker.
+    '--workerIdleMemoryLimit=1GB',
     '--no-cache',
     '--forceExit',
   ];

@@ -1,7 +1,7 @@
 /** The scripts a newcomer meets first, run as they are: in a copy of the repository, with stand-ins for the programs they call. */
 import { type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,37 +43,6 @@ describe('the oldest Node', () => {
       '',
       [expect.stringContaining('Node 18.20.1 is too old. Assent needs 20.19')],
     ]);
-  });
-});
-
-describe('a missing server', () => {
-  const provide = (env: Record<string, string>) => {
-    const running = "{ variable: 'SERVER_URL', url: 'mysql://root@127.0.0.1' }";
-    const programs = `[{ isThere: () => false, provide: () => console.error('installing'), running: ${running} }], () => true`;
-    return node(['--input-type=module', '--eval', `(await import('./scripts/server-programs.mjs')).provideForTests(${programs})`], env);
-  };
-
-  it('is installed after a message on how to use a running one', () => {
-    expect(provide({}).stderr).toMatch(/already running.*SERVER_URL=mysql:\/\/root@127\.0\.0\.1\ninstalling\n$/);
-  });
-
-  it('is not installed if the environment names a running one', () => {
-    expect(provide({ SERVER_URL: 'mysql://root@127.0.0.1', CI: 'true' })).toMatchObject({ status: 0, stderr: '' });
-  });
-});
-
-describe('a server that cannot be installed', () => {
-  const provide = (isNeeded: boolean, env: Record<string, string>) => {
-    const program = `[{ isThere: () => false, provide() {} }], () => ${isNeeded}`;
-    return node(['--input-type=module', '--eval', `(await import('./scripts/server-programs.mjs')).provideForTests(${program})`], env);
-  };
-
-  it('fails a run in CI', () => {
-    expect(provide(true, { CI: 'true' })).toMatchObject({ status: 1, stderr: expect.stringContaining('instead of skipping its suites') });
-  });
-
-  it('fails no run outside of CI, and none whose suites do not need it', () => {
-    expect([provide(true, {}).status, provide(false, { CI: 'true' }).status]).toEqual([0, 0]);
   });
 });
 
@@ -146,156 +115,103 @@ describe('npm start', () => {
   });
 });
 
-describe('a missing MariaDB', () => {
-  const provide = () =>
-    node([
-      '--input-type=module',
-      '-e',
-      "import('./scripts/mariadb-server.mjs').then(({ provideMariadb }) => console.log(provideMariadb([])))",
-    ]);
-  const asRoot = process.getuid?.() === 0 ? it : it.skip;
-
-  asRoot('is installed by the package manager of the system, which is said first', () => {
-    const install = ['mariadbd', 'mariadb-install-db'].map((name) => `cp $0 ${join(programs, name)}`).join('; ');
-    standIn('apt-get', `echo "apt-get $1" >&2; if [ "$1" = install ]; then ${install}; fi`);
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('true');
-    expect(stderr.trim().split('\n')).toEqual([
-      expect.stringContaining('MariaDB not found, installing it with apt-get'),
-      'apt-get update',
-      'apt-get install',
-    ]);
-  });
-
-  it('is reported prominently with instructions if it cannot be installed', () => {
-    standIn('apt-get', 'exit 100');
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('false');
-    expect(stderr).toMatch(/SKIPPED[\s\S]*sudo apt-get install/);
-  });
-
-  it('is reported prominently if no package manager is known', () => {
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('false');
-    expect(stderr).toMatch(/SKIPPED[\s\S]*install MariaDB/);
-  });
-});
-
-describe('a missing MySQL', () => {
-  const provide = () =>
-    node(['--input-type=module', '-e', "import('./scripts/mysql-server.mjs').then(({ provideMysql }) => console.log(provideMysql([])))"], {
-      XDG_CACHE_HOME: join(copy, 'cache'),
+describe('a program that the tests need', () => {
+  const provide = (names: readonly string[], env: Record<string, string> = {}) => {
+    const script = `const { programsForTests, provideForTests } = await import('./scripts/programs/provide.mjs');
+      provideForTests(programsForTests().filter((name) => ${JSON.stringify(names)}.includes(name)), []);
+      console.error('the suites run');`;
+    const { status, stderr } = node(['--input-type=module', '-e', script], {
+      XDG_CACHE_HOME: join(copy, 'a cache'),
+      ASSENT_TEST_DATABASES: 'all',
+      ...env,
     });
+    return { status, lines: stderr.trim().split('\n') };
+  };
+  const withoutDownload = { status: 0, lines: ['the suites run'] };
+  const downloaded = { status: 0, lines: [expect.stringContaining('not found, downloading it into'), 'the suites run'] };
 
-  it('is downloaded once into the cache of the user, after a message', () => {
-    standIn('mysqld', 'echo "Ver 10.11.14-MariaDB"');
-    standIn('apt-get', 'for last; do :; done; if [ "$last" = mysql-server-core ]; then cd cache/assent/*/archives; touch a.deb; fi');
+  /** The packages contain one program. apt refuses to install them, and to use the system's state. */
+  function offer(path: string, script = 'echo 1.0'): void {
+    standIn('apt-get', 'case "$*" in -c*download*) touch a.deb;; -c*update | indextargets*) ;; *) exit 100;; esac');
+    standIn('apt-cache', 'echo "  Depends: postgresql-15"');
     standIn(
       'dpkg',
-      'mkdir -p $3/usr/lib/any; printf "#!/bin/sh\\necho Ver 9.7.4" > $3/usr/lib/any/ld-linux-any; chmod +x $3/usr/lib/any/*',
+      `[ $1 = -x ] && mkdir -p "$(dirname "$3/${path}")" && printf '#!/bin/sh\\n${script}' > "$3/${path}" && chmod +x "$3/${path}"`,
     );
-    const [first, second] = [provide(), provide()];
-    expect([first.stdout.trim(), first.stderr]).toEqual([
-      'true',
-      expect.stringMatching(/^test +MySQL not found, downloading its packages.*\n$/),
-    ]);
-    expect([second.stdout.trim(), second.stderr]).toEqual(['true', '']);
+  }
+
+  describe.each([
+    ['mariadb', 'MariaDB', 'usr/sbin/mariadbd'],
+    ['mysql', 'MySQL', 'usr/lib/any/ld-linux-any'],
+    ['galera', 'Galera', 'usr/bin/wsrep_sst_rsync'],
+    ['postgres', 'PostgreSQL', 'usr/lib/postgresql/15/bin/postgres'],
+    ['pgbouncer', 'PgBouncer', 'usr/sbin/pgbouncer'],
+    ['nats', 'NATS', 'usr/sbin/nats-server'],
+    ['redis', 'Redis', 'usr/bin/redis-server'],
+    ['prometheus', 'Prometheus', 'usr/bin/prometheus'],
+  ])('%s', (name, title, path) => {
+    it('is downloaded once into the cache, after a message', () => {
+      offer(path);
+      expect([provide([name]), provide([name])]).toEqual([downloaded, withoutDownload]);
+    });
+
+    it('is named in the last line, with the reason, if it cannot be downloaded', () => {
+      standIn('apt-get', 'echo "no network" >&2; exit 100');
+      const { status, lines } = provide([name]);
+      expect([status, lines.at(-1)]).toEqual([0, expect.stringContaining(`needs ${title} (apt-get failed: no network)`)]);
+    });
   });
 
-  it('is reported prominently if it cannot be downloaded', () => {
-    standIn('dpkg', 'exit 1');
-    standIn('apt-get', 'echo "no network" >&2; exit 100');
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('false');
-    expect(stderr).toMatch(/no network[\s\S]*on MySQL will be SKIPPED[\s\S]*add the mysqld of MySQL/);
-  });
-});
-
-describe('a missing Galera', () => {
-  const provide = () =>
-    node(
-      ['--input-type=module', '-e', "import('./scripts/galera-server.mjs').then(({ provideGalera }) => console.log(provideGalera([])))"],
-      { XDG_CACHE_HOME: join(copy, 'cache') },
-    );
-
-  it('is downloaded once into the cache of the user, after a message', () => {
-    for (const program of ['mariadbd', 'mariadb-install-db']) standIn(program, 'exit 0');
-    standIn('apt-get', 'for last; do :; done; if [ "$last" = libpopt0 ]; then touch a.deb; fi');
-    standIn('dpkg', 'mkdir -p $3/usr/bin $3/usr/lib; touch $3/usr/bin/rsync $3/usr/lib/libgalera_smm.so');
-    const [first, second] = [provide(), provide()];
-    expect([first.stdout.trim(), first.stderr]).toEqual([
-      'true',
-      expect.stringMatching(/^test +Galera not found, downloading its packages.*\n$/),
-    ]);
-    expect([second.stdout.trim(), second.stderr]).toEqual(['true', '']);
-    expect(readdirSync(join(copy, 'cache/assent/galera'), { recursive: true }).sort()).toEqual([
-      ...['bin', 'bin/rsync', 'lib', 'lib/libgalera_smm.so'],
-    ]);
+  it('is not downloaded if it is installed, is running, or is not among the chosen databases', () => {
+    standIn('nats-server', 'exit 0');
+    const env = { ASSENT_TEST_MARIADB_URL: 'mysql://root@127.0.0.1', ASSENT_TEST_DATABASES: 'main', CI: 'true' };
+    expect(provide(['nats', 'mariadb', 'mysql', 'galera', 'pgbouncer'], env)).toEqual(withoutDownload);
   });
 
-  it('is reported prominently if it cannot be downloaded', () => {
-    for (const program of ['mariadbd', 'mariadb-install-db']) standIn(program, 'exit 0');
-    standIn('dpkg', 'exit 1');
-    standIn('apt-get', 'echo "no network" >&2; exit 100');
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('false');
-    expect(stderr).toMatch(/no network[\s\S]*on a database cluster will be SKIPPED/);
-  });
-});
-
-it('a missing Redis is reported prominently if it cannot be installed', () => {
-  standIn('apt-get', 'echo "no network" >&2; exit 100');
-  const program = "import('./scripts/redis-server.mjs').then(({ provideRedis }) => console.log(provideRedis([])))";
-  const { stdout, stderr } = node(['--input-type=module', '-e', program]);
-  expect(stdout.trim()).toBe('false');
-  expect(stderr).toMatch(/no network[\s\S]*on Redis will be SKIPPED[\s\S]*redis-tools/);
-});
-
-describe('a missing NATS server', () => {
-  const provide = () =>
-    node([
-      '--input-type=module',
-      '-e',
-      "import('./scripts/nats-server.mjs').then(({ provideNatsForTests }) => console.log(provideNatsForTests([])))",
-    ]);
-  const asRoot = process.getuid?.() === 0 ? it : it.skip;
-
-  asRoot('is installed by the package manager of the system without starting a service', () => {
-    standIn(
-      'apt-get',
-      `echo "apt-get $1 offline=$SYSTEMD_OFFLINE" >&2; if [ "$1" = install ]; then cp $0 ${join(programs, 'nats-server')}; fi`,
-    );
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('true');
-    expect(stderr.trim().split('\n')).toEqual([
-      expect.stringContaining('NATS not found, installing it with apt-get'),
-      'apt-get update offline=1',
-      'apt-get install offline=1',
-    ]);
+  it("is not mistaken for MySQL if it is MariaDB's mysqld", () => {
+    standIn('mysqld', 'echo "Ver 10.11.14-MariaDB"');
+    offer('usr/lib/any/ld-linux-any');
+    expect(provide(['mysql'])).toEqual(downloaded);
   });
 
-  it('is reported prominently with instructions if it cannot be installed', () => {
-    standIn('apt-get', 'exit 100');
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('false');
-    expect(stderr).toMatch(/on NATS will be SKIPPED[\s\S]*sudo apt-get install --no-install-recommends nats-server/);
+  it('is not kept if it does not run', () => {
+    offer('usr/sbin/nats-server', 'exit 127');
+    expect(provide(['nats']).lines.at(-1)).toContain('NATS (the download does not run on this system)');
+    expect(existsSync(join(copy, 'a cache/assent/programs/nats'))).toBe(false);
+  });
+
+  it('shares the last line with all others that are missing', () => {
+    expect(provide(['nats', 'go']).lines.at(-1)).toContain('NATS (downloading it needs apt-get), Go (it is not installed)');
+  });
+
+  it('fails the run in CI if it is missing', () => {
+    const { status, lines } = provide(['nats'], { CI: 'true' });
+    expect([status, lines.includes('the suites run'), lines.at(-1)]).toEqual([1, false, expect.stringContaining('NATS')]);
   });
 });
 
-describe('missing programs that check the deployment', () => {
-  const provide = () =>
-    node([
-      '--input-type=module',
-      '-e',
-      "import('./scripts/deploy-tools.mjs').then(({ provideDeployTools }) => console.log(provideDeployTools([])))",
-    ]);
+describe('npm run test:repeat', () => {
+  const repeat = (...args: string[]) => {
+    const failsThirdTime = `import { appendFileSync, readFileSync } from 'node:fs';
+      export function run(args) {
+        appendFileSync('rounds', args + ';');
+        if (readFileSync('rounds', 'utf8').split(';').length > 3) throw new Error('flaky');
+      }`;
+    writeFileSync(join(copy, 'scripts/commands/test.mjs'), failsThirdTime);
+    return node(['scripts/run.mjs', 'repeat', '--load=1', ...args]);
+  };
 
-  it('are reported prominently, with the skipped checks and instructions', () => {
-    standIn('apt-get', 'exit 100');
-    const { stdout, stderr } = provide();
-    expect(stdout.trim()).toBe('false');
-    expect(stderr).toMatch(/Prometheus not found\. Tests of alert rules[\s\S]*sudo apt-get install --no-install-recommends prometheus/);
-    expect(stderr).toMatch(/docker-compose not found[\s\S]*sudo apt-get install --no-install-recommends docker-compose/);
+  it('runs the suites as often as it is asked to', () => {
+    expect(repeat('--times', '2', 'a', '-t', 'b').status).toBe(0);
+    expect(readFileSync(join(copy, 'rounds'), 'utf8')).toBe('a,-t,b;a,-t,b;');
+  });
+
+  it('stops at the first failure and shows it', () => {
+    expect(repeat('a')).toMatchObject({ status: 1, stderr: expect.stringMatching(/flaky.*round 3 of 20 failed\n$/s) });
+  });
+
+  it.each(['--times=2', '--times=0 a', '--times=many a'])('explains its usage after "%s"', (args) => {
+    expect(repeat(...args.split(' '))).toMatchObject({ status: 1, stderr: expect.stringContaining('Usage') });
   });
 });
 

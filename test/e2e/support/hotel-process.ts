@@ -2,7 +2,7 @@
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { postgresProgram } from '../../support/postgres.js';
+import { findProgram } from '../../support/programs.js';
 import { hasPython, pythonWith } from '../../support/python.js';
 import { until } from './coordinators.js';
 
@@ -13,7 +13,7 @@ const READY_WITHIN_MS = 300_000;
 const PYTHON = 'examples/python';
 const GO = 'examples/go';
 
-export const canRunPython = postgresProgram('postgres') !== null && hasPython();
+export const canRunPython = findProgram('postgres') !== null && hasPython();
 export const canRunGo = spawnSync('go', ['version'], { stdio: 'ignore' }).status === 0;
 
 /** A program with its arguments, and the folder in which it runs. */

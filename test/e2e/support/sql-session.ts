@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { sqliteDriver } from '@assent/database/sqlite';
 import mysql from 'mysql2/promise';
-import { postgresProgram } from '../../support/postgres.js';
+import { findProgram } from '../../support/programs.js';
 
 export type Values = Readonly<Record<string, string | number>>;
 
@@ -48,7 +48,7 @@ export async function mysqlSession(url: string): Promise<SqlSession> {
 
 /** Writes to `psql`, and reads until the line that it prints after each statement. Errors appear in the output of the test. */
 export function postgresSession(url: string): SqlSession {
-  const psql = spawn(postgresProgram('psql') ?? 'psql', [url, '-AXt', '-F', '\t'], { stdio: ['pipe', 'pipe', 'inherit'] });
+  const psql = spawn(findProgram('psql') ?? 'psql', [url, '-AXt', '-F', '\t'], { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface({ input: psql.stdout });
   let statements = 0;
   return {

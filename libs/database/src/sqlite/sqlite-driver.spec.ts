@@ -2,11 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DataSource } from 'typeorm';
+import { sqliteDrivers } from '../../../../test/support/sqlite-drivers.js';
 import { betterSqlite3For, refuseNodeApi, type SqliteDriverName, sqliteDriver, sqliteOptions } from './driver.js';
 
-const names: readonly SqliteDriverName[] = ['better-sqlite3', 'libsql'];
-
-describe.each(names)('SQLite by %s', (name) => {
+describe.each(sqliteDrivers)('SQLite by %s', (name) => {
   let folder: string;
   const file = () => join(folder, 'data.sqlite');
   const open = (options = {}) => new (sqliteDriver(name))(file(), options);
@@ -96,7 +95,7 @@ describe.each(names)('SQLite by %s', (name) => {
 });
 
 it('prefers better-sqlite3 if it works, else libsql, and always chooses the same', () => {
-  const works = names.find((name) => {
+  const works = (['better-sqlite3', 'libsql'] as const).find((name) => {
     try {
       return sqliteDriver(name);
     } catch {

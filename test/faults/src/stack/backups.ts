@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import mysql, { type RowDataPacket } from 'mysql2/promise';
 import { isPostgres } from '../../../support/chosen-server.js';
-import { postgresProgram } from '../../../support/postgres.js';
+import { findProgram } from '../../../support/programs.js';
 import type { ServiceName } from './processes.js';
 import { databaseName, type ShopStack } from './shop-stack.js';
 
@@ -52,7 +52,7 @@ export class Backups {
   }
 
   private async run(program: string, ...args: readonly string[]): Promise<void> {
-    await promisify(execFile)(postgresProgram(program) ?? program, ['-d', this.stack.postgres.primaryUrl, ...args]);
+    await promisify(execFile)(findProgram(program) ?? program, ['-d', this.stack.postgres.primaryUrl, ...args]);
   }
 
   private async copy(from: string, to: string): Promise<void> {

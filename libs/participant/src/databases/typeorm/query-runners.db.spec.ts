@@ -161,7 +161,7 @@ describeOnEachServerOfParticipants('the tenant of a session', (open, database) =
 });
 
 it('a data source of SQLite whose hook creates runners by itself is refused, because they would share one transaction', async () => {
-  const { dataSource, close } = await openDataSource(openSqlite('better-sqlite3'));
+  const { dataSource, close } = await openDataSource(openSqlite());
   dataSource.driver.createQueryRunner = () => new BetterSqlite3QueryRunner(dataSource.driver as never);
   expect(() => LocalTransactions.of(dataSource)).toThrow('Call the original method');
   await close();

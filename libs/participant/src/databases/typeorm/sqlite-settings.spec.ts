@@ -1,15 +1,17 @@
 /** Commits on SQLite survive a power failure, whatever the options of the application's data source say. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { sqliteDriver } from '@assent/database/sqlite';
 import { DataSource, type DataSourceOptions } from 'typeorm';
+import { sqliteDrivers } from '../../../../../test/support/sqlite-drivers.js';
 import { LocalTransactions, openDataSource } from '../../index.js';
 
 /** `PRAGMA synchronous`: every commit is on the disk before it returns. */
 const FULL = 2;
 
-describe.each(['better-sqlite3', 'libsql'] as const)('a data source with only the required options (%s)', (name) => {
+describe.each(sqliteDrivers)('a data source with only the required options (%s)', (name) => {
   let folder: string;
   let options: DataSourceOptions;
 
