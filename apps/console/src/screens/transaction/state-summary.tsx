@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { Summary, Transaction, WaitKind } from '../../data/types.js';
-import { Failure } from '../../parts/failure.js';
+import { CallFailure } from '../../parts/call-failure.js';
 import { duration, IsolatedText, Moment } from '../../parts/text.js';
 import { currentCall, needsOperator, type Tone } from '../../parts/tones.js';
 
@@ -164,7 +164,7 @@ function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {
     );
   return (
     <Cell title={title} tone={tone} words={isFailing ? (first.title ?? failure) : wait}>
-      {isFailing && <Failure wait={first} />}
+      {isFailing && <CallFailure wait={first} />}
       <span>
         since <Moment at={since} asOf={asOf} />, for {duration(Date.parse(asOf) - Date.parse(since))}
         {nextAt !== null && Date.parse(nextAt) > Date.parse(asOf) && (

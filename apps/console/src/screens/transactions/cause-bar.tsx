@@ -4,7 +4,7 @@ import { useRefusal } from '../../data/allowed.js';
 import { useLive } from '../../data/live.js';
 import type { AttentionKind, Cause, Timeline } from '../../data/types.js';
 import { ChangeButton } from '../../parts/change-button.js';
-import { Failure } from '../../parts/failure.js';
+import { CallFailure } from '../../parts/call-failure.js';
 import { changeOfOrder, ordersPath, type ParticipantOrders } from '../../parts/participant-order.js';
 import { IsolatedText, Moment } from '../../parts/text.js';
 import { waitSign } from '../../parts/tones.js';
@@ -76,7 +76,7 @@ function SampleError({ gid, code }: { readonly gid: string; readonly code: strin
   return (
     wait && (
       <p>
-        In the first transaction: <Failure wait={wait} />
+        In the first transaction: <CallFailure wait={wait} />
       </p>
     )
   );

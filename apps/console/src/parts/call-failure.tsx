@@ -3,7 +3,7 @@ import type { Summary } from '../data/types.js';
 import { withVisibleDirections } from './json.js';
 import { IsolatedText } from './text.js';
 
-export function Failure({ wait: { error, message, participant } }: { readonly wait: Summary['waits'][number] }) {
+export function CallFailure({ wait: { error, message, participant } }: { readonly wait: Summary['waits'][number] }) {
   const thrown = error?.thrown;
   if (thrown?.name === '***') return <span>The error is masked, because it can contain personal data. Operators can read it.</span>;
   if (thrown !== undefined)
