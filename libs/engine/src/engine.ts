@@ -27,7 +27,6 @@ import {
   type Admission,
   type BranchContent,
   type Choices,
-  choicesOf,
   type OperatorAction,
   type PayloadRead,
   type RefusedByCaller,
@@ -197,20 +196,17 @@ export class Engine {
 
   /** Runs an operator action; resolves once its effect is durable. A rejection is written to the audit log before it is thrown. */
   runAction(gid: string, action: OperatorAction): Promise<ActionResult> {
-    return this.admitted(gid, (session) => session.operatorActions.run(gid, action));
+    return this.admitted(gid, (session) => session.familyActions.run(gid, action));
   }
 
   /** Dry run of an operator action: changes nothing. */
   previewAction(gid: string, action: OperatorAction): Promise<ActionPreview> {
-    return this.admitted(gid, (session) => session.operatorActions.previewAction(gid, action));
+    return this.admitted(gid, (session) => session.familyActions.preview(gid, action));
   }
 
   /** All operator actions, with the reason for each that is not allowed now. */
   choices(gid: string): Promise<Choices> {
-    return this.admitted(gid, async (session) => {
-      const { tx, storedView } = await session.operatorActions.currentState(gid);
-      return { view: storedView, choices: choicesOf(tx, session.nowMs()) };
-    });
+    return this.admitted(gid, (session) => session.familyActions.choices(gid));
   }
 
   /** Makes the participant reject later calls of an op, so that an operator can set its outcome manually (docs/design.md#sealed-ops). */

@@ -15,6 +15,8 @@ export {
   type BranchContent,
   type Choice,
   type Choices,
+  type DescendantEffect,
+  type FamilyEffect,
   type OperatorAction,
   type PayloadRead,
   type RefusedByCaller,

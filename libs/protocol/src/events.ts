@@ -67,6 +67,8 @@ export type ProtocolEvent =
       readonly branch: BranchId;
       readonly op: Op;
       readonly outcome: 'succeeded' | 'failed';
+      /** The result of an op that has succeeded, as JSON text. */
+      readonly result?: string | undefined;
       readonly force?: boolean;
       readonly by: string;
       readonly atMs: EpochMs;
@@ -89,9 +91,9 @@ export type ProtocolEvent =
   | { readonly kind: 'wakeRequested'; readonly sleep: BranchId | null; readonly atMs: EpochMs }
   /** A parent saga passes its decision to this child. `never` means that none will come, because an operator resolved the child's step. */
   | { readonly kind: 'parentDecided'; readonly decision: 'commit' | 'abort' | 'never'; readonly atMs: EpochMs }
-  /** An operator pauses all calls of the transaction, or resumes them. */
-  | { readonly kind: 'paused'; readonly by: string; readonly atMs: EpochMs }
-  | { readonly kind: 'resumed'; readonly by: string; readonly atMs: EpochMs };
+  /** An operator pauses all calls of the transaction, or resumes them. `via` is the ancestor that has passed the action on. */
+  | { readonly kind: 'paused'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs }
+  | { readonly kind: 'resumed'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs };
 
 /** The effect of an event. For a command, the engine derives its response from this. */
 export type StepAnswer =

@@ -7,6 +7,7 @@ import { byHandMutants } from './by-hand.mjs';
 import { codeMutants } from './code.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
+import { familyMutants } from './families.mjs';
 import { journalMutants } from './journal.mjs';
 import { machineMutants } from './machine.mjs';
 import { movementMutants } from './movements.mjs';
@@ -30,6 +31,7 @@ export const mutants = [
   ...machineMutants,
   ...codeMutants,
   ...journalMutants,
+  ...familyMutants,
   ...engineMutants,
   ...dispatchMutants,
   ...barrierMutants,

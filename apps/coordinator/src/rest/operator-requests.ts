@@ -74,7 +74,7 @@ const target = { type: 'object', required: ['branch'], properties: { branch: tex
 export const choiceSchema = (title: string, names: readonly string[]) =>
   ({
     title,
-    ...partialObject(['why', 'targets', 'forceTargets', 'general'], {
+    ...partialObject(['why', 'targets', 'forceTargets', 'withChildren', 'general'], {
       name: { type: 'string', enum: names },
       title: text,
       legal: flag,
@@ -89,6 +89,7 @@ export const choiceSchema = (title: string, names: readonly string[]) =>
         items: target,
         description: 'Operations that are not parked, and that `resolve` accepts only with `force`.',
       },
+      withChildren: { ...text, description: 'Set if the action is possible only with `children`: what it would then do.' },
       consequence: text,
       undo: text,
       safety: safetySchema,

@@ -4,8 +4,11 @@
  */
 import {
   awaitsParent,
+  endOpOf,
   hasBarrier,
+  hasReturned,
   type Invoke,
+  initiatorBranch,
   isFinal,
   type Op,
   planFor,
@@ -14,6 +17,8 @@ import {
   type Transaction,
   view,
 } from '@assent/protocol';
+import type { Exemption } from './descendants.js';
+import type { ActionSpec } from './operator-action.js';
 
 /** The immediate effect of an operator action. Later effects depend on the responses to `calls`. */
 export interface ActionEffect {
@@ -37,6 +42,31 @@ export interface ActionEffect {
   readonly isWorkflow: boolean;
   /** Only for a saga as code. */
   readonly code?: CodeEffect;
+  /** The step that the action resolves as succeeded, if any code would not receive a result for it. */
+  readonly withoutResult?: { readonly branch: string; readonly readers: readonly ResultReader[] } | undefined;
+  /** What the action does to descendants. An action that aborts the saga as a side effect has a second entry for that abort. */
+  readonly family?: readonly FamilyEffect[];
+}
+
+/** `undo` is the callback of an inline step. `handler` is a participant's, which takes the result from its own database. */
+type ResultReader = 'function' | 'undo' | 'handler' | 'caller';
+
+export interface FamilyEffect {
+  readonly action: ActionSpec['kind'];
+  /** The unfinished descendants that the action concerns, each after its parent. */
+  readonly descendants: readonly DescendantEffect[];
+  /** False if there are more descendants than were examined. */
+  readonly isComplete: boolean;
+}
+
+export interface DescendantEffect {
+  readonly gid: string;
+  /** The ids of the steps that lead to it. */
+  readonly path: readonly string[];
+  /** `follows`: it aborts when its parent compensates it. Only a `changed` one has `effect` and `aborts`, as in its own preview. */
+  readonly treatment: 'changed' | 'follows' | Exemption;
+  readonly effect?: ActionEffect;
+  readonly aborts?: boolean;
 }
 
 export interface CodeEffect {
@@ -52,6 +82,10 @@ export interface CodeEffect {
   readonly parent?: { readonly gid: string; readonly relies: boolean };
   /** True if the action changes the policy, but the saga has its own deadline, which overrides that of the new policy. */
   readonly keepsDeadline: boolean;
+  /** The step whose failure the action reports to the function of an undecided saga, which aborts unless the function catches it. */
+  readonly fails?: string | undefined;
+  /** If the action pauses the saga: the waits and steps whose timeouts keep running. */
+  readonly timeouts: readonly { readonly id: string; readonly inMs: number }[];
 }
 
 /**
@@ -85,6 +119,7 @@ export function effectOf(before: Transaction, after: Transaction, atMs: number):
       .map(({ id }) => id),
     endsMixed: failedEnds(after) > failedEnds(before),
     isWorkflow: isWorkflow(after),
+    withoutResult: missingResultOf(before, after),
     ...(after.definition.code !== undefined && { code: codeEffectOf(before, after, atMs) }),
   };
 }
@@ -110,7 +145,37 @@ function codeEffectOf(before: Transaction, after: Transaction, atMs: number): Co
     unsealed: branches.find((branch, index) => !hasBarrier(branch) && resolved(after, index) > resolved(before, index))?.id,
     parent: code?.parent && { gid: code.parent.gid, relies: awaitsParent(before) },
     keepsDeadline: deadlineMs !== undefined && after.policy !== before.policy,
+    fails: after.status === 'active' ? branches.find((_, index) => failures(after, index) > failures(before, index))?.id : undefined,
+    timeouts: before.paused === null && after.paused !== null ? timeoutsOf(after, atMs) : [],
   };
+}
+
+function failures({ branches }: Transaction, index: number): number {
+  const { forward, end } = branches[index]!;
+  return Number(forward.state.kind === 'rejected') + Number(end.state.kind === 'failed');
+}
+
+function timeoutsOf(tx: Transaction, atMs: number): CodeEffect['timeouts'] {
+  return (view(tx, 0, null, []).waitsFor ?? []).flatMap(({ kind, id, name = id, untilMs }) =>
+    kind === 'sleep' || untilMs === undefined ? [] : [{ id: name, inMs: untilMs - atMs }],
+  );
+}
+
+function missingResultOf(before: Transaction, after: Transaction): ActionEffect['withoutResult'] {
+  if (!hasReturned(before) && after.next?.state.kind === 'succeeded' && after.next.state.result === undefined)
+    return { branch: initiatorBranch, readers: ['caller'] };
+  for (const [index, branch] of before.definition.branches.entries()) {
+    const phase = before.graph.isAfterPivot[index] ? 'end' : 'forward';
+    const { state } = after.branches[index]![phase];
+    if (state.kind !== 'succeeded' || state.by !== 'hand' || before.branches[index]![phase].state.kind === 'succeeded') continue;
+    const canBeUndone = after.decision?.kind !== 'commit' && endOpOf(after, index, 'abort') !== null;
+    const readers: ResultReader[] = [];
+    if (state.result === undefined && after.definition.code !== undefined) readers.push('function');
+    if (state.result === undefined && canBeUndone && branch.inline) readers.push('undo');
+    if (canBeUndone && hasBarrier(branch) && 'contract' in branch.endpoint) readers.push('handler');
+    if (readers.length > 0) return { branch: branch.id, readers };
+  }
+  return undefined;
 }
 
 function dueCalls(tx: Transaction, atMs: number): readonly Invoke[] {

@@ -8,6 +8,7 @@ import { type ActiveTransaction, type Driver, type DriverPorts, endOfTry } from 
 import type { TransactionLoader } from '../ownership/index.js';
 import { type CommandRow, StoreUnavailableError, type TransactionStore } from '../transaction-store.js';
 import type { Writer } from '../writer/writer.js';
+import type { FamilyActions } from './family-actions.js';
 import type { OperatorAction } from './operator-action.js';
 import { applyAction, auditWrite, findActionAudit } from './operator-actions.js';
 import { actionOf, type Command, commandOf, eventOfCommand, recordedAtMs } from './recorder.js';
@@ -17,6 +18,7 @@ export interface ExecutorPorts extends Pick<DriverPorts, 'self' | 'time' | 'sche
   readonly writer: Pick<Writer, 'enqueue'>;
   readonly driver: Driver;
   readonly loader: TransactionLoader;
+  readonly family: Pick<FamilyActions, 'complete'>;
 }
 
 /** The number of command rows that one query reads. */
@@ -25,6 +27,10 @@ const PAGE = 500;
 const MAX_IN_PROGRESS = 5_000;
 /** Commands older than this are dropped with an alarm. Their callers received `outcome_unknown` long ago. */
 const MAX_LIFE_MS = 3_600_000;
+/** The sender of an action that is this old may have stopped waiting, and then does not pass it on to the saga's descendants. */
+const UNATTENDED_MS = 2_000;
+/** For this long after an operator action, commands are read without a pause, because those for descendants may follow. */
+const EXPECTS_MORE_MS = 500;
 
 export class CommandExecutor {
   /** The ids of commands that are being applied or deleted. */
@@ -32,6 +38,7 @@ export class CommandExecutor {
   /** The last id of the previous page. Rows that cannot be applied yet stay in the table, and must not block those behind them. */
   private afterId = '';
   private endedSinceLastRound = 0;
+  private expectsMoreUntilMs = 0;
 
   constructor(private readonly ports: ExecutorPorts) {}
 
@@ -50,7 +57,7 @@ export class CommandExecutor {
       this.inProgress.add(row.id);
       void this.applyRow(row);
     }
-    return endedBefore > 0 || rows.length === PAGE;
+    return endedBefore > 0 || rows.length === PAGE || this.ports.time.nowMs() < this.expectsMoreUntilMs;
   }
 
   /** Records that a command is finished and its row has been deleted. */
@@ -119,6 +126,7 @@ export class CommandExecutor {
   /** Applies an operator action. Its audit row is written with the changed transaction, or alone if nothing changed. */
   private async applyOperatorAction(row: CommandRow, action: OperatorAction): Promise<'closed' | 'left'> {
     const { driver, loader, time, writer } = this.ports;
+    if (driver.find(row.gid)?.current.journal) this.expectsMoreUntilMs = time.nowMs() + EXPECTS_MORE_MS;
     const found = await loader.acquire(row.gid);
     if (found.kind === 'elsewhere' || !found.active.isInMemory) return 'left';
     const { active } = found;
@@ -126,15 +134,27 @@ export class CommandExecutor {
       this.dismiss(row.id);
       return 'closed';
     }
+    while (driver.calls.children.isStarting(row.gid)) await driver.calls.children.started(row.gid);
     if (!active.isInMemory) return 'left';
     const applied = applyAction(driver, time, active, action);
-    if (applied.kind === 'done') return this.close(active, row);
+    if (applied.kind === 'done') return this.closeAction(active, row, action);
     const outcome = driver.durablyRepeated(active);
     driver.advance(active);
     if ((outcome !== null && (await outcome).kind !== 'durable') || !(await loader.isCurrent(active))) return 'left';
     const waiter = { resolve: () => this.deleted(row.id), reject: () => this.retryLater(row.id) };
     writer.enqueue(auditWrite(applied.auditRow, row.id, waiter));
     return 'closed';
+  }
+
+  private async closeAction(active: ActiveTransaction, row: CommandRow, action: OperatorAction): Promise<'closed' | 'left'> {
+    const { family, time, monitor } = this.ports;
+    const end = await this.close(active, row);
+    if (end === 'closed' && time.nowMs() - recordedAtMs(row, action) >= UNATTENDED_MS) {
+      await family
+        .complete({ kind: 'done', view: active.storedView }, action)
+        .catch((error: unknown) => monitor.alarm('children_not_reached', `${action.spec.kind}: ${String(error)}`, { gid: row.gid }));
+    }
+    return end;
   }
 
   /** Writes the transaction's current state and deletes the command with it. */

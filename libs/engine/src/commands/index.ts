@@ -4,10 +4,11 @@
  * stores it for the node that does, and that node's `CommandExecutor` applies it.
  */
 
-export type { ActionEffect } from './action-effect.js';
+export type { ActionEffect, DescendantEffect, FamilyEffect } from './action-effect.js';
 export { Admission } from './admission.js';
 export { type CommandPorts, Commands, KeyedMutex } from './commands.js';
 export { CommandExecutor } from './executor.js';
+export { FamilyActions } from './family-actions.js';
 export {
   type ActionRefusal,
   type ActionSpec,
@@ -17,6 +18,6 @@ export {
   unappliedAuditId,
 } from './operator-action.js';
 export { type ActionResult, type BranchContent, OperatorActions, type PayloadRead } from './operator-actions.js';
-export { type ActionPreview, type Choice, type Choices, choicesOf } from './previews.js';
+export type { ActionPreview, Choice, Choices } from './previews.js';
 export { CommandRecorder } from './recorder.js';
 export { type SealOutcome, type SealReport, seal, verdictOf } from './seal-branch.js';

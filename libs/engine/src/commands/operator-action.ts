@@ -6,20 +6,23 @@
 import type { Policy, ProtocolEvent, StepAnswer, Transaction } from '@assent/protocol';
 import type { AuditRow, TransactionStore } from '../transaction-store.js';
 
+/** `children` passes the action on to the descendants of a saga. `via` is the ancestor that has passed on a pause or its end. */
 export type ActionSpec =
   /** With `branch: null`, retries all branches that are parked or in backoff. `endsDelay` also delivers a delayed message now. */
   | { readonly kind: 'retry'; readonly branch: string | null; readonly endsDelay?: boolean }
-  | { readonly kind: 'pause' }
-  | { readonly kind: 'resume' }
+  | { readonly kind: 'pause'; readonly via?: string }
+  | { readonly kind: 'resume'; readonly via?: string }
   /** `force` allows aborting a child saga whose function has returned, which normally only its parent may decide. */
-  | { readonly kind: 'abort'; readonly code: string; readonly message: string; readonly force?: true }
-  | { readonly kind: 'change-policy'; readonly policy: Policy }
+  | { readonly kind: 'abort'; readonly code: string; readonly message: string; readonly force?: true; readonly children?: true }
+  | { readonly kind: 'change-policy'; readonly policy: Policy; readonly children?: true }
   /** Sets the outcome of a parked op manually. `force` also allows this for an op that is still being called. */
   | {
       readonly kind: 'resolve';
       readonly branch: string;
       readonly op: string;
       readonly outcome: 'succeeded' | 'failed';
+      /** JSON text. */
+      readonly result?: string;
       readonly force?: true;
     }
   /** Confirms that the data of the failed branches of a mixed transaction was corrected manually. */
@@ -27,7 +30,7 @@ export type ActionSpec =
   | { readonly kind: 'edit-payload'; readonly branch: string; readonly payload: string }
   | { readonly kind: 'signal'; readonly name: string; readonly id: string; readonly payload: string }
   /** Ends a sleep early. With `sleep: null`, it ends the sleep that the saga is currently waiting for. */
-  | { readonly kind: 'wake'; readonly sleep: string | null };
+  | { readonly kind: 'wake'; readonly sleep: string | null; readonly children?: true };
 
 export interface OperatorAction {
   /** A UUIDv7. Jobs create the ids of their actions long before they run them. */
@@ -67,16 +70,25 @@ export function actionEvent({ spec, by }: OperatorAction, atMs: number): Protoco
     case 'retry':
       return { ...spec, kind: 'retryRequested', atMs };
     case 'pause':
-      return { kind: 'paused', by, atMs };
+      return { kind: 'paused', by, via: spec.via, atMs };
     case 'resume':
-      return { kind: 'resumed', by, atMs };
+      return { kind: 'resumed', by, via: spec.via, atMs };
     case 'abort':
       return { kind: 'abortRequested', code: spec.code, message: spec.message, force: spec.force, by, atMs, answersCheck: 'if-workflow' };
     case 'change-policy':
       return { kind: 'policyChanged', policy: spec.policy, atMs };
     case 'resolve': {
-      const { branch, op, outcome, force = false } = spec;
-      return { kind: 'resolvedByHand', branch, op: op as (ProtocolEvent & { kind: 'resolvedByHand' })['op'], outcome, force, by, atMs };
+      const { branch, op, outcome, result, force = false } = spec;
+      return {
+        kind: 'resolvedByHand',
+        branch,
+        op: op as (ProtocolEvent & { kind: 'resolvedByHand' })['op'],
+        outcome,
+        result,
+        force,
+        by,
+        atMs,
+      };
     }
     case 'settle':
       return { kind: 'settledByHand', atMs };
@@ -121,7 +133,7 @@ export function auditRowOf(gid: string, action: OperatorAction, end: AuditedOutc
     principal: by,
     action: spec.kind,
     reason,
-    detail: JSON.stringify({ ...end, ...targetOf(spec), ...metadata }),
+    detail: JSON.stringify({ ...end, ...targetOf(spec), ...('children' in spec && { children: spec.children }), ...metadata }),
   };
 }
 
@@ -135,7 +147,13 @@ function targetOf(spec: ActionSpec): object {
     case 'retry':
       return spec.branch === null ? {} : { branch: spec.branch };
     case 'resolve':
-      return { branch: spec.branch, op: spec.op, as: spec.outcome, ...(spec.force && { force: true }) };
+      return {
+        branch: spec.branch,
+        op: spec.op,
+        as: spec.outcome,
+        ...(spec.result !== undefined && { withResult: true }),
+        ...(spec.force && { force: true }),
+      };
     case 'edit-payload':
       return { branch: spec.branch };
     case 'change-policy':

@@ -34,7 +34,7 @@ import {
   unappliedAuditId,
   versionRefusal,
 } from './operator-action.js';
-import { type ActionPreview, type CurrentState, previewOf } from './previews.js';
+import type { CurrentState } from './previews.js';
 import { rowOfAction } from './recorder.js';
 
 /** `loading` is shared with `Commands`, which loads the same transactions. */
@@ -47,6 +47,8 @@ export interface ActionResult {
   /** `recorded`: another node drives the transaction and has not applied the action yet. */
   readonly kind: 'done' | 'repeated' | 'recorded';
   readonly view: TransactionView;
+  /** The number of descendants that the action has changed, if any. */
+  readonly descendants?: number;
 }
 
 /** The result of trying to apply an action in memory. */
@@ -97,15 +99,12 @@ export class OperatorActions {
     if (row !== null) return { kind: 'audited', row };
     if (found.kind === 'elsewhere') return found;
     const { active } = found;
+    while (driver.calls.children.isStarting(gid)) await driver.calls.children.started(gid);
     if (!active.isInMemory) return null;
     const applied = applyAction(driver, this.ports.time, active, action);
     const outcome = applied.kind === 'done' ? driver.durably(active) : driver.durablyRepeated(active);
     driver.advance(active);
     return { kind: 'applied', active, applied, outcome };
-  }
-
-  async previewAction(gid: string, action: OperatorAction): Promise<ActionPreview> {
-    return previewOf(await this.currentState(gid), action, this.ports.time.nowMs(), this.ports.store);
   }
 
   /** The transaction from memory if it is there, otherwise from the store. */
@@ -136,7 +135,7 @@ export class OperatorActions {
   }
 
   /** Writes an audit row without changing the transaction. */
-  private writeAudit(row: AuditRow): Promise<void> {
+  writeAudit(row: AuditRow): Promise<void> {
     return new Promise((resolve, reject) => this.ports.writer.enqueue(auditWrite(row, null, { resolve, reject })));
   }
 

@@ -54,13 +54,15 @@ export function previewOf(
   if (refusal !== null)
     return { refusal, before: storedView, after: null, effect: null, unchanged: null, aborts: false, payloads: payloadsOf(tx) };
   const next = afterWake(stepped, atMs);
-  const aborts =
-    !isAborted(afterWake(tx, atMs)) && (isAborted(next) || (next.status === 'active' && givesUpSooner(next.policy, tx.policy)));
+  const effect = effectOf(tx, next, atMs);
+  // An early check-back is all that `abort` does to a transactional message.
+  const mayAbort = givesUpSooner(next.policy, tx.policy) || effect.code?.fails !== undefined || (effect.asksEarly && !effect.isWorkflow);
+  const aborts = !isAborted(afterWake(tx, atMs)) && (isAborted(next) || (next.status === 'active' && mayAbort));
   return {
     refusal,
     before: storedView,
     after: view(next, version, finishedAtMs),
-    effect: effectOf(tx, next, atMs),
+    effect,
     unchanged: answer.kind === 'repeated' ? whyUnchanged(tx, action.spec) : null,
     aborts,
     payloads: payloadsOf(next),
@@ -119,6 +121,8 @@ export interface Choice {
   readonly refusal: { readonly code: string; readonly detail: string } | null;
   /** Only for `resolve`: the ops that can be resolved only with `force`. They do not make the action allowed. */
   readonly forceTargets?: Choice['targets'];
+  /** Only for an action that is allowed only with `children`: what it would then do. */
+  readonly forChildren?: ActionEffect;
   /** What the action would do. `null` if it is not allowed, or if the effect depends on its parameters. */
   readonly effect: ActionEffect | null;
 }

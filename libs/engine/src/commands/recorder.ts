@@ -143,6 +143,8 @@ export type Command =
 const ACTION_KIND = 'deed';
 /** The stored kind of `signal` and `wake`. Nodes that do not know these actions leave such a row for a newer node. */
 const SAGA_ACTION_KIND = 'saga-action';
+/** The stored kind of a `resolve` with a result, which older nodes would apply without the result. */
+const RESULT_ACTION_KIND = 'resolve-result';
 
 /** The body of an operator action's row. It has `recordedAtMs` because the time in the id can be much older: jobs create ids in advance. */
 type RecordedAction = OperatorAction & { readonly recordedAtMs?: number };
@@ -150,13 +152,14 @@ type RecordedAction = OperatorAction & { readonly recordedAtMs?: number };
 /** Builds the row for the `command` table. `nowMs` is database time. */
 export function rowOfAction(gid: string, action: OperatorAction, nowMs: number): CommandRow {
   const recorded: RecordedAction = { ...action, recordedAtMs: nowMs };
-  const kind = action.spec.kind === 'signal' || action.spec.kind === 'wake' ? SAGA_ACTION_KIND : ACTION_KIND;
+  const plainKind = action.spec.kind === 'signal' || action.spec.kind === 'wake' ? SAGA_ACTION_KIND : ACTION_KIND;
+  const kind = 'result' in action.spec ? RESULT_ACTION_KIND : plainKind;
   return { id: action.id, gid, kind, body: JSON.stringify(recorded), principal: action.by, reason: action.reason };
 }
 
 /** Parses the operator action in a row, or returns `null` if the row is of another kind. Throws if the body is invalid. */
 export function actionOf({ id, kind, body }: CommandRow): RecordedAction | null {
-  if (kind !== ACTION_KIND && kind !== SAGA_ACTION_KIND) return null;
+  if (kind !== ACTION_KIND && kind !== SAGA_ACTION_KIND && kind !== RESULT_ACTION_KIND) return null;
   const action = JSON.parse(body) as RecordedAction;
   if (typeof action.spec?.kind !== 'string' || action.id !== id) throw new Error('no action');
   return action;
@@ -245,7 +248,7 @@ function timeInId(id: string): number {
 }
 
 /** Generates a UUIDv7 (RFC 9562, 5.7): a 48-bit millisecond timestamp, followed by 74 random bits. */
-function uuidV7(nowMs: number, random: Random): string {
+export function uuidV7(nowMs: number, random: Random): string {
   const time = Math.round(nowMs).toString(16).padStart(12, '0');
   const [one, other] = [random.bits63(), random.bits63()].map((bits) => BigInt(bits).toString(16).padStart(16, '0')) as [string, string];
   const variant = '89ab'[Number.parseInt(one[1]!, 16) & 3];

@@ -36,6 +36,9 @@ const [FIRST_POLL_MS, MAX_POLL_MS] = [1_000, 60_000];
 const CHILD_HASH = 'c'.repeat(64);
 
 export class Children {
+  /** The starts of child sagas that are not durable yet, by the gid of their parent. */
+  private readonly starts = new Map<string, Set<Promise<unknown>>>();
+
   constructor(
     private readonly ports: DriverPorts,
     private readonly host: Pick<Driver, 'stepOnly' | 'advance'>,
@@ -47,7 +50,7 @@ export class Children {
     if (!active.isInMemory || (active.flushing !== null && active.flushing.owner !== self)) return;
     const { branch, op, attempt } = invoke;
     if (!this.host.stepOnly(active, { kind: 'sent', branch, op, attempt, atMs: time.nowMs() })) return;
-    void this.outcomeOf(active.current, invoke)
+    void this.outcomeOf(active, invoke)
       .catch(outcomeOfError)
       .then((ended) => {
         if (!active.isInMemory) return monitor.ignored('late_reply');
@@ -65,6 +68,27 @@ export class Children {
     for (const child of abandonedChildrenOf(tx)) this.notify(child, { kind: 'parent', decision: 'never' });
   }
 
+  /** An operator action is not applied while this is true, so that it finds every child of the saga in the store. */
+  isStarting(parent: string): boolean {
+    return this.starts.has(parent);
+  }
+
+  async started(parent: string): Promise<void> {
+    await Promise.allSettled(this.starts.get(parent) ?? []);
+  }
+
+  private async start(parent: string, request: BeginRequest): Promise<void> {
+    const start = this.ports.relatives.begin(request);
+    const starts = (this.starts.get(parent) ?? new Set()).add(start);
+    this.starts.set(parent, starts);
+    try {
+      await start;
+    } finally {
+      starts.delete(start);
+      if (starts.size === 0) this.starts.delete(parent);
+    }
+  }
+
   private notify(gid: string, notice: Notice): void {
     this.ports.relatives.notify(gid, notice).catch((error: unknown) => {
       if (notice.kind === 'poll') this.ports.monitor.ignored('parent_not_woken');
@@ -75,7 +99,8 @@ export class Children {
     });
   }
 
-  private async outcomeOf(parent: Transaction, { branch, op }: Invoke): Promise<Outcome> {
+  private async outcomeOf(active: ActiveTransaction, { branch, op }: Invoke): Promise<Outcome> {
+    const parent = active.current;
     const { relatives } = this.ports;
     const request = { ...childBeginOf(parent, branch), contentHash: CHILD_HASH };
     const { gid } = request;
@@ -84,8 +109,9 @@ export class Children {
     let child = await relatives.read(gid);
     if (child === null) {
       if (state.kind === 'succeeded' && state.by === 'answer') return rejected('child_lost', `The child saga ${gid} no longer exists.`);
+      if (!active.isInMemory || isOvertaken(parent, active.current)) return { kind: 'pending' };
       // A compensation also starts a missing child, so that a start request that is still in flight cannot take effect after the abort.
-      await relatives.begin(request);
+      await this.start(parent.gid, request);
       child = await relatives.read(gid);
     }
     if (child === null) return { kind: 'pending' };
@@ -98,6 +124,11 @@ export class Children {
     await relatives.notify(gid, { kind: 'parent', decision });
     return childOutcomeOf((await relatives.read(gid)) ?? child, op);
   }
+}
+
+/** True if an operator may have acted on the parent since it planned a call. A child that started now would miss that action. */
+function isOvertaken(planned: Transaction, current: Transaction): boolean {
+  return current.paused !== null || current.policy !== planned.policy || current.status !== planned.status;
 }
 
 function rejected(code: string, message: string): Outcome {

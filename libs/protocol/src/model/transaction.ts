@@ -153,6 +153,8 @@ export interface Timing {
 }
 
 export interface Pause {
+  /** The ancestor that the operator has paused. Absent if the operator has paused this transaction itself. */
+  readonly via?: Gid;
   readonly by: string;
   readonly atMs: EpochMs;
 }

@@ -30,11 +30,11 @@ export function historyOf(tx: Transaction): string {
 /**
  * Builds the body of a call to an inline step. It contains the history only up to the point where the step was requested, so that later
  * code in the saga function cannot prevent the step's compensation. `forward` is the outcome of `run`, and is included only if the function
- * itself reported that outcome and it fit into the row.
+ * itself reported that outcome or an operator supplied a result, and it fit into the row.
  */
 export function inlineBodyOf(tx: Transaction, index: number): string {
   const { state } = tx.branches[index]!.forward;
-  const hasResult = state.kind === 'succeeded' && state.by === 'answer' && !state.resultLeftOut;
+  const hasResult = state.kind === 'succeeded' && (state.by === 'answer' || state.result !== undefined) && !state.resultLeftOut;
   const isKnown = state.kind === 'rejected' ? state.refusal.code !== RESOLVED_BY_HAND : hasResult;
   const entries = tx.journal!.ended.slice(0, tx.definition.branches[index]!.namedAfter);
   return `{${journalOf(tx, entries)}${isKnown ? `,"forward":{${outcomeOf(state).join(',')}}` : ''}}`;

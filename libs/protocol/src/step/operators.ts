@@ -32,12 +32,15 @@ import { done, type EventOf, ignored, persistNow, refused, repeated, type StepRe
 /** Stops all calls of the transaction. It can still be decided; the calls that follow are sent after `resume`. */
 export function pause(tx: Transaction, event: EventOf<'paused'>): StepResult {
   if (isFinal(tx.status)) return ignored(tx, 'already_final');
-  if (tx.paused !== null) return repeated(tx);
+  const { by, atMs, via } = event;
+  // A saga's own pause replaces an inherited one, so that it outlasts the pause of the ancestor.
+  if (tx.paused !== null && (via !== undefined || tx.paused.via === undefined)) return repeated(tx);
   if (patternOf(tx).holdsLocks) return refused(tx, 'holds_locks', `A pause would keep the database locks of ${tx.gid}.`);
-  return done(persistNow(tx, { paused: { by: event.by, atMs: event.atMs } }));
+  return done(persistNow(tx, { paused: { by, atMs, ...(via !== undefined && { via }) } }));
 }
 
-export function resume(tx: Transaction): StepResult {
+export function resume(tx: Transaction, { via }: EventOf<'resumed'>): StepResult {
+  if (via !== undefined && tx.paused?.via === undefined) return repeated(tx);
   return tx.paused === null ? repeated(tx) : done(persistNow(tx, { paused: null }));
 }
 
@@ -94,7 +97,7 @@ export function resolve(tx: Transaction, event: EventOf<'resolvedByHand'>): Step
     return done(event.outcome === 'succeeded' ? decideCommit(tx, event.atMs) : decideAbort(tx, refusal, event.atMs));
   }
   if (ref.kind === 'next') return resolveFunction(tx, ref, event, refusal);
-  if (event.outcome === 'succeeded') return resolved(tx, ref, succeededByHand(opState), event.atMs);
+  if (event.outcome === 'succeeded') return resolved(tx, ref, succeededByHand(opState, event.result), event.atMs);
   const state =
     ref.kind === 'forward' ? ({ kind: 'rejected', refusal } as const) : ({ kind: 'failed', refusal, sinceMs: event.atMs } as const);
   const failed = withOpState(tx, ref, endCall(opState, state, event.atMs));
@@ -122,7 +125,8 @@ function resolveHeld(tx: Transaction, event: EventOf<'resolvedByHand'>): StepRes
     const parent = tx.definition.code?.parent?.gid;
     return refused(tx, 'force_required', `Its parent ${parent} decides ${tx.gid}. If the parent is lost, resolve it with "force".`);
   }
-  const { outcome, atMs } = event;
+  const { outcome, result, atMs } = event;
+  if (result !== undefined) return refused(tx, 'not_parked', `The function of ${tx.gid} has already returned its result.`);
   return done(outcome === 'succeeded' ? decideCommit(tx, atMs) : decideAbort(tx, { branch: initiatorBranch, ...refusalBy(event) }, atMs));
 }
 
@@ -154,16 +158,17 @@ function endsBefore(tx: Transaction, index: number): readonly number[] {
 }
 
 /** Marks an op as succeeded by an operator. Its effect exists even if it was never called, so an abort must roll it back. */
-function succeededByHand(opState: OpState): OpState {
-  return { ...opState, sent: opState.sent === 'no' ? 'maybe' : opState.sent, inFlight: null, state: { kind: 'succeeded', by: 'hand' } };
+function succeededByHand(opState: OpState, result: string | undefined): OpState {
+  const state = { kind: 'succeeded', by: 'hand', ...(result !== undefined && { result }) } as const;
+  return { ...opState, sent: opState.sent === 'no' ? 'maybe' : opState.sent, inFlight: null, state };
 }
 
 /** Resolves a saga function as if it had returned or rejected the saga. After the pivot, it can only be resolved as succeeded. */
-function resolveFunction(tx: Transaction, ref: OpRef, { outcome, atMs }: EventOf<'resolvedByHand'>, refusal: Refusal): StepResult {
+function resolveFunction(tx: Transaction, ref: OpRef, { outcome, result, atMs }: EventOf<'resolvedByHand'>, refusal: Refusal): StepResult {
   if (outcome === 'succeeded') {
     if (tx.journal !== null && openOf(tx).steps.length > 0)
       return refused(tx, 'not_parked', `The function of ${tx.gid} cannot be resolved as succeeded while its steps are running.`);
-    return done(afterReturn(persistNow(withOpState(tx, ref, succeededByHand(opStateAt(tx, ref)))), atMs));
+    return done(afterReturn(persistNow(withOpState(tx, ref, succeededByHand(opStateAt(tx, ref), result))), atMs));
   }
   if (tx.status === 'active') return done(decideAbort(tx, { branch: initiatorBranch, ...refusal }, atMs));
   return refused(tx, 'already_committing', `Transaction ${tx.gid} is ${tx.status}. Its function can only be resolved as succeeded.`);

@@ -8,6 +8,7 @@ import type { Service } from '../participant/service.js';
 import type { Promises } from '../truth/index.js';
 import type { Api, Reply } from './api.js';
 import { Attendant, type AttendantContext } from './attendant.js';
+import { FamilyOperator } from './family-operator.js';
 import { Operator } from './operator.js';
 import type { RequestMaker } from './requests.js';
 import { SIGNALS } from './workflows.js';
@@ -55,26 +56,29 @@ export class Initiator {
   ) {}
 
   async run(): Promise<void> {
-    const { random, api, promises } = this.context;
+    const { random } = this.context;
     // Separate random streams keep the rest of the run independent of these choices.
     const isLying = random.fork('lies').chance(LIARS);
-    const lookedAfter = random.fork('operator');
-    const operator =
-      !isLying && lookedAfter.chance(LOOKED_AFTER)
-        ? new Operator(this.gid, { api, promises, random: lookedAfter, nowMs: this.context.nowMs }).run()
-        : null;
     const { xa } = this.context;
     const isXa = !isLying && random.fork('xa').chance(xa.share);
     const isSender = !isLying && !isXa && random.fork('two phases').chance(this.context.messages / 2);
     const isCode = !isLying && !isXa && !isSender && random.fork('code').chance(this.context.code);
+    const isWorkflow = isCode && random.fork('workflow').chance(0.5);
+    const operator = isLying ? null : this.operate(isWorkflow ? 'family' : 'single');
     const attendants = isXa || isSender || isCode ? null : this.attend();
     if (isSender) await this.send();
-    else if (isCode && random.fork('workflow').chance(0.5))
-      await Promise.all([this.leaveItToTheCoordinator(this.context.maker.workflow(this.gid)), this.signal()]);
+    else if (isWorkflow) await Promise.all([this.leaveItToTheCoordinator(this.context.maker.workflow(this.gid)), this.signal()]);
     else if (isCode) await this.leaveItToTheCoordinator(this.context.maker.codeSaga(this.gid));
     else await (isLying ? this.lie() : isXa ? this.leaveItToTheCoordinator(xa.maker.xa(this.gid)) : this.act());
     await operator;
     await attendants;
+  }
+
+  private operate(kind: 'family' | 'single'): Promise<void> | null {
+    const { api, promises, nowMs } = this.context;
+    const context = { api, promises, nowMs, random: this.context.random.fork('operator') };
+    if (kind === 'family') return context.random.chance(0.4) ? new FamilyOperator(this.gid, context).run() : null;
+    return context.random.chance(LOOKED_AFTER) ? new Operator(this.gid, context).run() : null;
   }
 
   /** Signals arrive at any node and any time: before the begin, before or after their wait, and after the end. */

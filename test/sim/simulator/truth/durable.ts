@@ -105,7 +105,8 @@ export class Durable {
   }
 
   isRenewed(gid: string): boolean {
-    return this.renewed.has(gid);
+    const parent = this.state(gid)?.definition.code?.parent;
+    return this.renewed.has(gid) || (parent !== undefined && this.isRenewed(parent.gid));
   }
 
   /** The initiator is about to submit; a decision to commit is allowed from now on. */

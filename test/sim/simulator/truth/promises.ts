@@ -1,6 +1,7 @@
 /** Checks the answers to initiators (L), against the durable state at that moment, and again at the end. */
 import { isFinal, type TransactionView } from '@assent/protocol';
 import type { Durable } from './durable.js';
+import { Families } from './families.js';
 import type { Findings } from './findings.js';
 
 interface Promised {
@@ -11,12 +12,15 @@ interface Promised {
 }
 
 export class Promises {
+  readonly families: Families;
   private readonly byGid = new Map<string, Promised>();
 
   constructor(
     private readonly durable: Durable,
     private readonly findings: Findings,
-  ) {}
+  ) {
+    this.families = new Families(durable, findings);
+  }
 
   begun(gid: string, contentHash: string, view: TransactionView): void {
     const row = this.durable.row(gid);

@@ -7,14 +7,12 @@ import {
   type ActionRefusal,
   type ActionResult,
   type ActionSpec,
-  type Choice,
   EngineError,
   type OperatorAction,
   readActionAudit,
-  unappliedAuditId,
   verdictOf,
 } from '@assent/engine';
-import { type Attention, type Op, readLeniently, type TransactionView } from '@assent/protocol';
+import type { Attention, Op, TransactionView } from '@assent/protocol';
 import { payloadOf } from '@assent/transport/api';
 import { Injectable } from '@nestjs/common';
 import type { Principal } from '../../rest/access/index.js';
@@ -22,12 +20,11 @@ import { apiErrorOf, transactionBody } from '../../rest/api/responses.js';
 import { ApiError, isErrorCode } from '../../rest/errors.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 import { type JsonResponse, runOnce } from '../../rest/idempotency.js';
-import { choiceBody } from '../../rest/operator-requests.js';
 import { BranchRules } from '../../transactions/branch-rules.js';
 import { Policies } from '../../transactions/policies.js';
+import { answerOf, shownChoice, shownPreview } from './action-bodies.js';
 import { type ActionRunner, type Actors, type ApprovalRequests, ApprovalRules, type RequestedAction } from './approval-rules.js';
-import { type ActionName, type ActionParameters, isActionName, parametersSchema, readParameters } from './catalogue.js';
-import { describeAction, describeRepeat } from './consequences.js';
+import { type ActionName, type ActionParameters, isActionName, readParameters } from './catalogue.js';
 import { approvalMissing, checkApproval, effectHash, requireSameEffect } from './safeguards.js';
 
 /** Placeholder id for previews. An action's id normally becomes the id of its audit record, but a preview writes no record. */
@@ -131,6 +128,7 @@ export class ActionService implements ActionRunner {
   /** Checks the parameters of a job, which has no transaction yet. Throws `unknown_policy`, `policy_retired` or `payload_too_large`. */
   async checkParameters(action: ActionName, parameters: ActionParameters): Promise<void> {
     if (action === 'change-policy') await this.policies.usable(parameters.policy ?? '', '/parameters/policy');
+    if (action === 'resolve') this.resultOf(parameters, '/parameters');
     if (action === 'edit-payload' || action === 'signal') payloadOf({ payload: parameters.payload ?? {} }, '/parameters', this.branchRules);
   }
 
@@ -171,14 +169,19 @@ export class ActionService implements ActionRunner {
   }
 
   /** Reads an action's result from the audit log, or returns `null` if there is none yet. If the action was rejected, throws that error. */
-  async recordedResult(id: string, { gid, action }: RequestedAction): Promise<JsonResponse | null> {
+  async recordedResult(id: string, requested: RequestedAction): Promise<JsonResponse | null> {
+    const { gid, action, reason, parameters } = requested;
     const row = (await readActionAudit(this.store.get().store, [id])).get(id);
     if (row === undefined) return null;
     const recorded = JSON.parse(row.detail) as Partial<ActionRefusal> & { readonly outcome: ActionResult['kind'] | 'refused' };
     const { outcome, code = '', detail = '' } = recorded;
     const view = await this.engine.get().get(gid);
     if (outcome === 'refused') throw refused(gid, { code, detail }, view);
-    return answerOf(action, id, { kind: outcome, view });
+    const reachesChildren = action === 'pause' || (parameters as ActionParameters).children === true;
+    if (!reachesChildren) return answerOf(action, id, { kind: outcome, view });
+    // The node may have crashed before the action reached all child sagas. The engine does not apply it to the saga itself again.
+    const again = { id, spec: await this.specOf(requested, parameters), by: row.principal, reason, ifVersion: null, metadata: {} };
+    return answerOf(action, id, await this.engine.get().runAction(gid, again));
   }
 
   /** Returns the reason why this transaction's calls are suspended, such as a paused participant, or `undefined` if they are not. */
@@ -189,6 +192,7 @@ export class ActionService implements ActionRunner {
   private async specOf(requested: RequestedAction, parameters: ActionParameters): Promise<ActionSpec> {
     const { branch = '', outcome = 'failed', code = 'aborted_by_request' } = parameters;
     const action = readName(requested.action);
+    const reach = parameters.children === true && ({ children: true } as const);
     switch (action) {
       case 'retry':
         return { kind: 'retry', branch: parameters.branch ?? null, endsDelay: !requested.isOfJob };
@@ -197,15 +201,16 @@ export class ActionService implements ActionRunner {
       case 'settle':
         return { kind: action };
       case 'abort':
-        return { kind: 'abort', code, message: requested.reason, ...(parameters.force === true && { force: true }) };
+        return { kind: 'abort', code, message: requested.reason, ...reach, ...(parameters.force === true && { force: true }) };
       case 'change-policy':
-        return { kind: 'change-policy', policy: await this.policies.usable(parameters.policy ?? '') };
+        return { kind: 'change-policy', policy: await this.policies.usable(parameters.policy ?? ''), ...reach };
       case 'resolve':
         return {
           kind: 'resolve',
           branch,
           op: parameters.op ?? (await this.parkedOp(requested.gid, branch)),
           outcome,
+          ...this.resultOf(parameters, ''),
           ...(parameters.force === true && { force: true }),
         };
       case 'edit-payload':
@@ -215,8 +220,19 @@ export class ActionService implements ActionRunner {
         return { kind: 'signal', name, id, payload: payloadOf({ payload }, '', this.branchRules) };
       }
       case 'wake':
-        return { kind: 'wake', sleep: parameters.sleep ?? null };
+        return { kind: 'wake', sleep: parameters.sleep ?? null, ...reach };
     }
+  }
+
+  /** The result of a `resolve` as JSON text. Throws `invalid_request` or `payload_too_large`. */
+  private resultOf({ result, outcome }: ActionParameters, within: string): { readonly result?: string } {
+    if (result === undefined) return {};
+    const fields = { pointer: `${within}/result` };
+    if (outcome !== 'succeeded') throw new ApiError('invalid_request', 'Only an operation that has succeeded has a "result".', fields);
+    const text = JSON.stringify(result);
+    const [bytes, maxBytes] = [Buffer.byteLength(text), this.branchRules.limits.payloadBytes];
+    if (bytes > maxBytes) throw new ApiError('payload_too_large', `The result has ${bytes} bytes; the limit is ${maxBytes}.`, fields);
+    return { result: text };
   }
 
   /** Runs `work` and writes an audit record if this service rejects the action. The engine audits rejections by the state machine. */
@@ -279,6 +295,8 @@ export class ActionService implements ActionRunner {
 function boundTo(preview: ActionPreview | null, requested: RequestedAction, action: OperatorAction): OperatorAction {
   if (preview === null) return action;
   if (preview.refusal === null) requireSameEffect(requested, preview);
+  // Whether these may abort does not depend on the progress of the transaction, so they must not fail because it makes progress.
+  if (requested.seen === undefined && (requested.action === 'signal' || requested.action === 'retry')) return action;
   return { ...action, ifVersion: action.ifVersion ?? preview.before.version };
 }
 
@@ -310,58 +328,9 @@ export function readName(name: string): ActionName {
   throw new ApiError('unknown_action', `Unknown action "${name.slice(0, 32)}".`);
 }
 
-function answerOf(action: string, id: string, { kind, view }: ActionResult): JsonResponse {
-  // If the action changed nothing, the id of its audit record is derived from the action's id.
-  const body = {
-    action,
-    outcome: kind,
-    id: kind === 'repeated' ? unappliedAuditId(id) : id,
-    version: view.version,
-    transaction: bodyWithoutValues(view),
-  };
-  return { status: kind === 'recorded' ? 202 : 200, body };
-}
-
-/** Omits a saga's values and signal payloads, because approval requests store previews and results, and viewers can read them. */
-function bodyWithoutValues(view: TransactionView): object {
-  const { code } = view;
-  if (code === undefined) return transactionBody(view);
-  const notes = code.notes?.map(({ value: _value, ...note }) => note);
-  const signals = code.signals?.map(({ payload: _payload, ...signal }) => signal);
-  return transactionBody({ ...view, progress: undefined, code: { ...code, notes, signals } });
-}
-
 /** Explains in the error for a rejected retry why there is nothing to retry: calls to the participant are currently suspended. */
 function withSuspension(refusal: ActionRefusal, { participant, code }: Attention): ActionRefusal {
   return { ...refusal, detail: `${refusal.detail} Calls to ${participant} are suspended (${code}): see /v1/participants/${participant}.` };
-}
-
-function shownChoice({ kind, targets, forceTargets = [], refusal, effect }: Choice, needsApproval: boolean): object {
-  const { title: _title, ...general } = describeAction(kind, null);
-  return {
-    ...choiceBody(kind, describeAction(kind, effect), refusal),
-    general,
-    ...(targets.length === 0 ? {} : { targets }),
-    ...(forceTargets.length === 0 ? {} : { forceTargets }),
-    approval: needsApproval,
-    parameters: parametersSchema[kind],
-  };
-}
-
-function shownPreview(action: ActionName, { before, after, effect, unchanged, payloads }: ActionPreview) {
-  const { consequence, undo, safety } = unchanged === null ? describeAction(action, effect) : describeRepeat(action, unchanged);
-  const { status, version, paused } = before;
-  return {
-    action,
-    outcome: 'dry_run',
-    version,
-    consequence,
-    undo,
-    safety,
-    before: { status, paused },
-    transaction: after === null ? null : bodyWithoutValues(after),
-    payloads: Object.fromEntries([...payloads].map(([branch, text]) => [branch, readLeniently(text)])),
-  };
 }
 
 /** Builds the error for a rejected action. Its code is in the error catalogue, unless a newer coordinator wrote the audit record. */

@@ -46,6 +46,24 @@ export const actionResponse = {
       type: 'object',
       description: 'Payload of the calls to each branch, masked except for an edited one. Only for a `dry_run`.',
     },
+    children: {
+      type: 'array',
+      description: 'Up to 200 unfinished child sagas that the action concerns, at any depth. Only for a `dry_run`.',
+      items: {
+        type: 'object',
+        properties: {
+          gid: text,
+          path: { type: 'array', items: text, description: 'Ids of the steps that lead to the child saga.' },
+          affected: flag,
+          why: {
+            type: 'string',
+            enum: ['not_included', 'own_pause', 'cannot_abort', 'policy_unfit'],
+            description: 'Why it is not affected. `not_included`: the request does not set `children`.',
+          },
+        },
+      },
+    },
+    changedChildren: { type: 'integer', description: 'Number of child sagas that this request has changed, if any.' },
     needsApproval: { ...flag, description: 'A second person must approve the action if you request it. Only for a `dry_run`.' },
     approval: { ...text, description: 'Id of the approval request, if the action requires an approval.' },
     expiresAt: { ...text, format: 'date-time', description: 'When the approval request expires.' },

@@ -22,6 +22,10 @@ interface ActionEntry extends ActionDescription {
 }
 
 const branch = { ...idSchema, description: `Id of the branch: ${LEGAL_ID}.` } as const;
+const children = {
+  type: 'boolean',
+  description: 'Apply the action to all unfinished child sagas too, including independent ones.',
+} as const;
 
 export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   retry: {
@@ -31,10 +35,10 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       'the coordinator asks the sender whether its local transaction has committed.',
     notes:
       '`branch` limits the retry to one branch. Without `branch`, the action also delivers a delayed reliable message immediately, ' +
-      'unless the action runs as part of a bulk job.',
+      'unless the action runs as part of a bulk job. The action also retries the unfinished child sagas of a saga, at any depth.',
     undo: 'Not possible. The participant deduplicates a retried call, so it takes effect only once.',
     safety: 'harmless',
-    mayAbort: false,
+    mayAbort: true,
     parameters: { branch: { ...branch, description: `Only retry this branch: ${LEGAL_ID}.` } },
     required: [],
   },
@@ -43,7 +47,8 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     consequence: 'No more calls are sent until an operator resumes the transaction.',
     notes:
       'If a commit request (`submit`) or an abort request arrives or the deadline passes during the pause, the coordinator records it ' +
-      'and acts on it when the transaction is resumed. XA transactions cannot be paused, because their branches hold row locks.',
+      'and acts on it when the transaction is resumed. XA transactions cannot be paused, because their branches hold row locks. ' +
+      'The action also pauses the unfinished child sagas of a saga, at any depth. Timeouts keep running during a pause.',
     undo: 'Resume the transaction.',
     safety: 'reversible',
     mayAbort: false,
@@ -54,7 +59,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     title: 'Resume',
     consequence:
       'Calls are sent again, and a commit request, abort request or expired deadline that was recorded during the pause takes effect.',
-    notes: '',
+    notes: 'The action also resumes the child sagas that were paused with the saga, but not those that were paused separately.',
     undo: 'Pause the transaction again.',
     safety: 'reversible',
     mayAbort: false,
@@ -68,7 +73,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       'An undecided transactional message is still delivered if its sender has committed its local transaction.',
     notes:
       'Branches that ran in a defined order, such as the steps of a saga, are rolled back in reverse order. A workflow that a dtm client ' +
-      'runs ends without compensating its finished steps.',
+      'runs ends without compensating its finished steps. Independent child sagas continue, unless you set `children`.',
     undo: 'Not possible: a decision is final.',
     safety: 'final',
     mayAbort: true,
@@ -83,6 +88,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
         description:
           'Abort a child saga that is waiting for the decision of its parent, although the parent relies on it. Use this if the parent is lost.',
       },
+      children,
     },
     required: [],
   },
@@ -93,7 +99,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     undo: 'Change the policy back, unless the new deadline has passed.',
     safety: 'reversible',
     mayAbort: true,
-    parameters: { policy: policySchema },
+    parameters: { policy: policySchema, children },
     required: ['policy'],
   },
   resolve: {
@@ -118,6 +124,10 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
         description: 'The operation to resolve, such as `confirm`. Optional if the branch has only one.',
       },
       outcome: { type: 'string', enum: ['succeeded', 'failed'], description: 'Outcome of the operation.' },
+      result: {
+        description:
+          'The result of a step that has succeeded, as any JSON value. The saga function and the `undo` of an inline step receive it.',
+      },
       force: {
         type: 'boolean',
         description: 'Resolve the operation even if the participant is unreachable or reports another outcome, or if it is not parked yet.',
@@ -170,7 +180,10 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     undo: 'Not possible: the saga does not go back to sleep.',
     safety: 'final',
     mayAbort: false,
-    parameters: { sleep: { ...idSchema, description: 'The id of the sleep. Default: the sleep after which the saga would continue.' } },
+    parameters: {
+      sleep: { ...idSchema, description: 'The id of the sleep. Default: the sleep after which the saga would continue.' },
+      children,
+    },
     required: [],
   },
 };
@@ -197,6 +210,8 @@ export interface ActionParameters {
   readonly op?: string;
   readonly outcome?: 'succeeded' | 'failed';
   readonly force?: boolean;
+  readonly result?: unknown;
+  readonly children?: boolean;
   readonly code?: string;
   readonly policy?: string | { readonly name: string; readonly version: number };
   readonly payload?: object;
@@ -236,9 +251,10 @@ export const readDryRunAction = bodyReader<Partial<ActionBody>>([]);
 /** Validates only the parameters, which jobs and approval requests store in a field `parameters`. */
 export const readParameters = ofEachAction((name) => validator<ActionParameters>(parametersSchema[name], '/parameters'));
 
-/** Returns the parameters to show in responses about jobs and approval requests. Omits the payload if `reader` may not read it. */
-export function shownParameters({ payload, ...others }: ActionParameters, reader: Role): ActionParameters {
-  return payload === undefined || !mayReadPayloads(reader) ? others : { ...others, payload };
+/** Returns the parameters to show in responses about jobs and approval requests. Omits the data that `reader` may not read. */
+export function shownParameters(parameters: ActionParameters, reader: Role): ActionParameters {
+  const { payload: _payload, result: _result, ...others } = parameters;
+  return mayReadPayloads(reader) ? parameters : others;
 }
 
 /** The fields of all actions, for the API documentation. */

@@ -1,11 +1,9 @@
 /** Tells an operator what an action does to one particular transaction. The action list, dry runs and approval requests show these texts. */
 import type { ActionEffect } from '@assent/engine';
-import { durationInWords, initiatorBranch, isFinal } from '@assent/protocol';
+import { durationInWords, isFinal } from '@assent/protocol';
 import type { ActionDescription } from '../../rest/operator-requests.js';
 import { type ActionName, actionCatalogue } from './catalogue.js';
-
-/** Maximum number of items that a description names. A longer list ends with a count of the remaining items. */
-const MAX_NAMED = 5;
+import { callInWords, familyInWords, listOf, MAX_NAMED } from './family-consequences.js';
 
 /** The actions that are fully described by the decision and the calls that they cause. */
 const DESCRIBED_BY_EFFECT: ReadonlySet<ActionName> = new Set(['retry', 'abort', 'signal', 'wake']);
@@ -21,6 +19,9 @@ export function describeAction(action: ActionName, effect: ActionEffect | null):
     relativesOf(effect),
     callsOf(action, effect),
     endOf(effect),
+    familyInWords(effect),
+    timeoutsOf(effect),
+    missingResultOf(effect),
   ].flat();
   const isComplete = DESCRIBED_BY_EFFECT.has(action) && sentences.length > 0;
   const irreversible = whyIrreversible(action, effect);
@@ -32,23 +33,28 @@ export function describeAction(action: ActionName, effect: ActionEffect | null):
 }
 
 /** Describes an action that is allowed but changes nothing. `why` gives the reason in one sentence. */
-export function describeRepeat(action: ActionName, why: string): ActionDescription {
-  return { title: actionCatalogue[action].title, consequence: `Nothing changes. ${why}`, undo: 'Not needed.', safety: 'harmless' };
+export function describeRepeat(action: ActionName, why: string, effect: ActionEffect | null): ActionDescription {
+  const consequence = ['Nothing changes.', why, ...(effect === null ? [] : familyInWords(effect))].join(' ');
+  return { title: actionCatalogue[action].title, consequence, undo: 'Not needed.', safety: 'harmless' };
 }
 
-function titleOf(action: ActionName, { decides, earlyByMs }: ActionEffect): string | null {
+function titleOf(action: ActionName, { decides, earlyByMs, code }: ActionEffect): string | null {
   if (earlyByMs > 0) return 'Send now';
-  return action === 'abort' && decides === null ? 'Abort unless the sender has committed' : null;
+  return action === 'abort' && decides === null && code === undefined ? 'Abort unless the sender has committed' : null;
 }
 
 function whyIrreversible(action: ActionName, { decides, earlyByMs, asksEarly, code }: ActionEffect): string | null {
   if (action === 'resolve') return code?.unsealed === undefined ? null : 'the saga continues with this outcome';
-  if (decides !== null) return 'a decision is final';
+  if (decides !== null || (action === 'abort' && code !== undefined)) return 'a decision is final';
   if (earlyByMs > 0) return 'a delivered message cannot be recalled';
   return asksEarly || action === 'abort' ? 'the response decides the transaction' : null;
 }
 
-function decisionOf({ decides, rolledBack, kept, isWorkflow }: ActionEffect): readonly string[] {
+function decisionOf(effect: ActionEffect): readonly string[] {
+  const { decides, rolledBack, isWorkflow, family = [] } = effect;
+  // Child sagas that are still running get sentences of their own.
+  const running = new Set(family.flatMap(({ descendants }) => descendants).map(({ path }) => path.join('/')));
+  const kept = effect.kept.filter((id) => !running.has(id));
   if (decides === null) return [];
   if (decides === 'commit') return ['The transaction commits.'];
   const undone = rolledBack.length === 0 ? 'nothing is rolled back' : `these branches are rolled back: ${listOf(rolledBack)}`;
@@ -76,12 +82,12 @@ function codeOf({ code }: ActionEffect): readonly string[] {
   return keepsDeadline ? [...sentences, 'The deadline does not change, because this saga does not take it from its policy.'] : sentences;
 }
 
-/** What the action means for the parent and the children of a saga, and for a step that has no barrier. */
-function relativesOf({ code, decides, rolledBack }: ActionEffect): readonly string[] {
+/** What the action means for the function and the parent of a saga, and for a step that has no barrier. */
+function relativesOf({ code, decides }: ActionEffect): readonly string[] {
   if (code === undefined) return [];
-  const { children, unsealed, parent } = code;
-  const aborted = rolledBack.flatMap((id) => children.get(id) ?? []);
-  const sentences = aborted.length === 0 ? [] : [`These child sagas abort too: ${listOf(aborted)}.`];
+  const { children, unsealed, parent, fails } = code;
+  const sentences =
+    fails === undefined ? [] : [`The saga function receives the failure of "${fails}". Unless it catches it, the saga aborts.`];
   if (unsealed !== undefined) sentences.push(unsealedStep(unsealed, children.get(unsealed)));
   if (parent === undefined || decides === null) return sentences;
   const opposite = decides === 'abort' ? 'commits' : 'undoes it';
@@ -95,10 +101,10 @@ function unsealedStep(id: string, child: string | undefined): string {
   return `This neither commits nor aborts the child saga ${child}. If its parent can no longer decide it, the child is parked until an operator decides it.`;
 }
 
-function callsOf(action: ActionName, { calls, isPaused, isWorkflow, decides, rolledBack }: ActionEffect): readonly string[] {
+function callsOf(action: ActionName, { calls, isPaused, isWorkflow, decides, rolledBack, code, family }: ActionEffect): readonly string[] {
   const when = isPaused ? 'when the transaction is resumed' : 'now';
   // An abort that makes no decision has either triggered a check-back, or is waiting for one that is already due.
-  if (calls.some(({ op }) => op === 'check') || (action === 'abort' && decides === null)) {
+  if (calls.some(({ op }) => op === 'check') || (action === 'abort' && decides === null && code === undefined)) {
     if (isWorkflow) return [`The workflow is run again ${when}. It continues with its remaining steps, and may commit.`];
     return [
       `The sender is asked ${when} whether it has committed.`,
@@ -106,7 +112,8 @@ function callsOf(action: ActionName, { calls, isPaused, isWorkflow, decides, rol
     ];
   }
   if (calls.length === 0) return isPaused && rolledBack.length > 0 ? [`The rollback starts ${when}.`] : [];
-  const named = calls.map(({ branch, op }) => (branch === initiatorBranch ? 'the saga function' : `${op} of ${branch}`));
+  const named = calls.filter(({ branch }) => action !== 'retry' || !code?.children.has(branch)).map(callInWords);
+  if (named.length === 0) return family === undefined ? [`The saga checks its child sagas ${when}. None of them has a call to retry.`] : [];
   return [`Called ${when}${action === 'retry' ? ', with the retry limit reset' : ''}: ${listOf(named)}.`];
 }
 
@@ -117,7 +124,26 @@ function endOf({ endsMixed, status }: ActionEffect): readonly string[] {
   ];
 }
 
-function listOf(items: readonly string[]): string {
-  const named = items.slice(0, MAX_NAMED).join(', ');
-  return items.length > MAX_NAMED ? `${named} and ${items.length - MAX_NAMED} more` : named;
+function timeoutsOf(effect: ActionEffect): readonly string[] {
+  const sagas = [{ path: [], effect }, ...(effect.family ?? []).flatMap(({ descendants }) => descendants)];
+  const timeouts = sagas
+    .flatMap(({ path, effect: own }) => own?.code?.timeouts.map(({ id, inMs }) => ({ name: [...path, id].join('/'), inMs })) ?? [])
+    .sort((a, b) => a.inMs - b.inMs)
+    .map(({ name, inMs }) => `"${name}" times out in ${durationInWords(inMs)}`);
+  if (timeouts.length === 0) return [];
+  return [
+    `Timeouts keep running during the pause: ${listOf(timeouts)}.`,
+    'A wait that has timed out does not read a signal that arrives later.',
+  ];
+}
+
+function missingResultOf({ withoutResult }: ActionEffect): readonly string[] {
+  const { branch = '', readers = [] } = withoutResult ?? {};
+  const warnings = {
+    function: `Warning: the saga function receives no result for "${branch}". If it reads one, supply it as "result".`,
+    undo: 'If the step is compensated, its undo callback receives no result either.',
+    handler: `Warning: unless its participant ran "${branch}" itself, a later rollback finds no result there and undoes nothing.`,
+    caller: 'Warning: the saga has no result for its caller or parent. If they read one, supply it as "result".',
+  };
+  return readers.map((reader) => warnings[reader]);
 }

@@ -18,7 +18,7 @@ export function ruleNamesOf(action: string, { force }: ActionParameters): readon
   return force === true ? [action, 'force'] : [action];
 }
 
-/** Finds the rule for an action. Rules for `abort` also apply to other actions if their preview shows that they abort the transaction. */
+/** Finds the rule for an action. Rules for `abort` also apply to other actions if their preview shows that they may abort any transaction. */
 export async function checkApproval(
   rules: Pick<ApprovalRules, 'requiredApproval'>,
   { action, parameters }: Pick<RequestedAction, 'action' | 'parameters'>,
@@ -44,7 +44,11 @@ export function approvalMissing(action: string, role: Role, { preview }: Approva
 
 /** Hashes what the second person approves: payloads, policy, pause, decision and outcome. Retries of a call do not change the hash. */
 export function effectHash({ before, after, effect, payloads }: ActionPreview): string {
-  const woken = effect?.code?.woken.map(({ id }) => id) ?? [];
+  const descendants = effect?.family?.flatMap((family) => family.descendants) ?? [];
+  const woken = [
+    ...(effect?.code?.woken.map(({ id }) => id) ?? []),
+    ...descendants.flatMap((one) => one.effect?.code?.woken.map(({ id }) => `${one.gid} ${id}`) ?? []),
+  ];
   return contentHash({
     // An approval that arrives late must not end the next sleep.
     ...(woken.length > 0 && { woken }),

@@ -77,6 +77,7 @@ interface ActionCommand {
 }
 
 const branch = ['--branch <id>', 'id of the branch'] as const;
+const children = ['--children', 'also apply it to all unfinished child sagas, including independent ones'] as const;
 
 /** The coordinator defines the same actions and parameters for its REST API; a test compares them. */
 export const actionCommands: readonly ActionCommand[] = [
@@ -94,6 +95,7 @@ export const actionCommands: readonly ActionCommand[] = [
     required: [branch, ['--outcome <outcome>', 'succeeded or failed']],
     optional: [
       ['--op <op>', 'the operation, if the branch has several'],
+      ['--result <json>', 'the result of a step that has succeeded, for the saga function'],
       ['--force', 'resolve even if the operation is not parked, or the participant is unreachable or reports another outcome'],
     ],
   },
@@ -102,7 +104,11 @@ export const actionCommands: readonly ActionCommand[] = [
     reason: 'refunded by bank transfer',
     description: 'Record that a transaction with a heuristic (mixed) outcome was corrected manually',
   },
-  { name: 'pause', reason: 'checking for fraud', description: 'Stop sending the calls of a transaction until "resume"' },
+  {
+    name: 'pause',
+    reason: 'checking for fraud',
+    description: 'Stop sending the calls of a transaction and its child sagas until "resume"',
+  },
   { name: 'resume', reason: 'the fraud check passed', description: 'Continue a transaction after "pause"' },
   {
     name: 'abort',
@@ -111,6 +117,7 @@ export const actionCommands: readonly ActionCommand[] = [
     optional: [
       ['--code <code>', 'your own error code for the abort reason'],
       ['--force', 'abort even a child saga that is waiting for the decision of its parent'],
+      children,
     ],
   },
   {
@@ -119,6 +126,7 @@ export const actionCommands: readonly ActionCommand[] = [
     description: 'Give a transaction the deadline, retry intervals and limits of another policy',
     example: ' --policy night',
     required: [['--policy <name>', 'name of the policy']],
+    optional: [children],
   },
   {
     name: 'edit-payload',
@@ -142,7 +150,7 @@ export const actionCommands: readonly ActionCommand[] = [
     name: 'wake',
     reason: 'the customer wants it shipped today',
     description: 'Wake a sleeping saga function now',
-    optional: [['--sleep <id>', 'only this sleep']],
+    optional: [['--sleep <id>', 'only this sleep'], children],
   },
 ];
 

@@ -1,0 +1,135 @@
+/**
+ * Visits the descendants of a saga, and decides what an operator action does to each (docs/design.md#actions-on-families). Previews and
+ * actions share this code, so they cannot disagree about which sagas are reached.
+ */
+import { awaitsParent, isFinal, type Transaction, type TransactionView } from '@assent/protocol';
+import type { ActionSpec } from './operator-action.js';
+import type { ActionPreview, CurrentState } from './previews.js';
+
+/** Why an action leaves an unfinished descendant as it is. `not_included`: the action would reach it with `children`. */
+export type Exemption = 'not_included' | 'own_pause' | 'cannot_abort' | 'policy_unfit';
+
+export interface Descendant {
+  readonly state: CurrentState;
+  /** The steps that lead to this saga from the one that the operator acts on, with the gids of the sagas that they started. */
+  readonly path: readonly { readonly step: string; readonly gid: string }[];
+  /** The exemption of an ancestor, if it extends to this saga. */
+  readonly exemption?: Exemption | undefined;
+}
+
+/** The state from which the children of a visited saga are taken, and the exemption that they inherit. */
+export interface Visited {
+  readonly view: TransactionView;
+  readonly exemption?: Exemption | undefined;
+}
+
+export interface Walk {
+  /** The sagas that exist among these. */
+  readonly read: (gids: readonly string[]) => Promise<readonly CurrentState[]>;
+  /** Returns `null` to skip the descendants of this saga. */
+  readonly visit: (descendant: Descendant) => Promise<Visited | null> | Visited | null;
+  readonly maxVisits?: number | undefined;
+}
+
+/** How many sagas are read with one query and then visited concurrently, so that their changes share a flush. */
+const AT_ONCE = 100;
+
+/** Visits each saga before its children. Returns false if it stopped at `maxVisits`. */
+export async function walkDescendants(from: TransactionView, spec: ActionSpec, { read, visit, maxVisits }: Walk): Promise<boolean> {
+  const only = spec.kind === 'retry' ? spec.branch : null;
+  const queue = linksOf({ view: from }, []).filter(({ path }) => only === null || path[0]!.step === only);
+  for (let visits = 0; queue.length > 0 && visits < (maxVisits ?? Number.POSITIVE_INFINITY); ) {
+    const links = new Map(queue.splice(0, AT_ONCE).map((link) => [link.gid, link]));
+    visits += links.size;
+    const visiting = (await read([...links.keys()])).map(async (state) => {
+      const { parent, path, exemption } = links.get(state.tx.gid)!;
+      // Anyone can start a transaction under the gid that a child would get.
+      if (state.tx.definition.code?.parent?.gid !== parent) return [];
+      const visited = await visit({ state, path, exemption });
+      return visited === null ? [] : linksOf(visited, path);
+    });
+    for (const found of await Promise.all(visiting)) queue.push(...found);
+  }
+  return queue.length === 0;
+}
+
+function linksOf({ view, exemption }: Visited, path: Descendant['path']) {
+  return view.branches.flatMap(({ id: step, childGid: gid }) =>
+    gid === undefined ? [] : [{ gid, parent: view.gid, path: [...path, { step, gid }], exemption }],
+  );
+}
+
+/** True if the action is passed on to descendants. Held children follow an abort without that. */
+export function isPassedOn(spec: ActionSpec): boolean {
+  return spec.kind === 'pause' || spec.kind === 'resume' || spec.kind === 'retry' || ('children' in spec && spec.children === true);
+}
+
+/** The action that the descendants of the saga `gid` receive, or `null` if this kind of action concerns only one saga. */
+export function specForDescendants(gid: string, spec: ActionSpec): ActionSpec | null {
+  switch (spec.kind) {
+    case 'pause':
+    case 'resume':
+      return { kind: spec.kind, via: spec.via ?? gid };
+    case 'retry':
+      return { kind: 'retry', branch: null };
+    case 'abort':
+      return { ...spec, force: undefined };
+    case 'wake':
+    case 'change-policy':
+      return spec;
+    default:
+      return null;
+  }
+}
+
+/** What an action means for one descendant. `follows`: it aborts when its parent compensates it. */
+export type Treatment =
+  | { readonly kind: 'changed'; readonly preview: ActionPreview }
+  | { readonly kind: 'follows' | 'none' }
+  | { readonly kind: 'exempt'; readonly why: Exemption };
+
+/** `spec` is the result of `specForDescendants`, and `look` previews it for this descendant alone. */
+export function treatmentOf(descendant: Descendant, spec: ActionSpec, look: () => ActionPreview): Treatment {
+  const { tx } = descendant.state;
+  if (isFinal(tx.status)) return { kind: 'none' };
+  if (spec.kind === 'abort') return treatmentOfAbort(descendant, spec, look);
+  if (spec.kind === 'resume' && tx.paused !== null && hasOwnPause(descendant)) return { kind: 'exempt', why: 'own_pause' };
+  const preview = look();
+  if (preview.refusal?.code === 'policy_unfit') return { kind: 'exempt', why: 'policy_unfit' };
+  if (preview.refusal !== null || preview.unchanged !== null || (spec.kind === 'retry' && onlyPollsChildren(tx, preview)))
+    return { kind: 'none' };
+  return isPassedOn(spec) ? { kind: 'changed', preview } : { kind: 'exempt', why: 'not_included' };
+}
+
+function treatmentOfAbort({ state: { tx }, exemption }: Descendant, spec: ActionSpec, look: () => ActionPreview): Treatment {
+  if (tx.status === 'aborting') return { kind: 'none' };
+  const isHeld = tx.definition.code?.parent?.isHeld === true && tx.journal?.orphanedAtMs === undefined;
+  if (exemption === 'cannot_abort') return { kind: 'exempt', why: exemption };
+  // With `children`, a held child that is still running is aborted at once, because it could otherwise start an independent one.
+  if (isHeld && tx.status === 'active' && (awaitsParent(tx) || !isPassedOn(spec)))
+    return exemption === undefined ? { kind: 'follows' } : { kind: 'exempt', why: exemption };
+  const preview = look();
+  if (preview.refusal !== null) return { kind: 'exempt', why: 'cannot_abort' };
+  return isPassedOn(spec) ? { kind: 'changed', preview } : { kind: 'exempt', why: 'not_included' };
+}
+
+/** True if an operator has paused this saga, or an ancestor below the saga that is resumed. */
+function hasOwnPause({ state, path, exemption }: Descendant): boolean {
+  const via = state.tx.paused?.via;
+  return exemption === 'own_pause' || via === undefined || path.some(({ gid }) => gid === via);
+}
+
+function onlyPollsChildren({ definition, graph, branches }: Transaction, { effect }: ActionPreview): boolean {
+  return (effect?.calls ?? []).every(({ branch }) => {
+    const index = graph.indexOf.get(branch) ?? -1;
+    if (definition.branches[index]?.child === undefined) return false;
+    const { forward, end } = branches[index]!;
+    return (end.calls > 0 ? end : forward).state.kind === 'pending';
+  });
+}
+
+/** The exemption that the children of a descendant inherit. Those of a saga that is aborting anyway follow it. */
+export function exemptionBelow({ exemption, state }: Descendant, treatment: Treatment): Exemption | undefined {
+  if (treatment.kind === 'exempt') return treatment.why;
+  return state.tx.status === 'aborting' && exemption !== 'own_pause' ? undefined : exemption;
+}

@@ -1,0 +1,222 @@
+/**
+ * Runs an operator action on a saga together with its descendants (docs/design.md#actions-on-families). Each saga gets an action and an
+ * audit row of its own. The order depends on the action:
+ *
+ * | actions | order | reason |
+ * |---|---|---|
+ * | pause, abort, change-policy | each parent before its children | Once a parent is changed, it starts no child that would be missed. |
+ * | retry, resume, wake | all are chosen first, and the named saga is last | What the sagas go on to do must not be retried or woken too. |
+ */
+import { childGidOf, type TransactionView, view } from '@assent/protocol';
+import { EngineError } from '../api.js';
+import type { DriverPorts } from '../driver/index.js';
+import { transactionOf } from '../rows.js';
+import { StoreUnavailableError, type TransactionStore } from '../transaction-store.js';
+import type { ActionEffect } from './action-effect.js';
+import { type CommandPorts, KeyedMutex } from './commands.js';
+import { exemptionBelow, isPassedOn, specForDescendants, treatmentOf, walkDescendants } from './descendants.js';
+import { type FamilyReader, familyChoicesOf, familyEffectOf, hasNothingToDo, withDescendants } from './family-previews.js';
+import { type ActionSpec, auditRowOf, type OperatorAction, readActionAudit } from './operator-action.js';
+import type { ActionResult, OperatorActions } from './operator-actions.js';
+import { type ActionPreview, type Choices, type CurrentState, previewOf } from './previews.js';
+import { uuidV7 } from './recorder.js';
+
+interface FamilyPorts extends Pick<CommandPorts, 'driver' | 'policies' | 'time' | 'random'>, Pick<DriverPorts, 'self'> {
+  readonly store: Pick<TransactionStore, 'readMany' | 'findAudit' | 'rowBytes'>;
+  readonly single: OperatorActions;
+}
+
+/** What has become of the actions that were passed on so far. */
+class Tally {
+  readonly changed = new Set<string>();
+  isRecorded = false;
+  readonly failures: string[] = [];
+}
+
+/** How many descendants are changed concurrently. */
+const AT_ONCE = 100;
+/** Errors after which a descendant may still need the action. Any other means that it has moved on, or is quarantined and sends no calls. */
+const UNREACHED: ReadonlySet<string> = new Set(['outcome_unknown', 'store_unavailable', 'overloaded', 'older_node_alive']);
+
+export class FamilyActions {
+  /** Keeps actions in their order of arrival, although only some of them first look for children. */
+  private readonly arrivals = new KeyedMutex();
+
+  constructor(private readonly ports: FamilyPorts) {}
+
+  async preview(gid: string, action: OperatorAction): Promise<ActionPreview> {
+    const state = await this.ports.single.currentState(gid);
+    const reader = this.reader();
+    return withDescendants(previewOf(state, action, reader.nowMs, this.ports.store), state, action.spec, reader);
+  }
+
+  async choices(gid: string): Promise<Choices> {
+    const state = await this.ports.single.currentState(gid);
+    return { view: state.storedView, choices: await familyChoicesOf(state, this.reader()) };
+  }
+
+  /** Like `OperatorActions.run`. Throws `outcome_unknown` if a descendant was not reached; repeating the action then completes it. */
+  async run(gid: string, action: OperatorAction): Promise<ActionResult> {
+    const { store, time } = this.ports;
+    const [state] = await this.arrivals.run(gid, () => this.read(isPassedOn(action.spec) ? [gid] : []));
+    if (!state?.storedView.branches.some(({ kind }) => kind === 'child')) return this.parentFirst(gid, action);
+    const own = previewOf(state, action, time.nowMs(), store);
+    const isIdle = own.refusal === null ? own.unchanged !== null : hasNothingToDo(own.refusal);
+    if (!isIdle && (own.refusal !== null || goesDownwards(action.spec))) return this.parentFirst(gid, action);
+    if ((await readActionAudit(store, [action.id])).size > 0) return this.parentFirst(gid, action);
+    const tally = await this.tallied(gid, (into) =>
+      goesDownwards(action.spec) ? this.passDown(state.storedView, action, into) : this.passToChosen(state, action, into),
+    );
+    if (tally.changed.size === 0) return this.parentFirst(gid, action);
+    return resultOf(await this.parentLast(own, action, isIdle ? [] : specsFor(action.spec, own.effect)), tally);
+  }
+
+  /** Passes on an action that has been applied to the saga itself, unless an operator has taken it back since. */
+  async complete(result: ActionResult, action: OperatorAction): Promise<ActionResult> {
+    if (result.kind === 'recorded' || !isPassedOn(action.spec) || !isInForce(action.spec, result.view)) return result;
+    return resultOf(result, await this.tallied(result.view.gid, (tally) => this.passDown(result.view, action, tally)));
+  }
+
+  private async parentFirst(gid: string, action: OperatorAction): Promise<ActionResult> {
+    return this.complete(await this.ports.single.run(gid, action), action);
+  }
+
+  /** The version was checked before the descendants were changed, and their progress may have changed it since. */
+  private async parentLast({ before }: ActionPreview, action: OperatorAction, specs: readonly ActionSpec[]): Promise<ActionResult> {
+    const { single, time } = this.ports;
+    const { gid, version } = before;
+    for (const [place, spec] of specs.entries()) {
+      const id = place === specs.length - 1 ? action.id : derivedId(action.id, gid, place);
+      try {
+        const result = await single.run(gid, { ...action, id, spec, ifVersion: null });
+        if (id === action.id && result.kind !== 'repeated') return result;
+      } catch (error) {
+        if (!(error instanceof EngineError && hasNothingToDo(error))) throw incomplete(gid, String(error));
+      }
+    }
+    await single.writeAudit(auditRowOf(gid, action, { outcome: 'done', version }, time.nowMs()));
+    return { kind: 'done', view: before };
+  }
+
+  private async passDown(from: TransactionView, action: OperatorAction, tally: Tally): Promise<void> {
+    const spec = specForDescendants(from.gid, action.spec)!;
+    await walkDescendants(from, spec, {
+      read: (gids) => this.read(gids),
+      visit: async (descendant) => {
+        // A change that is only in memory can still be lost, so it does not make the action unnecessary.
+        const state = { ...descendant.state, tx: descendant.state.stored };
+        const treatment = treatmentOf({ ...descendant, state }, spec, () => this.reader().look(state, spec));
+        if (treatment.kind !== 'changed') return { view: state.storedView, exemption: exemptionBelow(descendant, treatment) };
+        const after = await this.passOn(state.tx.gid, this.passed(from.gid, action, spec), tally);
+        const goesOn = spec.kind === 'abort' && after?.finishedAtMs === null && after.status !== 'aborting' && !after.code?.parent?.held;
+        return after === null || goesOn ? null : { view: after };
+      },
+    });
+  }
+
+  private async passToChosen(state: CurrentState, action: OperatorAction, tally: Tally): Promise<void> {
+    const from = state.tx.gid;
+    const { descendants } = await familyEffectOf(state, action.spec, this.reader());
+    const chosen = descendants.filter(({ treatment }) => treatment === 'changed').reverse();
+    while (chosen.length > 0) {
+      const passing = chosen.splice(0, AT_ONCE).map(async ({ gid, effect = null }) => {
+        for (const [place, spec] of specsFor(specForDescendants(from, action.spec)!, effect).entries()) {
+          const passed = this.passed(from, action, spec);
+          // A wake that is sent again after a crash must not end the next sleep of a saga that it has already reached.
+          await this.passOn(gid, spec.kind === 'wake' ? { ...passed, id: derivedId(action.id, gid, place) } : passed, tally);
+        }
+      });
+      await Promise.all(passing);
+    }
+  }
+
+  private passed(via: string, action: OperatorAction, spec: ActionSpec): OperatorAction {
+    const { time, random } = this.ports;
+    return { ...action, id: uuidV7(time.nowMs(), random), spec, ifVersion: null, metadata: { via, ...action.metadata } };
+  }
+
+  /** Returns the state of the descendant afterwards, or `null` if the action may still be applied to it later. */
+  private async passOn(gid: string, action: OperatorAction, tally: Tally): Promise<TransactionView | null> {
+    try {
+      const result = await this.ports.single.run(gid, action);
+      if (result.kind !== 'repeated') tally.changed.add(gid);
+      tally.isRecorded ||= result.kind === 'recorded';
+      return result.kind === 'recorded' ? null : result.view;
+    } catch (error) {
+      if (error instanceof EngineError && !UNREACHED.has(error.code)) return error.view ?? (await this.read([gid]))[0]?.storedView ?? null;
+      tally.failures.push(`${gid}: ${error instanceof EngineError ? error.code : 'store_unavailable'}`);
+      return null;
+    }
+  }
+
+  private async tallied(gid: string, work: (tally: Tally) => Promise<void>): Promise<Tally> {
+    const tally = new Tally();
+    await work(tally).catch((error: unknown) => {
+      if (!(error instanceof StoreUnavailableError)) throw error;
+      tally.failures.push('store_unavailable');
+    });
+    if (tally.failures.length > 0) throw incomplete(gid, tally.failures[0]!);
+    return tally;
+  }
+
+  private reader(): FamilyReader {
+    const nowMs = this.ports.time.nowMs();
+    const anonymous = { id: '', by: '', reason: '', ifVersion: null, metadata: {} };
+    return {
+      nowMs,
+      read: (gids) => this.read(gids),
+      look: (state, spec) => previewOf(state, { ...anonymous, spec }, nowMs, this.ports.store),
+    };
+  }
+
+  /** Reads sagas in the given order, from memory if this node drives them. Missing and unreadable ones, which send no calls, are left out. */
+  private async read(gids: readonly string[]): Promise<readonly CurrentState[]> {
+    const { driver, store, policies, self } = this.ports;
+    const states = new Map<string, CurrentState>();
+    for (const gid of gids) {
+      const active = driver.find(gid);
+      if (active?.owner === self && active.durable !== null)
+        states.set(gid, { tx: active.current, stored: active.durable, storedView: active.storedView });
+    }
+    const others = gids.filter((gid) => !states.has(gid));
+    for (const row of others.length === 0 ? [] : await store.readMany(others)) {
+      try {
+        const tx = await transactionOf(row, policies);
+        states.set(row.gid, { tx, stored: tx, storedView: view(tx, row.version, row.finishedAtMs) });
+      } catch (error) {
+        if (error instanceof StoreUnavailableError) throw error;
+      }
+    }
+    return gids.flatMap((gid) => states.get(gid) ?? []);
+  }
+}
+
+function goesDownwards({ kind }: ActionSpec): boolean {
+  return kind === 'pause' || kind === 'abort' || kind === 'change-policy';
+}
+
+function isInForce(spec: ActionSpec, { paused, policy }: TransactionView): boolean {
+  if (spec.kind === 'change-policy') return policy.name === spec.policy.name && policy.version === spec.policy.version;
+  return spec.kind === 'abort' || (spec.kind === 'pause' && paused);
+}
+
+/** Names the sleeps that a wake ends, because the saga may be in a later one when the action arrives. */
+function specsFor(spec: ActionSpec, effect: ActionEffect | null): readonly ActionSpec[] {
+  return spec.kind === 'wake' ? (effect?.code?.woken ?? []).map(({ id }) => ({ ...spec, sleep: id })) : [spec];
+}
+
+/** The action's UUID, with a hash in place of its last 60 random bits. */
+function derivedId(actionId: string, gid: string, place: number): string {
+  const hash = childGidOf(gid, `${actionId}.${place}`).slice(-15);
+  return `${actionId.slice(0, 20)}${hash.slice(0, 3)}-${hash.slice(3)}`;
+}
+
+function resultOf(own: ActionResult, { changed, isRecorded }: Tally): ActionResult {
+  if (changed.size === 0) return own;
+  return { kind: isRecorded || own.kind === 'recorded' ? 'recorded' : 'done', view: own.view, descendants: changed.size };
+}
+
+function incomplete(gid: string, cause: string): EngineError {
+  const detail = `The action may have reached only a part of ${gid} and its child sagas (${cause}). Repeat it to reach the rest.`;
+  return new EngineError('outcome_unknown', detail, { gid, retryAfterMs: 1_000 });
+}

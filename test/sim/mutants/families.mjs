@@ -1,0 +1,55 @@
+/** Mutants of operator actions on a saga with children. */
+const commands = 'libs/engine/src/commands';
+const actions = `${commands}/family-actions.spec.ts`;
+const previews = 'apps/coordinator/src/admin/actions/family-consequences.spec.ts';
+
+/** @type {readonly import('./registry.mjs').Mutant[]} */
+export const familyMutants = [
+  {
+    name: 'passes an action on to the children of a family, but not to its grandchildren',
+    file: `${commands}/descendants.ts`,
+    original: 'visited === null ? [] : linksOf(visited, path)',
+    mutated: '[]',
+  },
+  {
+    name: 'leaves the children of a family paused after a resume',
+    file: `${commands}/descendants.ts`,
+    original: "spec.kind === 'pause' || spec.kind === 'resume' ||",
+    mutated: "spec.kind === 'pause' ||",
+  },
+  {
+    name: 'starts a child that the pause of its family has missed',
+    file: 'libs/engine/src/driver/children.ts',
+    original: 'return current.paused !== null || ',
+    mutated: 'return ',
+    suite: actions,
+  },
+  {
+    name: 'reports an action as done although it has missed a part of the family',
+    file: `${commands}/family-actions.ts`,
+    original: 'tally.failures.length > 0',
+    mutated: 'false',
+    suite: actions,
+  },
+  {
+    name: 'does not pass on to its family a pause that was applied after a takeover',
+    file: `${commands}/executor.ts`,
+    original: '>= UNATTENDED_MS',
+    mutated: '>= MAX_LIFE_MS',
+    suite: actions,
+  },
+  {
+    name: 'resumes a part of a family that was paused separately',
+    file: `${commands}/descendants.ts`,
+    original: "return exemption === 'own_pause' || ",
+    mutated: 'return ',
+    suite: actions,
+  },
+  {
+    name: 'lets one operator abort a family by resolving a step as failed',
+    file: `${commands}/previews.ts`,
+    original: 'effect.code?.fails !== undefined',
+    mutated: 'false',
+    suite: previews,
+  },
+];
