@@ -27,6 +27,17 @@ export type ActionAnswer = {
   };
   /** Payload of the calls to each branch, masked except for an edited one. Only for a `dry_run`. */
   readonly payloads?: object;
+  /** Up to 200 unfinished child sagas that the action concerns, at any depth. Only for a `dry_run`. */
+  readonly children?: readonly ({
+    readonly gid: string;
+    /** Ids of the steps that lead to the child saga. */
+    readonly path: readonly string[];
+    readonly affected: boolean;
+    /** Why it is not affected. `not_included`: the request does not set `children`. */
+    readonly why: 'not_included' | 'own_pause' | 'cannot_abort' | 'policy_unfit';
+  })[];
+  /** Number of child sagas that this request has changed, if any. */
+  readonly changedChildren?: number;
   /** A second person must approve the action if you request it. Only for a `dry_run`. */
   readonly needsApproval?: boolean;
   /** Id of the approval request, if the action requires an approval. */
@@ -57,6 +68,8 @@ export type ActionChoice = {
     readonly branch: string;
     readonly op?: string;
   })[];
+  /** Set if the action is possible only with `children`: what it would then do. */
+  readonly withChildren?: string;
   readonly consequence: string;
   readonly undo: string;
   /** `final` actions cannot be undone. */

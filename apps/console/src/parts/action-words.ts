@@ -22,11 +22,11 @@ export const actionWords = (action: string) =>
 
 /** Describes the action of an approval request, such as "resolve charge as succeeded". */
 export function requestWords({ action, parameters }: Approval): string {
-  const { branch, outcome, name, role, action: ruleAction } = parameters as Readonly<Record<string, unknown>>;
+  const { branch, outcome, name, role, children, action: ruleAction } = parameters as Readonly<Record<string, unknown>>;
   if (action === 'resolve' && typeof branch === 'string') return `resolve ${branch} as ${String(outcome)}`;
   if (action === 'signal' && typeof name === 'string') return `send the signal ${name}`;
   if (action === 'remove-rule') return `remove the approval rule: ${actionWords(String(ruleAction))} by ${String(role)}`;
-  return actionWords(action);
+  return children === true ? `${actionWords(action)}, with all child sagas` : actionWords(action);
 }
 
 /** Returns the state of the affected branch before and after the requested action, or `null` if the request names no branch. */

@@ -40,6 +40,12 @@ function Preview({ id }: { readonly id: string }) {
           <div className="preview">
             {now.preview.consequence !== undefined && <p>{now.preview.consequence}</p>}
             <Effects effects={effectsOf(now.preview, branchEffect({ action, parameters }))} />
+            {'result' in parameters && (
+              <details open>
+                <summary>Result</summary>
+                <pre>{indentedJson(JSON.stringify(parameters.result))}</pre>
+              </details>
+            )}
             {now.preview.undo !== undefined && (
               <p>
                 <b>Undo</b> {now.preview.undo}

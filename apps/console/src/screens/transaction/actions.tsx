@@ -8,6 +8,7 @@ import { Icon } from '../../parts/icon.js';
 import { Panel } from '../../parts/panels.js';
 import { IsolatedText } from '../../parts/text.js';
 import { changeOf } from './change.js';
+import { offered } from './offered.js';
 
 interface ActionsProps {
   readonly tx: Transaction;
@@ -17,7 +18,7 @@ interface ActionsProps {
 }
 
 export function Actions({ tx, choices: listed, asOf = tx.createdAt }: ActionsProps) {
-  const choices = listed.map(withForceTargets);
+  const choices = listed.map((choice) => offered(choice, tx));
   return (
     <Panel title="Actions">
       <Alerts tx={tx} asOf={asOf} />
@@ -26,25 +27,6 @@ export function Actions({ tx, choices: listed, asOf = tx.createdAt }: ActionsPro
       <ActionList choices={choices} changeOf={(choice) => changeOf(tx, choice)} />
     </Panel>
   );
-}
-
-/** Adds the operations that can be resolved only by force, for example because their service is gone, to the action's targets. */
-function withForceTargets(choice: ActionChoice): ActionChoice {
-  const { legal, targets = [], forceTargets } = choice;
-  if (choice.name === 'abort') return choice.why?.code === 'force_required' ? forcedAbort(choice, choice.why.detail) : withoutForce(choice);
-  if (forceTargets === undefined) return choice;
-  const consequence = 'For an operation whose service is permanently gone: the transaction continues with the outcome that you set.';
-  return { ...choice, legal: true, targets: [...targets, ...forceTargets], ...(!legal && { title: 'Resolve by force', consequence }) };
-}
-
-/** Turns the abort action into "Abort by force", which is the only way to abort a child saga whose outcome its parent controls. */
-function forcedAbort(choice: ActionChoice, consequence: string): ActionChoice {
-  return { ...choice, legal: true, title: 'Abort by force', consequence };
-}
-
-function withoutForce(choice: ActionChoice): ActionChoice {
-  const { force: _force, ...properties } = (choice.parameters as { readonly properties: Readonly<Record<string, object>> }).properties;
-  return { ...choice, parameters: { ...choice.parameters, properties } };
 }
 
 /** The unresolved alerts about this transaction. Users can acknowledge them. */

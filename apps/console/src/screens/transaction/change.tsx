@@ -9,6 +9,7 @@ import { type Effect, pauseWords } from '../../parts/effects.js';
 import { fieldText } from '../../parts/field-text.js';
 import { currentCall, outcomeSigns } from '../../parts/tones.js';
 import { noteName, noteSign } from './code.js';
+import type { Offer } from './offered.js';
 import { ParameterFields, parametersOf } from './parameters.js';
 
 /** The maximum number of attempts to send an action after version conflicts that were caused only by calls and their retries. */
@@ -18,26 +19,36 @@ const MAX_VERSIONS = 20;
  * Builds the confirmation dialog for an action. `shown` is the transaction as the user sees it. The action fails if the transaction has
  * since changed in a way that could affect the user's decision (see `decisiveState`).
  */
-export function changeOf(shown: Transaction, choice: ActionChoice): Change {
+export function changeOf(shown: Transaction, choice: Offer): Change {
   const transactionPath = `v1/transactions/${encodeURIComponent(shown.gid)}`;
   const path = `${transactionPath}/actions/${choice.name}`;
-  const bodyOf = (values: FormData) => ({ ...parametersOf(choice, values), reason: fieldText(values, 'reason') });
-  const withApproval = (consequence: string) => (choice.approval ? `${consequence} A second person must approve it.` : consequence);
+  const bodyOf = (values: FormData) => ({ ...parametersOf(choice, values), ...choice.fixed, reason: fieldText(values, 'reason') });
+  const textsOf = ({ consequence, approval }: Pick<Offer, 'consequence' | 'approval'>) =>
+    approval
+      ? { consequence: `${consequence} A second person must approve it.`, verb: 'Request approval' }
+      : { consequence, verb: verbOf(choice) };
+  // A saga with children changes whenever one of them makes progress, which must not keep an operator from stopping it.
+  const isForAnyVersion = ['pause', 'retry', 'abort'].includes(choice.name) && shown.branches.some(({ kind }) => kind === 'child');
   // Reloaded after a version conflict, so that the user can confirm the action for the new version.
   let tx = shown;
   return {
     title: choice.title,
-    consequence: withApproval(choice.consequence),
+    ...textsOf(choice),
     undo: choice.undo,
-    verb: choice.approval ? 'Request approval' : verbOf(choice),
     safety: choice.safety,
     fields: <ParameterFields choice={choice} waits={shown.waitsFor} />,
     preview: async (values) => {
-      const body = { ...parametersOf(choice, values), reason: 'preview', dryRun: true };
-      const { transaction, consequence, undo, safety } = { ...choice, ...(await request<ActionAnswer>(path, { body })) };
+      const body = { ...bodyOf(values), reason: 'preview', dryRun: true };
+      const {
+        transaction,
+        consequence,
+        undo,
+        safety,
+        needsApproval = false,
+      } = { ...choice, ...(await request<ActionAnswer>(path, { body })) };
       return {
         effects: transaction === undefined ? [] : effectsOf(tx, transaction),
-        names: { consequence: withApproval(consequence), undo, safety },
+        names: { ...textsOf({ consequence, approval: needsApproval }), undo, safety },
       };
     },
     curl: (values) => curlOf(path, bodyOf(values), tx.version),
@@ -45,7 +56,11 @@ export function changeOf(shown: Transaction, choice: ActionChoice): Change {
       const before = tx;
       for (let attempt = 1; ; attempt += 1) {
         try {
-          const options = { body: bodyOf(values), version: tx.version, idempotencyKey: `${idempotencyKey}-${attempt}` };
+          const options = {
+            body: bodyOf(values),
+            ...(!isForAnyVersion && { version: tx.version }),
+            idempotencyKey: `${idempotencyKey}-${attempt}`,
+          };
           return noteOf(await request<ActionAnswer>(path, options));
         } catch (error) {
           if (!(error instanceof ServerProblem) || error.status !== 412) throw error;

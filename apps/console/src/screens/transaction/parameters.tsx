@@ -59,11 +59,11 @@ function Field({ name, schema, isRequired, targets = [], waits }: FieldProps) {
         <input type="checkbox" name={name} /> {description ?? title}
       </label>
     );
-  if (type === 'object')
+  if (type === 'object' || name === 'result')
     return (
       <label className="field">
         {title}
-        <textarea name={name} rows={5} required={isRequired} spellCheck={false} placeholder="{ }" />
+        <textarea name={name} rows={name === 'result' ? 2 : 5} required={isRequired} spellCheck={false} placeholder="{ }" />
         <small>{description}</small>
       </label>
     );
@@ -159,7 +159,7 @@ export function parametersOf(choice: ActionChoice, values: FormData): object {
     if (name === 'branch') return targetOf(text, 'op' in properties && choice.targets !== undefined);
     if (name === 'policy') return [[name, policyOf(text)]];
     if (type === 'boolean') return [[name, true]];
-    return [[name, type === 'object' ? parsed(text) : text]];
+    return [[name, type === 'object' || name === 'result' ? parsed(text) : text]];
   });
   return Object.fromEntries(given);
 }

@@ -126,7 +126,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       outcome: { type: 'string', enum: ['succeeded', 'failed'], description: 'Outcome of the operation.' },
       result: {
         description:
-          'The result of a step that has succeeded, as any JSON value. The saga function and the `undo` of an inline step receive it.',
+          'The result of a step that has succeeded, as any JSON value. The saga function and the undo callback of an inline step receive it.',
       },
       force: {
         type: 'boolean',

@@ -141,7 +141,8 @@ async function tryFamily(seed: number, seen: Set<string>): Promise<void> {
   const pick: Pick = (items) => items[Math.floor(random.fraction() * items.length)]!;
   const family = await Family.settled(planOf(pick, 0, false));
   const engines = [family.engine, (await family.world.start('b')).engine];
-  if (seed % 3 === 0) await family.act({ kind: 'pause' }, pick(family.membersOf('g')).gid);
+  const running = family.membersOf('g').filter(({ status }) => !isFinal(status));
+  if (seed % 3 === 0 && running.length > 0) await family.act({ kind: 'pause' }, pick(running).gid);
   const story: string[] = [];
   try {
     for (let turn = 0; turn < ACTIONS_PER_FAMILY; turn += 1) {

@@ -107,6 +107,7 @@ interface Actions {
     readonly legal: boolean;
     readonly why?: { readonly detail: string };
     readonly consequence: string;
+    readonly withChildren?: string;
     /** The schema of its parameters. */
     readonly parameters: { readonly required: readonly string[] };
   }[];
@@ -183,14 +184,14 @@ function printTimeline(terminal: Terminal, entries: Timeline['entries'], created
 }
 
 function printActions(terminal: Terminal, gid: string, { actions }: Actions): void {
-  const legal = actions.filter((action) => action.legal);
-  const rows = legal.map(({ name, parameters, consequence }) => {
+  const legal = actions.filter((action) => action.legal || action.withChildren !== undefined);
+  const rows = legal.map(({ name, parameters, consequence, withChildren }) => {
     const options = [...parameters.required, 'reason'].map((field) => (field === 'name' ? ' <name>' : ` --${field} ...`));
-    return [`assent ${name} ${gid}${options.join('')}`, consequence];
+    return [`assent ${name} ${gid}${withChildren === undefined ? '' : ' --children'}${options.join('')}`, withChildren ?? consequence];
   });
   terminal.print('');
   printTable(terminal, ['POSSIBLE NOW', 'EFFECT'], rows, 'No action is possible now.');
-  const others = actions.filter((action) => !action.legal).map(({ name, why }) => [name, why?.detail ?? '']);
+  const others = actions.filter((action) => !legal.includes(action)).map(({ name, why }) => [name, why?.detail ?? '']);
   if (others.length === 0) return;
   terminal.print('');
   printTable(terminal, ['NOT POSSIBLE', 'BECAUSE'], others, '');
@@ -203,6 +204,9 @@ export interface ActOptions extends RestOptions {
   readonly ifVersion?: string;
   /** The payload as JSON. */
   readonly payload?: string;
+  /** The result of a resolved step as JSON. */
+  readonly result?: string;
+  readonly children?: true;
 }
 
 /** The other fields depend on `outcome`. */
@@ -210,12 +214,18 @@ type Result = ResponseOf<typeof actionResponse>;
 
 /** Runs an operator action. Options that `ActOptions` does not declare become its parameters. Throws if the coordinator rejects it. */
 export async function act(terminal: Terminal, action: string, gid: string, options: ActOptions): Promise<void> {
-  const { url: _url, json, ifVersion, payload, ...others } = options;
+  const { url: _url, json, ifVersion, payload, result, ...others } = options;
   const api = await CoordinatorApi.of(terminal, options);
-  // The coordinator refuses the action if the transaction changes between these requests. A signal is valid in any version.
-  const presentEtag = async () => (action === 'signal' ? null : (await api.get(`${pathOf(gid)}/actions`)).etag);
+  // The coordinator refuses the action if the transaction changes between these requests. A signal is valid in any version, and
+  // the actions that stop or continue a busy saga must not fail because it makes progress.
+  const isForAnyVersion = ['signal', 'pause', 'resume', 'retry'].includes(action) || (action === 'abort' && options.children);
+  const presentEtag = async () => (isForAnyVersion ? null : (await api.get(`${pathOf(gid)}/actions`)).etag);
   const etag = ifVersion === undefined ? await presentEtag() : `"${ifVersion}"`;
-  const body = payload === undefined ? others : { ...others, payload: parseJson(payload) };
+  const body = {
+    ...others,
+    ...(payload !== undefined && { payload: parseJson(payload) }),
+    ...(result !== undefined && { result: parseJson(result) }),
+  };
   const answer = await api.postOnce(`${pathOf(gid)}/actions/${action}`, body, etag === null ? {} : { 'if-match': etag });
   if (json) return terminal.print(answer.json);
   terminal.print(resultInWords(action, gid, options.reason, answer.body as Result));
@@ -240,13 +250,14 @@ export function parseJson(text: string): unknown {
 }
 
 function resultInWords(action: string, gid: string, reason: string, result: Result): string {
-  const { outcome, transaction, consequence = '', undo, before, approval, expiresAt } = result;
+  const { outcome, transaction, consequence = '', undo, before, approval, expiresAt, changedChildren = 0 } = result;
+  const children = changedChildren === 0 ? '' : ` and ${changedChildren} child saga${changedChildren === 1 ? '' : 's'}`;
   const state = transaction === undefined ? '' : ` It is ${transaction.status}, version ${transaction.version}.`;
   switch (outcome) {
     case 'done':
       if (action === 'abort' && transaction?.status === 'active')
         return `Transaction ${gid} is not aborted yet: its sender is asked, and the message is delivered if the sender has committed.${state}`;
-      return `Done: ${action} of transaction ${gid}.${state}`;
+      return `Done: ${action} of transaction ${gid}${children}.${state}`;
     case 'repeated':
       if (action === 'signal')
         return `Nothing to change: transaction ${gid} has this signal. To send it again, give it another --id.${state}`;
@@ -262,6 +273,7 @@ function resultInWords(action: string, gid: string, reason: string, result: Resu
         consequence,
         `Status: ${statusChange(before?.status, transaction?.status)}`,
         `Undo: ${undo}`,
+        ...(result.needsApproval ? ['A second person must approve it.'] : []),
       ].join('\n');
     case 'approval_requested':
       return forSecondPerson(`${action} of transaction ${gid}`, reason, approval, expiresAt);

@@ -1,0 +1,70 @@
+/** Adapts an action to one transaction: offers what is possible only with `force` or `children`, and hides parameters that do not apply. */
+import type { ActionChoice, Transaction } from '../../data/types.js';
+
+export interface Offer extends ActionChoice {
+  /** Parameters that are always sent, and have no field. */
+  readonly fixed?: object;
+}
+
+const FOR_CHILDREN: Readonly<Record<string, string>> = {
+  abort: 'Abort the child sagas',
+  wake: 'Wake the child sagas',
+  'change-policy': 'Change the policy of the child sagas',
+};
+
+export function offered(choice: ActionChoice, tx: Transaction): Offer {
+  const { name, title, why, withChildren } = choice;
+  if (withChildren !== undefined) {
+    const texts = { title: FOR_CHILDREN[name] ?? title, consequence: withChildren };
+    return { ...without(choice, 'children', 'force'), ...texts, legal: true, fixed: { children: true } };
+  }
+  if (name === 'resolve') return withForceTargets(tx.code === undefined ? without(choice, 'result') : choice, tx);
+  const fitted = tx.branches.some(({ kind }) => kind === 'child') ? choice : without(choice, 'children');
+  // Force is the only way to abort a child saga whose outcome its parent controls.
+  if (name === 'abort' && why?.code === 'force_required')
+    return { ...fitted, legal: true, title: 'Abort by force', consequence: why.detail };
+  return without(fitted, 'force');
+}
+
+/** Adds the operations that can be resolved only by force to the action's targets, those that are parked first. */
+function withForceTargets(choice: ActionChoice, { branches }: Transaction): Offer {
+  const { legal, targets = [], forceTargets } = choice;
+  if (forceTargets === undefined) return choice;
+  const stepOf = (target: { readonly branch: string } | undefined) => branches.find(({ id }) => id === target?.branch);
+  const forced = forceTargets.toSorted((a, b) => Number(stepOf(b)?.attention === 'parked') - Number(stepOf(a)?.attention === 'parked'));
+  const all = { ...choice, legal: true, targets: [...targets, ...forced] };
+  if (legal) return all;
+  const kind = stepOf(forced[0])?.kind ?? 'other';
+  if (kind !== 'inline') return { ...all, ...FORCED[kind] };
+  const description = 'I have checked what the step has done. A call that is still in flight cannot be blocked.';
+  const properties = { ...propertiesOf(choice), force: { type: 'boolean', description } };
+  return { ...all, ...FORCED.inline, parameters: { ...choice.parameters, properties } };
+}
+
+const UNSEALED = 'Not possible: the saga continues with this outcome.';
+
+const FORCED = {
+  inline: {
+    title: 'Resolve an inline step',
+    consequence: 'Check what the step has done, or do it by hand. The saga then continues with the outcome and the result that you set.',
+    undo: UNSEALED,
+  },
+  child: {
+    title: 'Resolve by force',
+    consequence: 'For a child saga that cannot be repaired: this saga continues with the outcome that you set, without waiting for it.',
+    undo: UNSEALED,
+  },
+  other: {
+    title: 'Resolve by force',
+    consequence: 'For an operation whose service is permanently gone: the transaction continues with the outcome that you set.',
+  },
+} as const;
+
+function propertiesOf({ parameters }: ActionChoice): Readonly<Record<string, object>> {
+  return (parameters as { readonly properties?: Readonly<Record<string, object>> }).properties ?? {};
+}
+
+function without(choice: ActionChoice, ...names: readonly string[]): ActionChoice {
+  const properties = Object.fromEntries(Object.entries(propertiesOf(choice)).filter(([name]) => !names.includes(name)));
+  return { ...choice, parameters: { ...choice.parameters, properties } };
+}
