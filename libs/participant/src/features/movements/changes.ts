@@ -71,7 +71,7 @@ function undeclared({ entity, table }: Countable): string {
 /** Returns the column of a balance, or throws if it is not numeric. This catches columns that the service first uses after startup. */
 export function columnOf({ places, of }: Table, name: string): PlaceColumn {
   const column = places.get(name);
-  if (column === undefined) throw new Error(`placesOf(${of.entity.name}): ${name} is not a whole number or DECIMAL`);
+  if (column === undefined) throw new Error(`placesOf(${of.entity.name}): ${name} is not a whole number or DECIMAL, or cannot be updated`);
   return column;
 }
 

@@ -8,7 +8,8 @@ export type Key = readonly string[];
 type Properties = Record<string, unknown>;
 
 const WHOLE = /^-?[0-9]{1,20}$/;
-const DATE = /^[0-9]{4}-[0-9]{2}-[0-9]{2}$/;
+/** PostgreSQL has no year 0. */
+const DATE = /^(?!0000)[0-9]{4}-[0-9]{2}-[0-9]{2}$/;
 /** Matches the UUID forms that the databases accept: with or without hyphens, and on PostgreSQL also in braces. */
 const UUID = /^\{?([0-9a-f]{8})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{12})\}?$/;
 /** PostgreSQL cannot store NUL, and a lone surrogate would be stored as a different character. */
@@ -53,7 +54,7 @@ function storedPart(column: KeyColumn, value: unknown): string | null {
   }
 }
 
-function textOfPart({ kind, isUnsigned }: KeyColumn, value: unknown): string | null {
+function textOfPart({ kind, isUnsigned, isPadded }: KeyColumn, value: unknown): string | null {
   if (kind === 'whole number') {
     const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value);
     if (!isExact || !WHOLE.test(String(value))) return null;
@@ -63,7 +64,9 @@ function textOfPart({ kind, isUnsigned }: KeyColumn, value: unknown): string | n
   if (typeof value !== 'string') return null;
   switch (kind) {
     case 'text':
-      return NOT_STORABLE.test(value) ? null : value;
+      if (NOT_STORABLE.test(value)) return null;
+      // The lookbehind keeps the search linear in a long run of spaces.
+      return isPadded ? value.replace(/(?<! ) +$/, '') : value;
     case 'uuid':
       return UUID.exec(value.toLowerCase())?.slice(1).join('-') ?? null;
     case 'date':

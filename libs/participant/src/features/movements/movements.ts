@@ -10,9 +10,9 @@ import { propertiesOf } from './keys.js';
 import { LockedRows } from './locked-rows.js';
 import type { Countable, Move, Shortage } from './places.js';
 import type { DeclaredRecorder, Movement } from './recorders.js';
-import { type Refusal, refusalAfter, refusalIn, takeFrom } from './refusals.js';
+import { type Refusal, refusalAfter, refusalIn, refuseOversized, takeFrom } from './refusals.js';
 import type { Contents } from './statements.js';
-import { readTable, shareRows, type Table, type TableModel } from './table.js';
+import { readTable, requireUpdatePrivilege, shareRows, type Table, type TableModel } from './table.js';
 import { TableStatements } from './table-statements.js';
 
 /**
@@ -103,6 +103,11 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
   async makeOrFail(cause: Cause & { readonly tx: Tx }, moves: Move | readonly Move[]): Promise<void> {
     await this.open();
     await this.apply(cause.tx, this.callOf(cause, moves));
+  }
+
+  /** @internal Throws a `BusinessRejection` if the columns cannot store these transfers, whatever the rows hold. */
+  requireStorable(moves: Move | readonly Move[]): void {
+    refuseOversized(changesOf(this.tables, [moves].flat()));
   }
 
   /** @internal Undoes the statements of `work` if it throws. */
@@ -219,6 +224,7 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
       const other = tables.find((one) => shareRows(one, table))?.of.entity.name;
       if (other === name) throw new Error(`placesOf(${name}) is called twice. Export its places from one file.`);
       if (other !== undefined) throw new Error(`placesOf(${other}) and placesOf(${name}) declare the same rows. Keep one of them.`);
+      await requireUpdatePrivilege(dialect, table);
       if (table.hidesRows) this.declared.warn(hiddenRowsWarning(table));
       tables.push(table);
     }

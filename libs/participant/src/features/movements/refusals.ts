@@ -2,7 +2,7 @@
 import { BusinessRejection } from '../../core/barrier/index.js';
 import { driverErrorOf } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
-import { type ChangingCall, columnOf, type RowChange, textOfUnits } from './changes.js';
+import { type Changes, type ChangingCall, columnOf, type RowChange, textOfUnits } from './changes.js';
 import type { Shortage } from './places.js';
 import type { Content, Contents } from './statements.js';
 import type { Table } from './table.js';
@@ -59,6 +59,20 @@ export function refusalIn<Own extends Error = never>(
     if (range !== null && (after < range.least || after > range.most)) return outOfRange(row, [place], 'exceed the range of the column');
   }
   return null;
+}
+
+/** Throws a `BusinessRejection` if a column could not take its change, whatever it holds. */
+export function refuseOversized(changes: Changes): void {
+  for (const [table, rows] of changes) {
+    for (const change of rows.values()) {
+      for (const [place, difference] of change.by) {
+        const { range } = columnOf(table, place);
+        const room = range === null ? null : range.most - (table.of.mayBeNegative.has(place) ? range.least : 0n);
+        if (room !== null && (difference > room || -difference > room))
+          throw outOfRange({ table, change, isForward: true }, [place], 'exceed the range of the column');
+      }
+    }
+  }
 }
 
 /** Converts a range or CHECK violation from an UPDATE into the call's error. Returns `null` for other errors. */

@@ -26,6 +26,9 @@ interface Column {
   readonly values: readonly string[];
 }
 
+/** A longer key, which MySQL indexes by a prefix, could exceed the size of a row of `m`. */
+const MAX_VARCHAR = 3_073;
+
 export class TableStatements extends RowStatements {
   /** MariaDB uses the same statements as MySQL, except that it has no `FOR UPDATE OF`. */
   constructor(private readonly server: RowStatements['database'] | 'mariadb') {
@@ -66,7 +69,7 @@ export class TableStatements extends RowStatements {
     const columns = ['m.i', deletedColumn(table), ...places.map((place, index) => `${this.text(place)} AS v${index}`)];
     const { source, parameters } = this.rowsOf(table, totals, []);
     const joined =
-      this.database === 'mysql' ? `${source} STRAIGHT_JOIN ${table.name} AS t FORCE INDEX (PRIMARY)` : `${source} JOIN ${table.name} AS t`;
+      this.database === 'mysql' ? `${source} STRAIGHT_JOIN ${table.name} AS t${table.indexHint}` : `${source} JOIN ${table.name} AS t`;
     const lock = `ORDER BY m.i${this.lockOf(locks, this.server === 'mariadb' ? '' : ' OF t')}`;
     const on = [sameKey(table), ...entityConditions(table, parameters)].join(' AND ');
     const rows = await statements.query<ContentRow[]>(`SELECT ${columns.join(', ')} FROM ${joined} ON ${on} ${lock}`, parameters);
@@ -93,12 +96,13 @@ export class TableStatements extends RowStatements {
     const conditions = [
       ...(table.deletedAt === null ? [] : [`(m.alive = 0 OR ${table.deletedAt} IS NULL)`]),
       ...places.map(({ content }, index) => `(m.n${index} = 0 OR ${content} >= m.n${index})`),
+      ...places.flatMap((place, index) => withinRange(place, `m.d${index}`)),
       ...places.flatMap(({ whereFinite }) => whereFinite ?? []),
       ...entityConditions(table, parameters),
     ].join(' AND ');
     const sql =
       this.database === 'mysql'
-        ? `UPDATE ${source} STRAIGHT_JOIN ${table.name} AS t FORCE INDEX (PRIMARY) ON ${sameKey(table)} SET ${sets} WHERE ${conditions}`
+        ? `UPDATE ${source} STRAIGHT_JOIN ${table.name} AS t${table.indexHint} ON ${sameKey(table)} SET ${sets} WHERE ${conditions}`
         : `UPDATE ${table.name} AS t SET ${sets} FROM ${source} WHERE ${sameKey(table)} AND ${conditions}`;
     return { sql, parameters };
   }
@@ -106,7 +110,8 @@ export class TableStatements extends RowStatements {
   /** Builds the derived table `m`. Its column `i` is the row number, starting at 1. */
   private rowsOf(table: Table, totals: readonly RowTotal[], further: readonly Column[]): { source: string; parameters: unknown[] } {
     const keys = table.keys.map(({ maxLength }, index): Column => {
-      const type = this.database === 'mysql' ? `VARCHAR(${maxLength}) CHARACTER SET utf8mb4` : 'text';
+      const ofMysql = maxLength > MAX_VARCHAR ? 'LONGTEXT' : `VARCHAR(${maxLength})`;
+      const type = this.database === 'mysql' ? `${ofMysql} CHARACTER SET utf8mb4` : 'text';
       return { name: `k${index}`, type, values: totals.map(({ key }) => key[index] as string) };
     });
     const columns = [...keys, ...further];
@@ -119,6 +124,14 @@ export class TableStatements extends RowStatements {
     const paths = columns.map(({ name, type }, index) => `${name} ${type} PATH '$[${index}]'`).join(', ');
     return { source: `JSON_TABLE(?, '$[*]' COLUMNS (i FOR ORDINALITY, ${paths})) AS m`, parameters: [JSON.stringify(rows)] };
   }
+}
+
+/** Without a strict SQL mode, MySQL would store the nearest value that fits, and report success. */
+function withinRange(place: NamedColumn, difference: string): string[] {
+  const { content, range } = place;
+  return range === null
+    ? []
+    : [`${content} + ${difference} BETWEEN ${textOfUnits(range.least, place)} AND ${textOfUnits(range.most, place)}`];
 }
 
 function sameKey({ keys }: Table): string {

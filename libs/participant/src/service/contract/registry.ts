@@ -178,20 +178,26 @@ function contractOf(declaration: DeclaredBranch, movements: Mover | undefined): 
   }
   // The database itself commits and rolls back what `prepare` has written.
   if (declaration.pattern === 'xa') for (const op of ['commit', 'rollback'] as const) handlers.set(op, () => undefined);
+  const { forward, commit } = declaration.moves ?? {};
+  if (forward !== undefined && commit !== undefined) {
+    // A confirm must not be rejected, so its try checks its keys and amounts. A try that fails in a group is repeated by its handler, which
+    // reports a shortage first.
+    const reserve = bind('try');
+    moves?.set('try', (given) => {
+      movements?.requireStorable(commit(given));
+      return forward(given);
+    });
+    handlers.set('try', async (given, branch) => {
+      await reserve(given, branch);
+      movements?.requireStorable(commit(given));
+    });
+  }
   const { contract: name, pattern, payload } = declaration;
   return { name, pattern, payload, handlers, isPivot: declaration.undo === 'impossible', ...(moves !== undefined && { moves }) };
 }
 
 /** Returns the declared movements by op, where a rollback reverses the forward op. Returns `undefined` if the contract uses handlers. */
-function declaredMoves({
-  by,
-  contract,
-  pattern,
-  undo,
-  moves,
-  handlers,
-  nameOf,
-}: DeclaredBranch): ReadonlyMap<string, PlannedMoves> | undefined {
+function declaredMoves({ by, contract, pattern, undo, moves, handlers, nameOf }: DeclaredBranch): Map<string, PlannedMoves> | undefined {
   if (moves === undefined) return undefined;
   const role = permittedRoles[pattern].find((one) => handlers[one] !== undefined);
   if (role !== undefined) throw new Error(`${by} declares what "${contract}" moves, and has a ${nameOf(role)}. Remove one of the two.`);
