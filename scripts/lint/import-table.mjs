@@ -38,7 +38,7 @@ export const modules = {
   'libs/embedded': { libraries: ['protocol', 'context'] },
   'libs/observability': { libraries: ['protocol', 'engine', 'runtime/tasks'] },
   'libs/participant': {
-    libraries: ['protocol', 'database/mysql', 'nats', 'runtime/tasks', 'context', 'saga', 'embedded', 'runtime/shutdown'],
+    libraries: ['protocol', 'database/mysql', 'nats', 'runtime/tasks', 'context', 'saga', 'embedded', 'client', 'runtime/shutdown'],
   },
   'libs/client': { libraries: ['protocol', 'context', 'saga', 'embedded'] },
   'libs/testing': {

@@ -1,5 +1,6 @@
 import { serve } from '@hono/node-server';
 import { AssentClient } from 'assent/client';
+import { drizzle } from 'drizzle-orm/node-postgres';
 import { migrate } from 'drizzle-orm/node-postgres/migrator';
 import { Hono } from 'hono';
 import { accounts, stock } from './schema.js';
@@ -19,7 +20,10 @@ app.post('/orders', async (c) => {
 
 app.get('/stock', async (c) => c.json(await db.select().from(stock)));
 
-await migrate(db, { migrationsFolder: 'drizzle' });
+// Migrations get a pool of their own, because the guarded pool has a statement timeout.
+const migrator = drizzle(process.env.DATABASE_URL ?? '');
+await migrate(migrator, { migrationsFolder: 'drizzle' });
+await migrator.$client.end();
 await db.insert(stock).values({ sku: 'tea', available: 100 }).onConflictDoNothing();
 await db
   .insert(accounts)

@@ -1,7 +1,6 @@
 import { Body, Controller, Get, Module, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { AssentClient } from 'assent/client';
-import { AssentModule } from 'assent/client/nest';
 import { ParticipantModule, prismaDatabase } from 'assent/participant/nest';
 import { ChargeAccount, Checkout, type Order, TakeStock } from './checkout.js';
 import { migrateEmptyDatabase, PrismaModule, PrismaService, pool } from './prisma.service.js';
@@ -31,9 +30,13 @@ class ShopController {
     ParticipantModule.forRootAsync({
       imports: [PrismaModule],
       inject: [PrismaService],
-      useFactory: (prisma: PrismaService) => ({ name: 'shop', keys: process.env.SHOP_KEY ?? '', database: prismaDatabase(prisma, pool) }),
+      useFactory: (prisma: PrismaService) => ({
+        name: 'shop',
+        keys: process.env.SHOP_KEY ?? '',
+        database: prismaDatabase(prisma, pool),
+        coordinator: { urls: [process.env.ASSENT_URL ?? 'http://localhost:4100'] },
+      }),
     }),
-    AssentModule.forRoot({ baseUrl: process.env.ASSENT_URL ?? 'http://localhost:4100' }),
   ],
   controllers: [ShopController],
   providers: [TakeStock, ChargeAccount, Checkout],

@@ -32,6 +32,13 @@ export interface Log {
 
 export type LogMessage = string | (CallFields & { readonly message: string });
 
+/** Appends the fields of a call as `name=value`, so that the lines of one transaction can be found by gid or trace. */
+export function lineOf(entry: LogMessage): string {
+  if (typeof entry === 'string') return entry;
+  const { message, ...fields } = entry;
+  return [message, ...Object.entries(fields).map(([name, value]) => `${name}=${value}`)].join(' ');
+}
+
 /** The transports over which branch calls arrive. */
 export interface Transports {
   /** Makes the application's HTTP server pass calls to the endpoint. */

@@ -1,10 +1,12 @@
 /** The Nest modules for a service that uses Prisma, Drizzle, Kysely, a plain driver, or no database at all. */
 
+import { AssentClient } from '@assent/client';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { Mover as MovementRunner } from '../../features/movements/index.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
 import type { OutboxOptions } from '../../service/outbox-service.js';
+import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, outboxModule } from '../nest/outbox-module.js';
 import { OutcomesLifecycle, outcomesModule } from '../nest/outcomes-module.js';
 import {
@@ -50,8 +52,9 @@ export class ParticipantModule extends ParticipantLifecycle {
         { provide: Transactions, inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts): Transactions => storage.transactions },
         { provide: Mover, inject: [CLIENT_PARTS], useFactory: ({ movements }: ClientParts): Mover => movements },
         ...participantProviders,
+        ...clientProviders,
       ],
-      exports: [...participantExports, Transactions, Mover],
+      exports: [...participantExports, AssentClient, Transactions, Mover],
     };
   }
 }

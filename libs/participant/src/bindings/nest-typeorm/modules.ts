@@ -1,5 +1,6 @@
 /** The Nest modules for a service that uses TypeORM. */
 
+import { AssentClient } from '@assent/client';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { getDataSourceToken } from '@nestjs/typeorm';
@@ -13,6 +14,7 @@ import { XaBranches } from '../../databases/typeorm/xa/xa-branches.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
 import { checkParticipantOptions, type ParticipantOptions, type ParticipantSetup } from '../../service/options.js';
 import type { OutboxOptions } from '../../service/outbox-service.js';
+import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, outboxModule } from '../nest/outbox-module.js';
 import { OutcomesLifecycle, outcomesModule } from '../nest/outcomes-module.js';
 import {
@@ -76,8 +78,9 @@ export class ParticipantModule extends ParticipantLifecycle {
         },
         { provide: CLIENT_PARTS, inject: [token, Movements, XaMetrics, LocalTransactions], useFactory: clientParts },
         ...participantProviders,
+        ...clientProviders,
       ],
-      exports: [...participantExports, LocalTransactions, Movements, XaMetrics],
+      exports: [...participantExports, AssentClient, LocalTransactions, Movements, XaMetrics],
     };
   }
 }

@@ -42,10 +42,11 @@ import { permittedRoles } from '../../service/contract/registry.js';
 
 /**
  * Handles one operation of a branch. Its result must be JSON. A `try` or `action` can reject the branch by throwing a `BusinessRejection`.
+ * To give `forwardResult` a type, declare the second parameter of a later handler as `Branch<Tx, Result>`.
  */
-export type BranchHandler<Schema extends StandardSchemaV1, Tx> = (
+export type BranchHandler<Schema extends StandardSchemaV1, Tx, Result = unknown> = (
   payload: StandardSchemaV1.InferOutput<Schema>,
-  branch: Branch<Tx>,
+  branch: Branch<Tx, Result>,
 ) => unknown;
 
 type Without<Name extends string> = { readonly [Absent in Name]?: never };
@@ -54,9 +55,10 @@ type Without<Name extends string> = { readonly [Absent in Name]?: never };
  * Defines a TCC branch. Provide either the handlers `try`, `confirm` and `cancel`, or `moves`, which declares transfers between balances
  * such as stock or money (see `move`). The library applies these transfers, and reverses those of `try` on `cancel`.
  */
-export type TccDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
+export type TccDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown> = BranchOptions<Schema> &
   (
-    | (Readonly<Record<'try' | 'confirm' | 'cancel', BranchHandler<Schema, Tx>>> & Without<'moves'>)
+    | ({ readonly try: BranchHandler<Schema, Tx> } & Readonly<Record<'confirm' | 'cancel', BranchHandler<Schema, Tx, Result>>> &
+        Without<'moves'>)
     | ({ readonly moves: { readonly try: Moves<Schema>; readonly confirm?: Moves<Schema> } } & Without<'try' | 'confirm' | 'cancel'>)
   );
 
@@ -66,9 +68,11 @@ export type TccDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<S
  * - An `action` handler and `pivot: true`, if the step cannot be compensated.
  * - `moves`, which declares transfers between balances such as stock or money (see `move`). Compensation reverses them.
  */
-export type StepDefinition<Schema extends StandardSchemaV1, Tx> = BranchOptions<Schema> &
+export type StepDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown> = BranchOptions<Schema> &
   (
-    | ({ readonly action: BranchHandler<Schema, Tx>; readonly compensate: BranchHandler<Schema, Tx> | 'none' } & Without<'pivot' | 'moves'>)
+    | ({ readonly action: BranchHandler<Schema, Tx>; readonly compensate: BranchHandler<Schema, Tx, Result> | 'none' } & Without<
+        'pivot' | 'moves'
+      >)
     | ({ readonly action: BranchHandler<Schema, Tx>; readonly pivot: true } & Without<'compensate' | 'moves'>)
     | ({ readonly moves: { readonly action: Moves<Schema> }; readonly compensate?: 'none'; readonly pivot?: true } & Without<'action'>)
   );
@@ -102,7 +106,7 @@ export class Definitions<Tx> {
    * });
    * ```
    */
-  tcc<Schema extends StandardSchemaV1>(name: string, definition: TccDefinition<Schema, Tx>): void {
+  tcc<Schema extends StandardSchemaV1, Result = unknown>(name: string, definition: TccDefinition<Schema, Tx, Result>): void {
     const { moves } = definition;
     this.addBranch('tcc', name, definition, { pattern: 'tcc', undo: 'handler', ...plannedMoves(moves?.try, moves?.confirm) });
   }
@@ -124,7 +128,7 @@ export class Definitions<Tx> {
    * });
    * ```
    */
-  step<Schema extends StandardSchemaV1>(name: string, definition: StepDefinition<Schema, Tx>): void {
+  step<Schema extends StandardSchemaV1, Result = unknown>(name: string, definition: StepDefinition<Schema, Tx, Result>): void {
     this.addBranch('step', name, definition, {
       pattern: 'saga',
       undo: undoIn(definition),

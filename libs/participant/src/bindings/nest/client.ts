@@ -1,0 +1,52 @@
+/** Lets `ParticipantModule` provide an `AssentClient` for its own coordinator, so that an application needs only one module. */
+import { AssentClient } from '@assent/client';
+import { COORDINATOR, isLocalCoordinator } from '@assent/embedded';
+import { OptionError } from '@assent/protocol';
+import { Inject, type OnApplicationShutdown, type Provider } from '@nestjs/common';
+import { DiscoveryService } from '@nestjs/core';
+import type { OwnCoordinator } from '../../service/own-coordinator.js';
+
+class ClientSource implements OnApplicationShutdown {
+  private own: AssentClient | undefined;
+
+  constructor(
+    @Inject(COORDINATOR) private readonly coordinator: OwnCoordinator,
+    @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
+  ) {}
+
+  /**
+   * If `AssentModule` or the application provides a client, this returns that one. Otherwise the order of the imports would decide which of
+   * two clients Nest injects.
+   */
+  async open(): Promise<unknown> {
+    const other = this.discovery.getProviders().find(({ token, host }) => token === AssentClient && !host?.hasProvider(ClientSource));
+    if (other !== undefined) {
+      await other.settlementSignal?.asPromise();
+      return other.instance as unknown;
+    }
+    const { coordinator } = this;
+    if (coordinator === null) return withoutCoordinator();
+    this.own = new AssentClient(
+      isLocalCoordinator(coordinator) ? { coordinator } : { baseUrl: coordinator.urls[0] ?? '', key: coordinator.key },
+    );
+    return this.own;
+  }
+
+  async onApplicationShutdown(): Promise<void> {
+    await this.own?.close();
+  }
+}
+
+/** Nest creates the client even if nothing injects it, so a missing option can be reported only when the client is used. */
+function withoutCoordinator(): object {
+  const refuse = () => {
+    throw new OptionError('AssentClient needs the option coordinator of ParticipantModule, or AssentModule with a baseUrl.');
+  };
+  const methods = Object.getOwnPropertyNames(AssentClient.prototype).filter((name) => name !== 'constructor');
+  return Object.fromEntries(methods.map((name) => [name, refuse]));
+}
+
+export const clientProviders: readonly Provider[] = [
+  ClientSource,
+  { provide: AssentClient, inject: [ClientSource], useFactory: (source: ClientSource) => source.open() },
+];
