@@ -1,13 +1,16 @@
 /** Installs the packages in test/clients, which only the system tests and the fault campaign need, and generates their Prisma clients. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { provideNode } from './commands/test-node.mjs';
 import { root } from './root.mjs';
 import { giveUp, say } from './say.mjs';
 
 const folder = join(root, 'test/clients');
 const SCHEMAS = ['prisma/postgresql.prisma', 'prisma/mysql.prisma'];
+/** The clients in `latest` do not run on the oldest Node that Assent supports, so their suite starts this one. */
+const LATEST_NODE = '24.11.0';
 /** npm deletes it with the folder. */
 const stamp = join(folder, 'node_modules/.assent-installed');
 
@@ -22,7 +25,9 @@ export function databaseClientsAreInstalled() {
 export function provideDatabaseClients(name) {
   if (databaseClientsAreInstalled()) return;
   say(name, 'installing Prisma, Drizzle and other database clients in test/clients (first start only)');
-  run(name, 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
+  for (const prefix of ['.', 'latest']) run(name, 'npm', ['ci', '--prefix', prefix, '--no-audit', '--no-fund', '--loglevel=error']);
+  const latest = join(folder, 'latest/node_modules');
+  symlinkSync(provideNode(LATEST_NODE, join(latest, '.node')), join(latest, '.bin/node'));
   for (const schema of SCHEMAS) run(name, process.execPath, ['node_modules/prisma/build/index.js', 'generate', '--schema', schema]);
   writeFileSync(stamp, stampWanted());
 }
@@ -34,7 +39,7 @@ function run(name, program, args) {
 }
 
 function stampWanted() {
-  const hash = createHash('sha256');
-  for (const file of ['package-lock.json', ...SCHEMAS]) hash.update(readFileSync(join(folder, file)));
+  const hash = createHash('sha256').update(LATEST_NODE);
+  for (const file of ['package-lock.json', 'latest/package-lock.json', ...SCHEMAS]) hash.update(readFileSync(join(folder, file)));
   return hash.digest('hex');
 }

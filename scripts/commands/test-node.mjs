@@ -39,7 +39,7 @@ function newest(asked) {
 }
 
 /** The path of that Node's program, from the npm package that holds it for this machine. */
-function provideNode(version, folder) {
+export function provideNode(version, folder) {
   const program = join(folder, 'node_modules', packageName(), 'bin', process.platform === 'win32' ? 'node.exe' : 'node');
   if (existsSync(program)) return realpathSync(program);
   say('test', `downloading Node ${version}`);
