@@ -1,6 +1,6 @@
 /**
- * Lets code inspect its async context: whether an enclosing function is still running (`Scope`), and whether the code may be retried
- * (`runRepeatable`).
+ * Lets code inspect its async context: whether an enclosing function is still running (`Scope`), which run of a handler has started
+ * the code (`Attempt`), and whether the code may be retried (`runRepeatable`).
  *
  * `shared` lets all copies of this library in a process use the same objects. There can be several, because `assent/client` and
  * `assent/participant` each contain one, and an application can load a package both as an ES module and as CommonJS.
@@ -34,10 +34,11 @@ interface Run {
   isOpen: boolean;
   /** The enclosing run, which may belong to a different `Scope`. */
   readonly outer: Run | undefined;
+  readonly attempt: Attempt | undefined;
 }
 
 /** All scopes share one `AsyncLocalStorage`, because up to Node 22 each additional one slows down every promise in the process. */
-const runs = shared('scope-runs.v1', () => new AsyncLocalStorage<Run>());
+const runs = shared('scope-runs.v1', () => new AsyncLocalStorage<Run | undefined>());
 
 /** Tracks whether code is inside a call of `run`. The scope closes when that call ends, even for code that it started without awaiting. */
 export class Scope<Value = undefined> {
@@ -53,7 +54,7 @@ export class Scope<Value = undefined> {
   }
 
   run<T>(work: () => Promise<T>, value?: Value): Promise<T> {
-    const run: Run = { scope: this, value, isOpen: true, outer: openRun() };
+    const run: Run = { scope: this, value, isOpen: true, outer: openRun(), attempt: currentAttempt() };
     return runs.run(run, work).finally(() => {
       run.isOpen = false;
     });
@@ -74,6 +75,94 @@ function openRun(): Run | undefined {
   const present = runs.getStore();
   for (let run = present; run !== undefined; run = run.outer) if (run.isOpen) return present;
   return undefined;
+}
+
+/**
+ * One run of a handler, including all code that it starts and does not await (docs/design.md#no-write-after-a-rollback).
+ *
+ * | state | when | a write that bypasses the transaction |
+ * |---|---|---|
+ * | `running` | the handler is running | is refused, and the transaction cannot commit |
+ * | `returned` | the handler has finished, but its transaction has not | waits for one of the next two states |
+ * | `undone` | the transaction was rolled back, or its outcome is unknown | is refused |
+ * | `released` | the transaction has committed | is allowed |
+ */
+export class Attempt {
+  state: 'running' | 'returned' | 'undone' | 'released' = 'running';
+  /** The first error with which the library has blocked an action of the handler. */
+  refusal: Error | undefined;
+  /** The first failure of the infrastructure outside the transaction's own connection. It overrides the handler's result. */
+  failure: Error | undefined;
+  /** True if the handler expects a rollback, and has started work that is meant to continue after it. */
+  outlivesRollback = false;
+  private waiting: (() => void)[] | undefined;
+
+  /** `database` identifies the database of the handler's transaction. */
+  constructor(readonly database: object) {}
+
+  run<T>(handler: () => T): T {
+    return runs.run({ scope: this, value: undefined, isOpen: false, outer: openRun(), attempt: this }, handler);
+  }
+
+  markReturned(): void {
+    if (this.state === 'running') this.state = 'returned';
+  }
+
+  /** Only the first call has an effect. */
+  end(state: 'undone' | 'released'): void {
+    if (this.state === 'undone' || this.state === 'released') return;
+    this.state = state;
+    for (const wake of this.waiting?.splice(0) ?? []) wake();
+  }
+
+  /** Resolves when the state is no longer `returned`, which the time limits of the transaction guarantee. */
+  async settled(): Promise<void> {
+    if (this.state !== 'returned') return;
+    this.waiting ??= [];
+    await new Promise<void>((wake) => this.waiting?.push(wake));
+  }
+}
+
+/** Returns the attempt that has started the calling code, unless it has been released. */
+export function currentAttempt(): Attempt | undefined {
+  const attempt = runs.getStore()?.attempt;
+  return attempt?.state === 'released' ? undefined : attempt;
+}
+
+/** Records that the library blocks an action with `error`, so that catching the error cannot lead to a success. Returns `error`. */
+export function noteRefusal(error: Error, attempt = currentAttempt()): Error {
+  if (attempt !== undefined) attempt.refusal ??= error;
+  return error;
+}
+
+/** Records a failure of the infrastructure that a running handler has met, so that the handler cannot turn it into a rejection. */
+export function noteFailure(error: unknown, attempt = currentAttempt()): void {
+  if (attempt?.state === 'running') attempt.failure ??= errorOf(error);
+}
+
+/**
+ * Runs `work` as if no handler had started it, so that it may write through the global database client. Use it for the tasks of a queue or
+ * timer that handlers share with other code. Such writes are not rolled back with a handler, and are repeated if the handler runs again.
+ *
+ * @example
+ * ```ts
+ * setInterval(() => void outsideHandler(() => pool.query('DELETE FROM cart')), 60_000);
+ * ```
+ */
+export function outsideHandler<T>(work: () => PromiseLike<T>): Promise<T> {
+  // Prisma and Drizzle send a query only when it is awaited, which must therefore happen inside.
+  return withoutScopes(async () => work());
+}
+
+/** Runs `work` outside of all scopes and attempts. */
+export function withoutScopes<T>(work: () => T): T {
+  return runs.run(undefined, work);
+}
+
+/** Returns a function that runs its argument in the caller's scopes and attempt. */
+export function captureScopes(): <T>(work: () => T) => T {
+  const run = runs.getStore();
+  return (work) => runs.run(run, work);
 }
 
 /** Marks code in a local transaction, which is retried after a deadlock. External side effects would be repeated and not rolled back. */
@@ -112,5 +201,5 @@ export function isRepeatable(): boolean {
 
 /** Throws `RepeatableWorkError` inside `runRepeatable`. Call it before a side effect on another service that is unsafe to repeat. */
 export function refuseInRepeatableWork(effect: string, remedy?: string): void {
-  if (repeatable.isOpen) throw new RepeatableWorkError(effect, remedy);
+  if (repeatable.isOpen || currentAttempt()?.state === 'undone') throw noteRefusal(new RepeatableWorkError(effect, remedy));
 }

@@ -12,6 +12,7 @@ import { AddOutboxUsedIds1767000000300, CreateOutbox1767000000000 } from './data
 import { resumable } from './databases/typeorm/migrations.js';
 import { Outbox as AnyOutbox } from './features/outbox/index.js';
 
+export { outsideHandler } from '@assent/context';
 export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
 export {
   type CodeStepOptions,

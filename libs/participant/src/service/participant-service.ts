@@ -13,6 +13,7 @@ import { Groups, MovementMetrics, type Mover } from '../features/movements/index
 import { type DeclaredCheck, DeclaredReads, Reconciliation } from '../features/reconciliation/index.js';
 import type { DeclaredContract } from './contract/declarations.js';
 import { ContractRegistry } from './contract/registry.js';
+import { Admission } from './endpoint/admission.js';
 import { BranchEndpoint, type OnUnexpected } from './endpoint/branch-endpoint.js';
 import { localResponderOf } from './endpoint/responses.js';
 import { SignatureVerifier } from './endpoint/signature.js';
@@ -49,6 +50,7 @@ export interface Declarations {
 export class ParticipantService<Tx = unknown> {
   readonly barrier: Barrier<Tx>;
   readonly movementMetrics: MovementMetrics;
+  readonly admission: Admission;
   private readonly logger: Log;
   private readonly purging = new PeriodicTask({
     round: () => this.purge(),
@@ -73,6 +75,8 @@ export class ParticipantService<Tx = unknown> {
     private readonly parts: ParticipantParts<Tx>,
   ) {
     this.logger = parts.logger;
+    const isDatabaseClosed = () => parts.storage.database === 'present' && !parts.storage.isOpen();
+    this.admission = new Admission(options.maxConcurrentCalls ?? DEFAULT_MAX_CONCURRENT_CALLS, isDatabaseClosed);
     this.barrier = new Barrier(new SqlBarrierStore(parts.storage.transactions), barrierOptions(options));
     this.movementMetrics = new MovementMetrics(options.name, () => parts.movements.locked.size);
     this.keys = keysOf(options);
@@ -151,6 +155,13 @@ export class ParticipantService<Tx = unknown> {
     await this.xa?.close();
   }
 
+  /** Ends all use of the database, for an application that closes it before its HTTP server. Waits `limitMs` for the running calls. */
+  async leaveDatabase(limitMs: number): Promise<void> {
+    this.admission.close();
+    await this.admission.idle(limitMs);
+    await Promise.allSettled(this.beforeClose.map((stop) => stop()));
+  }
+
   /** Starts an in-process coordinator. Its recovery may call branches at once, so calls wait until it has supplied the endpoint's key. */
   private async serveLocally(coordinator: LocalCoordinator, registry: ContractRegistry, declared: DeclaredReads): Promise<void> {
     const { name, formerly = [] } = this.options;
@@ -215,7 +226,7 @@ export class ParticipantService<Tx = unknown> {
       transactions,
       dryRuns: new Barrier(rollingBack(new SqlBarrierStore(transactions)), { retentionMs, now }),
       errorDetails: this.options.errorDetails,
-      maxConcurrentCalls: this.options.maxConcurrentCalls ?? DEFAULT_MAX_CONCURRENT_CALLS,
+      admission: this.admission,
       maxBodyBytes: this.maxBodyBytes,
       warn: (message, fields) => this.logger.warn({ message, ...fields }),
       monotonicMs: () => performance.now(),

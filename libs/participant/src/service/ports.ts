@@ -15,6 +15,8 @@ export interface Storage<Tx = unknown> {
   readonly transactions: Transactions<Tx>;
   /** False after the application has closed its database client. */
   isOpen(): boolean;
+  /** Makes the application's call that closes the database wait for `stop`. */
+  beforeClose?(stop: () => Promise<void>): void;
   /** Throws if the tables are missing, with a message that says how to create them. */
   requireTables(group: TableGroup): Promise<void>;
   /** Returns a one-sentence warning for each database setting that could cause branches to be lost. */

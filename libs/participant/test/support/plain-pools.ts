@@ -20,6 +20,7 @@ export interface PlainPool {
   query<Row = Record<string, unknown>>(sql: string): Promise<Row[]>;
   /** The ops of a transaction that are in the table `effect`. */
   effects(gid: string): Promise<string[]>;
+  endPool(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -30,14 +31,17 @@ export async function openPlainPool(server: TestServer, statements: readonly str
   const observer = await new DataSource({ type: server.type, url, migrations: all, migrationsRun: true }).initialize();
   for (const statement of statements) await observer.query(statement);
   const pool = server.type === 'postgres' ? guardPool(new Pool({ connectionString: url })) : guardPool(createPool(url));
+  let ending: Promise<void> | undefined;
+  const endPool = () => (ending ??= pool.end());
   return {
     pool,
+    endPool,
     database: poolDatabase<Sql>(pool),
     query: (sql) => observer.query(sql),
     effects: async (gid) =>
       (await observer.query<{ op: string }[]>(`SELECT op FROM effect WHERE gid = '${gid}' ORDER BY op`)).map(({ op }) => op),
     async close() {
-      await pool.end();
+      await endPool();
       await observer.destroy();
       await created.drop();
     },

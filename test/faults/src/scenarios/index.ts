@@ -24,6 +24,7 @@ import { participantKilled, participantPaused } from './participant-hurt.js';
 import { databasePartition, participantPartition } from './partitions.js';
 import { previousBuild } from './previous-build.js';
 import { primaryKilled } from './primary-killed.js';
+import { prismaRestarts } from './prisma-restarts.js';
 import { restoredDatabases } from './restored-databases.js';
 import { rollingRestart } from './rolling-restart.js';
 import { rushScenarios } from './rush.js';
@@ -43,6 +44,7 @@ export const scenarios: readonly Scenario[] = [
   ...orderLifeScenarios,
   threeDatabases,
   threeClients,
+  prismaRestarts,
   ...embeddedScenarios,
   ...travelScenarios,
   databaseCluster,

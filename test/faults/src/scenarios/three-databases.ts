@@ -16,12 +16,12 @@ const plenty = 1_000_000;
 const few = 30;
 const skus = ['tea', 'coffee', 'cocoa', 'milk', 'sugar', 'honey', 'salt', ...warehouseNames.map((name) => `scarce-${name}`)];
 
-interface Order {
+export interface Order {
   readonly gid: string;
   readonly branches: readonly { readonly id: WarehouseName; readonly payload: { readonly sku: string; readonly quantity: number } }[];
 }
 
-function stockOf(name: WarehouseName): Units {
+export function stockOf(name: WarehouseName): Units {
   return Object.fromEntries(skus.map((sku) => [sku, sku === `scarce-${name}` ? few : plenty]));
 }
 
@@ -60,7 +60,7 @@ async function place(client: RepeatingClient, { coordinator }: Warehouses, order
 }
 
 /** What differs between the stock of a service and the committed orders. */
-async function wrongStock(warehouses: Warehouses, name: WarehouseName, committed: readonly Order[]): Promise<readonly string[]> {
+export async function wrongStock(warehouses: Warehouses, name: WarehouseName, committed: readonly Order[]): Promise<readonly string[]> {
   const sold: Record<string, number> = {};
   for (const { payload } of committed.flatMap(({ branches }) => branches.filter(({ id }) => id === name)))
     sold[payload.sku] = (sold[payload.sku] ?? 0) + payload.quantity;

@@ -23,8 +23,14 @@ export interface Article {
 /** Units of each article. */
 export type Units = Readonly<Record<string, number>>;
 
-/** `typeorm`: all services use TypeORM. `mixed`: Prisma on PostgreSQL, Drizzle on MariaDB, and TypeORM on SQLite. */
-type Clients = 'typeorm' | 'mixed';
+/** The services that do not use TypeORM. `mixed`: Prisma on PostgreSQL and Drizzle on MariaDB. `nest`: Nest with Prisma on PostgreSQL. */
+const ENTRIES: Readonly<Record<Clients, Partial<Record<WarehouseName, string>>>> = {
+  typeorm: {},
+  mixed: { postgres: '../test/clients/warehouse.mjs', mariadb: '../test/clients/warehouse.mjs' },
+  nest: { postgres: '../test/clients/nest-warehouse.mjs' },
+};
+
+type Clients = 'typeorm' | 'mixed' | 'nest';
 
 const key = `whsec_${Buffer.alloc(32, 7).toString('base64')}`;
 
@@ -61,7 +67,7 @@ export class Warehouses {
         WAREHOUSE_KEY: key,
         WAREHOUSE_STOCK: JSON.stringify(stockOf(name)),
       };
-      const entry = clients === 'mixed' && name !== 'sqlite' ? '../test/clients/warehouse.mjs' : 'test/faults/src/warehouse/main.js';
+      const entry = ENTRIES[clients][name] ?? 'test/faults/src/warehouse/main.js';
       return new ServiceProcess({ app: name, label: name, home, env, entry, baseUrl: `http://127.0.0.1:${port}`, readyPath: '/stock' });
     };
     const services = { postgres: await service('postgres'), mariadb: await service('mariadb'), sqlite: await service('sqlite') };

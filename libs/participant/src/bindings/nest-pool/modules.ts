@@ -19,6 +19,7 @@ import {
   participantProviders,
 } from '../nest/participant-module.js';
 import { checkedOptions, type FactoryOptions } from '../nest/providers.js';
+import { ShutdownOrderModule } from '../nest/shutdown-order.js';
 import { type ClientOptions, checkClientOptions, storageFor, tablesIn } from '../shared/client-options.js';
 import { Mover, Transactions } from './providers.js';
 
@@ -45,7 +46,7 @@ export class ParticipantModule extends ParticipantLifecycle {
     return {
       module: ParticipantModule,
       global: true,
-      imports: [DiscoveryModule, ...(options.imports ?? [])],
+      imports: [DiscoveryModule, ShutdownOrderModule, ...(options.imports ?? [])],
       providers: [
         checkedOptions(PARTICIPANT_OPTIONS, options, (given) => checkClientOptions(given, 'ParticipantModule')),
         { provide: CLIENT_PARTS, inject: [PARTICIPANT_OPTIONS, DiscoveryService], useFactory: clientParts },

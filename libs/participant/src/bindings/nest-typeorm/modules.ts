@@ -26,6 +26,7 @@ import {
   participantProviders,
 } from '../nest/participant-module.js';
 import { type AsyncOptions, checkedOptions, type ModuleDataSource } from '../nest/providers.js';
+import { ShutdownOrderModule } from '../nest/shutdown-order.js';
 import { Movements } from './movements.js';
 
 /** Selects the TypeORM data source that contains the deduplication table. */
@@ -62,7 +63,7 @@ export class ParticipantModule extends ParticipantLifecycle {
     return {
       module: ParticipantModule,
       global: true,
-      imports: [DiscoveryModule, ...(options.imports ?? [])],
+      imports: [DiscoveryModule, ShutdownOrderModule, ...(options.imports ?? [])],
       providers: [
         checkedOptions<ParticipantSetup>(PARTICIPANT_OPTIONS, options, checkParticipantOptions),
         { provide: LocalTransactions, inject: [token, PARTICIPANT_OPTIONS], useFactory: openTransactions },

@@ -25,6 +25,7 @@ import type { Storage } from '../../service/ports.js';
 import { findConsumers } from './on-event.js';
 import { controllerOf, guardProviders } from './operators.js';
 import { type AsyncOptions, checkedOptions } from './providers.js';
+import { ShutdownOrder, ShutdownOrderModule } from './shutdown-order.js';
 
 /** The injection token of the checked options. */
 const OUTCOMES_OPTIONS = Symbol('OutcomesOptions');
@@ -41,7 +42,7 @@ export function outcomesModule(
   return {
     module,
     global: true,
-    imports: [DiscoveryModule, ...(options.imports ?? [])],
+    imports: [DiscoveryModule, ShutdownOrderModule, ...(options.imports ?? [])],
     controllers: [DeadLetterController, ConsumersController],
     providers: [
       checkedOptions(OUTCOMES_OPTIONS, options, checkOutcomesOptions),
@@ -62,10 +63,15 @@ function openService(options: OutcomesOptions, storage: Storage): OutcomesServic
 }
 
 export class OutcomesLifecycle implements OnApplicationBootstrap, OnModuleDestroy {
+  private stopping: Promise<void> | null = null;
+
   constructor(
     @Inject(OutcomesService) private readonly service: OutcomesService,
     @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
-  ) {}
+    @Inject(ShutdownOrder) order: ShutdownOrder,
+  ) {
+    order.beforeDestroyHooks.push(() => this.onModuleDestroy());
+  }
 
   /** Runs after every module has been initialized, because event handlers may depend on any part of the application. */
   async onApplicationBootstrap(): Promise<void> {
@@ -73,6 +79,7 @@ export class OutcomesLifecycle implements OnApplicationBootstrap, OnModuleDestro
   }
 
   onModuleDestroy(): Promise<void> {
-    return this.service.stop();
+    this.stopping ??= this.service.stop();
+    return this.stopping;
   }
 }

@@ -5,6 +5,7 @@
 
 import { COORDINATOR } from '@assent/embedded';
 import { OptionError } from '@assent/protocol';
+import { GracefulShutdown } from '@assent/runtime/shutdown';
 import {
   Inject,
   type InjectionToken,
@@ -18,6 +19,7 @@ import {
 import { DiscoveryService, HttpAdapterHost } from '@nestjs/core';
 import { Barrier } from '../../core/barrier/index.js';
 import { CoordinatorLink } from '../../core/coordinator/link.js';
+import { defaultLimits } from '../../core/local/index.js';
 import { withPromClient } from '../../core/metrics.js';
 import { type MovementDeclarations, MovementMetrics } from '../../features/movements/index.js';
 import type { ParticipantSetup } from '../../service/options.js';
@@ -31,6 +33,7 @@ import { serveOn } from './http-server.js';
 import { findChecks } from './invariants.js';
 import { findRecorders } from './on-movement.js';
 import { withoutStack } from './providers.js';
+import { ShutdownOrder } from './shutdown-order.js';
 
 /** The injection token of the checked options. */
 export const PARTICIPANT_OPTIONS = Symbol('ParticipantOptions');
@@ -96,12 +99,24 @@ export function movementDeclarations(discovery: DiscoveryService, tables: Moveme
   return { tables, recorders: () => findRecorders(discovery), warn: (message) => new Logger('Participant').warn(message) };
 }
 
+/** How long calls wait for the application's `onModuleDestroy` hooks, in milliseconds. A hook may itself be waiting for a saga. */
+const HOLD_MS = 1_000;
+
 export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
+  private stopping: Promise<void> | null = null;
+  private closing: Promise<void> | null = null;
+  private holdTimer: NodeJS.Timeout | undefined;
+
   constructor(
     @Inject(ParticipantService) private readonly service: ParticipantService,
     @Inject(PARTICIPANT_OPTIONS) private readonly options: ParticipantSetup,
     @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
-  ) {}
+    @Inject(CLIENT_PARTS) private readonly parts: ClientParts,
+    @Inject(ShutdownOrder) order: ShutdownOrder,
+  ) {
+    order.beforeDestroyHooks.push(() => this.finishHandlers());
+    order.afterDestroyHooks.push(() => this.resume());
+  }
 
   async onModuleInit(): Promise<void> {
     await this.service.start({
@@ -116,10 +131,31 @@ export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstra
   }
 
   onModuleDestroy(): Promise<void> {
-    return this.service.stop();
+    this.stopping ??= this.service.stop();
+    return this.stopping;
   }
 
   onApplicationShutdown(): Promise<void> {
-    return this.service.close();
+    this.closing ??= this.service.close();
+    return this.closing;
+  }
+
+  /** New calls are held instead of rejected, because a service whose database stays open keeps serving until its HTTP server closes. */
+  private async finishHandlers(): Promise<void> {
+    const { service } = this;
+    const limitMs = this.options.workMs ?? defaultLimits.workMs;
+    for (const { instance } of this.discovery.getProviders()) if (instance instanceof GracefulShutdown) void instance.begin(0);
+    this.parts.storage.beforeClose?.(async () => {
+      await Promise.all([service.leaveDatabase(limitMs), this.onModuleDestroy()]);
+      await this.onApplicationShutdown();
+    });
+    service.admission.hold();
+    await service.admission.idle(limitMs);
+    this.holdTimer = setTimeout(() => this.resume(), HOLD_MS);
+  }
+
+  private resume(): void {
+    clearTimeout(this.holdTimer);
+    this.service.admission.resume();
   }
 }

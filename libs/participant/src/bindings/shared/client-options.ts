@@ -3,7 +3,7 @@
 import { checkOptions, OptionError, optionGroup, withDefaults } from '@assent/protocol';
 import { defaultLimits, Transactions } from '../../core/local/index.js';
 import { findDatabaseRisks } from '../../core/sql/index.js';
-import { type Database, openPool } from '../../databases/pool/index.js';
+import { bindPrismaBatches, type Database, guardOf, openPool } from '../../databases/pool/index.js';
 import { modelOfPlaces, type TableModel } from '../../features/movements/index.js';
 import { LentCommits } from '../../features/outbox/index.js';
 import { noStorage } from '../../service/no-database.js';
@@ -44,15 +44,17 @@ export function storageFor<Tx>({ database, lockWaitMs, workMs }: ClientOptions<T
   const limits = withDefaults(defaultLimits, { lockWaitMs, workMs });
   const dialect = openPool(database, limits);
   const transactions = new Transactions(dialect, limits);
+  const { driver, beforeEnd } = guardOf(database.pool);
   return {
     database: 'present',
     transactions,
-    isOpen: () => true,
+    isOpen: () => !driver.isClosed(),
+    beforeClose: (stop) => void beforeEnd.push(stop),
     async requireTables(group) {
       await dialect.locateTables();
       await checkTables(transactions, group);
       // Run an empty transaction to detect a client that uses a different pool, before any handler's writes can bypass the barrier.
-      if (group === 'barrier') await transactions.run(() => Promise.resolve());
+      if (group === 'barrier') await transactions.run(async (tx) => bindPrismaBatches(tx));
     },
     findRisks: () => findDatabaseRisks(dialect),
     watchCommits: (committed) => new LentCommits(committed),

@@ -1,5 +1,6 @@
 /** The exports that `assent/participant/standalone` and `assent/participant/nest` have in common. */
 
+export { outsideHandler } from '@assent/context';
 export type { Status, TransactionEvent } from '@assent/protocol';
 export {
   type CodeStepOptions,
@@ -14,6 +15,7 @@ export type { AnnounceOptions } from '../../core/coordinator/announcer.js';
 export type { CoordinatorOptions } from '../../core/coordinator/link.js';
 export {
   CommitFailedError,
+  type HandledCall,
   LockWaitError,
   NoLocalTransactionError,
   OutsideTransactionError,

@@ -19,7 +19,8 @@ const INSERT_LEASE = { sql: "INSERT INTO outbox_relay (name, holder, held_until)
 export async function checkTables(transactions: Transactions, group: TableGroup): Promise<void> {
   const { dialect } = transactions;
   const command = `"npx assent schema ${dialect.name}"`;
-  await probeTables(dialect, group, `Add the output of ${command} to the migrations of your service.`);
+  const elsewhere = dialect.name === 'postgres' && group === 'barrier' ? await adviceOnSchemas(dialect.outside) : '';
+  await probeTables(dialect, group, `Add the output of ${command} to the migrations of your service.${elsewhere}`);
   const { late, missing } = tableProbes[group];
   const cause = late === null ? null : await findMissing(dialect.outside, late);
   if (cause !== null) throw new Error(`${missing} or outdated. Compare them with the output of ${command}.`, { cause });
@@ -27,6 +28,16 @@ export async function checkTables(transactions: Transactions, group: TableGroup)
   if (dialect.name === 'mysql') await requireCaseSensitiveIds(dialect.outside, ID_COLUMNS[group], command);
   if (group === 'outbox' && (await queryOwn<unknown[]>(dialect.outside, "SELECT 1 FROM outbox_relay WHERE name = 'events'")).length === 0)
     await transactions.execute((statements) => isInserted(statements, dialect, INSERT_LEASE, []));
+}
+
+const OTHER_SCHEMAS = `SELECT nspname AS name FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relname = 'branch_barrier' AND to_regclass(?) IS NULL ORDER BY nspname LIMIT 5`;
+
+/** Names the schemas that have the table if the pool does not find it, as with Prisma's `?schema=`, which the driver ignores. */
+async function adviceOnSchemas(statements: Statements): Promise<string> {
+  const found = await statements.query<{ name: string }[]>(OTHER_SCHEMAS, [statements.tables.qualify('branch_barrier')]).catch(() => []);
+  const calls = found.map(({ name }) => `guardPool(pool, { schema: '${name}' })`).join(' or ');
+  return calls === '' ? '' : ` If you have done so, the table is in another schema: use ${calls}.`;
 }
 
 async function requireCaseSensitiveIds(statements: Statements, columns: readonly string[], command: string): Promise<void> {

@@ -1,5 +1,5 @@
 /** Ends and inspects forward operations whose handler has responded with the outcome `pending`, on behalf of `Barrier`. */
-import { isErrorOf } from '@assent/context';
+import { currentAttempt, isErrorOf, withoutScopes } from '@assent/context';
 import type { BranchKey, HeldRow } from './model.js';
 import { isRollback } from './ops.js';
 import { BarrierBusy, type BarrierRows, type BarrierStore } from './port.js';
@@ -49,7 +49,8 @@ export class PendingOps<Tx> {
       // Work that a handler has started may finish before the handler, whose row is visible only after its COMMIT.
       await this.untilAnswered(key);
       try {
-        return await work();
+        // Work from a run that was rolled back may end the operation that a later run has left pending. The row allows that only once.
+        return await (currentAttempt()?.state === 'undone' ? withoutScopes(work) : work());
       } catch (error) {
         if (!isErrorOf(BarrierBusy, error) || error instanceof BranchUnknownError || waited === MAX_LOCK_WAITS) throw error;
       }

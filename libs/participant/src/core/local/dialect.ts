@@ -3,6 +3,7 @@
  * also defines the timeouts, and the helpers that inspect driver errors.
  */
 
+import { type Attempt } from '@assent/context';
 import { MAX_TIMER_MS, wholeNumberFrom } from '@assent/protocol';
 import type { HandleName } from './errors.js';
 import type { Savepoints } from './savepoints.js';
@@ -37,7 +38,7 @@ export type Gate = (sql: string, parameters: unknown, send: () => Promise<unknow
  */
 export interface Session<Tx> extends Pick<Statements, 'query' | 'changedRows'> {
   /** Calls `work` with a handle whose statements pass through the gate. It is called at most once, and only if user code has to run. */
-  lend<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
+  lend<T>(work: (tx: Tx) => Promise<T>, attempt: Attempt): Promise<T>;
   commit(): Promise<void>;
   rollBack(): Promise<void>;
   /** Cancels the running statement, if the transaction has a `TransactionBoundary`. */
@@ -81,8 +82,10 @@ export interface Dialect<Tx = unknown, Connection = unknown> {
   guard<T>(work: () => Promise<T>): Promise<T>;
   /** Runs `work` without a transaction. It may read through the global client, but not write. */
   readOnly<T>(work: () => Promise<T>): Promise<T>;
-  /** Inside `guard` or `readOnly`, returns the error that blocked the work's last statement, if any. For clients that wrap errors. */
-  lastRefusal?(): Error | undefined;
+  /** True if the client may wrap the library's errors in its own. */
+  readonly wrapsErrors?: boolean;
+  /** The application's hook that runs in the transaction of each branch handler and event handler, before the handler. */
+  beforeHandler?(tx: Tx, call: HandledCall): PromiseLike<unknown> | undefined;
   /** Returns a boundary that gives a transaction a shorter time limit, and does not retry it after a lock wait timeout. */
   limited(workMs: number): TransactionBoundary<Connection>;
   /** Returns a boundary that makes a transaction read from a single snapshot, for at most `workMs`. */
@@ -94,6 +97,11 @@ export interface Dialect<Tx = unknown, Connection = unknown> {
   /** Makes later transactions use new connections. */
   renew(): void;
 }
+
+/** What a handler is about to process. `payload` is the handler's first argument, which for an event handler is the event. */
+export type HandledCall =
+  | { readonly kind: 'branch'; readonly gid: string; readonly contract: string; readonly op: string; readonly payload: unknown }
+  | { readonly kind: 'event'; readonly consumer: string; readonly payload: unknown };
 
 /** How a transaction begins and ends if it is an XA branch, reads a snapshot, or has a time limit of its own. */
 export interface TransactionBoundary<Connection = unknown> {

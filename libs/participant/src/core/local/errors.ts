@@ -1,4 +1,5 @@
 /** The errors that `LocalTransactions` itself throws, as opposed to those from the work or the database. */
+import { currentAttempt, noteRefusal } from '@assent/context';
 
 /** Thrown when a COMMIT fails or its response is lost, so that its outcome is unknown. The library does not retry the transaction. */
 export class CommitFailedError extends Error {
@@ -115,10 +116,20 @@ export class TransactionLostError extends Error {
 export class OutsideTransactionError extends Error {
   override readonly name = 'OutsideTransactionError';
 
-  constructor(handleName: HandleName = 'manager') {
-    super(OUTSIDE[handleName]);
+  constructor(handleName: HandleName = 'manager', message = OUTSIDE[handleName]) {
+    super(message);
   }
 }
+
+/** Creates and records the error for a write that bypasses the transaction of the handler that has started the calling code. */
+export function refuseOutsideWrite(handleName: HandleName = 'manager', attempt = currentAttempt()): Error {
+  return noteRefusal(new OutsideTransactionError(handleName, attempt?.state === 'undone' ? AFTER_ROLLBACK : undefined), attempt);
+}
+
+const AFTER_ROLLBACK =
+  'This code was started by a handler whose local transaction has been rolled back, so it must not write. If it belongs to a shared queue or timer instead, wrap it in outsideHandler().';
+
+export const USE_REJECTION = 'To reject the branch, throw a BusinessRejection.';
 
 /** The name under which handlers get their transaction: `manager` with TypeORM, and `tx` with all other clients. */
 export type HandleName = 'manager' | 'tx';
@@ -126,7 +137,7 @@ export type HandleName = 'manager' | 'tx';
 const OUTSIDE: Readonly<Record<HandleName, string>> = {
   manager:
     'Use the entity manager of the local transaction (`branch.manager` in a handler). An injected repository or the DataSource uses another connection, whose writes would not be rolled back.',
-  tx: 'Use the `tx` of the local transaction (`branch.tx` in a handler). The global client uses another connection, whose writes would not be rolled back.',
+  tx: 'Use the `tx` of the local transaction (`branch.tx` in a handler). The global client uses another connection, whose writes would not be rolled back. Other causes: a client extension that opens its own transaction (see `database.beforeHandler`), or a queue shared with a handler (see `outsideHandler`).',
 };
 
 /** The advice in error messages about a handle that did not come from the library. */

@@ -7,6 +7,7 @@ export {
   driverErrorOf,
   type ErrorKind,
   type Gate,
+  type HandledCall,
   type Handles,
   type LocalTransactionLimits,
   localTransactionRules,
@@ -21,6 +22,7 @@ export {
   LockWaitError,
   NoLocalTransactionError,
   OutsideTransactionError,
+  refuseOutsideWrite,
   SessionEndedError,
   StatementForbiddenError,
   TooManyWaitingError,
@@ -28,12 +30,13 @@ export {
   TransactionOverError,
   UnfinishedStatementsError,
   USE_LENT_HANDLE,
+  USE_REJECTION,
   WorkTooLongError,
   XidInUseError,
 } from './errors.js';
 export { bothNames, handlesOf, transactionOf } from './handles.js';
 export type { Brackets, LocalTransaction } from './local-transaction.js';
 export { Savepoints } from './savepoints.js';
-export { effectOfStatement } from './statement-filter.js';
+export { effectOfStatement, isNotification, isPlainRead } from './statement-filter.js';
 export { changedOwnRows, type OwnTables, queryOwn, type Statements } from './statements.js';
 export { type Ending, Transactions } from './transactions.js';

@@ -3,7 +3,7 @@
  * none is sent after one that has ended the transaction in the database. Once the work has finished, its handle rejects all statements,
  * because they could otherwise run in the next transaction on the same connection.
  */
-import { BusinessRejection, isErrorOf } from '@assent/context';
+import { Attempt, BusinessRejection, isErrorOf, noteRefusal } from '@assent/context';
 import {
   type Dialect,
   type Gate,
@@ -13,7 +13,7 @@ import {
   type TransactionBoundary,
   withinMs,
 } from './dialect.js';
-import { StatementForbiddenError, TransactionLostError, TransactionOverError, UnfinishedStatementsError } from './errors.js';
+import { StatementForbiddenError, TransactionLostError, TransactionOverError, UnfinishedStatementsError, USE_REJECTION } from './errors.js';
 import { lend } from './handles.js';
 import { Savepoints } from './savepoints.js';
 import { effectOfStatement, nameOfStatement } from './statement-filter.js';
@@ -22,7 +22,10 @@ import type { OwnTables, Statements } from './statements.js';
 /** A savepoint exists only as long as its transaction, so releasing this one successfully proves that the transaction is still open. */
 const SAVEPOINT = 'assent_open';
 
-const PARTIAL_ROLLBACK = /^\s*ROLLBACK\s+TO\b/i;
+const PARTIAL_ROLLBACK = /^\s*ROLLBACK\s+(?:(?:WORK|TRANSACTION)\s+)?TO\b/i;
+
+/** A lock wait that fails before this share of `lockWaitMs` was ended by the handler's own NOWAIT or timeout. It allows for clock drift. */
+const OWN_LOCK_WAIT_SHARE = 0.9;
 
 /**
  * SQL to run before and after a statement that may commit implicitly. If that statement commits, the effect of `before` persists;
@@ -37,6 +40,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   readonly tables: OwnTables;
   /** The number of times that the work has rolled back to a savepoint. */
   partialRollbacks = 0;
+  readonly attempt: Attempt;
   private readonly session: Session<Tx>;
   /** The handle is usable only in the state `working`. In the state `over`, only COMMIT or ROLLBACK may follow. */
   private state: 'idle' | 'working' | 'over' = 'idle';
@@ -48,6 +52,8 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   /** The number of queued and running statements. */
   private unfinished = 0;
   private fatalError: Error | null = null;
+  /** True if a rollback to a savepoint clears `fatalError`. */
+  private isResumable = false;
   private brackets: Brackets | null = null;
 
   private readonly isOpen = () => this.state !== 'over';
@@ -62,6 +68,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     private readonly limits: Pick<LocalTransactionLimits, 'answerMs' | 'lockWaitMs'>,
     boundary: TransactionBoundary | null,
   ) {
+    this.attempt = new Attempt(dialect);
     this.tables = dialect.tables;
     this.session = dialect.sessionOn(connection, this.gate, boundary);
   }
@@ -85,9 +92,9 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     return this.ownSavepoints;
   }
 
-  /** The error that ended this transaction in the database, if any. */
+  /** The error that prevents this transaction from committing, if any. */
   get fatal(): Error | null {
-    return this.fatalError;
+    return this.attempt.failure ?? this.fatalError;
   }
 
   /** Runs a statement that is not part of the work, such as one for deduplication. It times out after the lock wait plus `answerMs`. */
@@ -104,18 +111,24 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     if (this.state === 'over') throw new TransactionOverError();
     this.brackets = brackets;
     this.state = 'working';
+    const { attempt } = this;
     try {
-      return await this.session.lend(async (tx) => {
+      const result = await this.session.lend(async (tx) => {
         if (this.dialect.handles === undefined) lend(tx, this);
         let value: T;
         try {
-          value = await work(tx);
+          // The work may return a lazy query, which `Promise.resolve` starts inside the attempt.
+          value = await attempt.run(() => Promise.resolve(work(tx)));
         } catch (error) {
-          throw unwrap(this.dialect, error);
+          throw unwrap(this.dialect, attempt, error);
+        } finally {
+          attempt.markReturned();
         }
         if (this.unfinished > 0) throw new UnfinishedStatementsError(this.unfinished);
         return value;
-      });
+      }, attempt);
+      if (attempt.refusal !== undefined) throw attempt.refusal;
+      return result;
     } finally {
       if (this.state === 'working') this.state = 'idle';
     }
@@ -135,11 +148,13 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     const commit = () => this.session.commit();
     // A move that is still running, or that could not be rolled back, must not be partially committed.
     await this.answered(this.ownSavepoints?.pass('COMMIT', commit) ?? commit());
+    this.attempt.end('released');
     for (const listener of this.commitListeners) listener();
   }
 
   /** Rolls back after the running statement has ended. If that takes longer than `limitMs`, or ROLLBACK fails, closes the connection. */
   async rollBack(limitMs: number): Promise<void> {
+    this.attempt.end('undone');
     try {
       if (this.unfinished > 0) await this.session.interrupt();
       await withinMs(limitMs, this.last);
@@ -186,7 +201,10 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   /** Sends one of the work's statements. Rejects it if it would end the transaction, and checks afterwards if it might have. */
   private sendOfWork(sql: string, parameters: unknown, send: () => Promise<unknown>): Promise<unknown> {
     const effect = effectOfStatement(sql, this.dialect.name, parameters);
-    if (effect === 'forbidden') throw new StatementForbiddenError(nameOfStatement(sql));
+    if (effect === 'forbidden') {
+      const name = nameOfStatement(sql);
+      throw noteRefusal(new StatementForbiddenError(name, /^ROLLBACK/i.test(name) ? USE_REJECTION : undefined), this.attempt);
+    }
     return effect === 'none' ? send() : this.sendAndProve(sql, send);
   }
 
@@ -211,13 +229,15 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   private queue(isPermitted: () => boolean, send: () => Promise<unknown>, resumes = false): Promise<unknown> {
     this.unfinished += 1;
     const answer = this.last.then(async () => {
+      const sentAtMs = performance.now();
       try {
-        if ((this.fatalError !== null && !resumes) || !isPermitted()) throw this.fatalError ?? new TransactionOverError();
+        if ((this.fatalError !== null && !(resumes && this.isResumable)) || !isPermitted())
+          throw this.fatalError ?? new TransactionOverError();
         const answered = await send();
         if (resumes) this.fatalError = null;
         return answered;
       } catch (error) {
-        if (this.endsTransaction(error)) this.fatalError ??= error as Error;
+        if (this.endsTransaction(error)) this.noteFatal(error as Error, performance.now() - sentAtMs);
         throw error;
       } finally {
         this.unfinished -= 1;
@@ -227,13 +247,21 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     return answer;
   }
 
+  /** A handler may recover from the error of its own statement, but not from a deadlock, the library's lock timeout or a lost connection. */
+  private noteFatal(error: Error, waitedMs: number): void {
+    if (error === this.fatalError) return;
+    const kind = this.dialect.kindOf(error);
+    this.fatalError = error;
+    this.isResumable = kind === 'failed' || (kind === 'lock_wait' && waitedMs < this.limits.lockWaitMs * OWN_LOCK_WAIT_SHARE);
+  }
+
   private endsTransaction(error: unknown): boolean {
     const kind = this.dialect.kindOf(error);
     return error instanceof TransactionLostError || (kind !== 'duplicate' && kind !== 'other');
   }
 }
 
-/** Inside the work, returns the library's own error if the client has wrapped it in `error`, and otherwise `error`. */
-export function unwrap(dialect: Pick<Dialect, 'lastRefusal'>, error: unknown): unknown {
-  return isErrorOf(BusinessRejection, error) ? error : (dialect.lastRefusal?.() ?? error);
+/** Returns the library's refusal in place of `error` if the client may have wrapped it. Clients do so in too many ways to check. */
+export function unwrap({ wrapsErrors }: Pick<Dialect, 'wrapsErrors'>, attempt: Attempt | undefined, error: unknown): unknown {
+  return wrapsErrors === true && !isErrorOf(BusinessRejection, error) ? (attempt?.refusal ?? error) : error;
 }

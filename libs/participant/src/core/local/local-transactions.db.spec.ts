@@ -178,7 +178,8 @@ describeOnEachDatabase('a local transaction', (open) => {
   });
 
   it('ends as a whole, even if the work tried to end it, or left a nested one open', async () => {
-    await transactions.run(async (manager) => {
+    const ended = transactions.run(async (manager) => {
+      await recordEffect(manager, gid, 'b', 'undone');
       const runner = manager.queryRunner as QueryRunner;
       const ends = [
         () => runner.commitTransaction(),
@@ -187,10 +188,11 @@ describeOnEachDatabase('a local transaction', (open) => {
         // A COMMIT on the driver's connection would be noticed too late.
         () => runner.connect(),
       ];
-      for (const end of ends) {
-        await expect(end()).rejects.toThrow(/local transaction/);
-      }
-      await runner.startTransaction();
+      for (const end of ends) await expect(end()).rejects.toThrow(/local transaction/);
+    });
+    await expect(ended).rejects.toThrow(/^COMMIT is not allowed/);
+    await transactions.run(async (manager) => {
+      await manager.queryRunner?.startTransaction();
       await recordEffect(manager, gid, 'b', 'nested');
     });
     expect(await effectsOf(dataSource, gid)).toEqual(['nested']);
@@ -204,7 +206,7 @@ describeOnEachDatabase('a local transaction', (open) => {
     expect(await effectsOf(dataSource, gid)).toEqual(['nested', 'next']);
   });
 
-  it('rolls back work that exceeds its time limit, with all later writes of its manager', async () => {
+  it('rolls back work that exceeds its time limit, and rejects all its later writes', async () => {
     const latch = new Latch();
     const late = jest.fn();
     const byItself = jest.fn();
@@ -219,7 +221,7 @@ describeOnEachDatabase('a local transaction', (open) => {
     latch.open();
     await until('the work has ended', () => byItself.mock.calls.length === 1);
     expect(late).toHaveBeenCalledTimes(1);
-    expect(await effectsOf(other, gid)).toEqual(['by itself']);
+    expect(await effectsOf(other, gid)).toEqual([]);
     await closeOther();
   });
 });

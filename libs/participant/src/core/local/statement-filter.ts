@@ -32,12 +32,43 @@ const FORBIDDEN = new RegExp(
 /** An advisory lock outlives the transaction, and unlike other session changes the server does not report it (`mysql-sessions.ts`). */
 const USER_LOCK = /\b(?:GET_LOCK|pg_(?:try_)?advisory_lock(?:_shared)?)\s*\(/i;
 
+const SECOND_STATEMENT = /;\s*[^\s;]/;
+
+/** The strings, quoted identifiers and comments of each database, except for the comments that MySQL executes. */
+const NOT_CODE: Readonly<Record<DatabaseKind, RegExp>> = {
+  mysql: /(?:--\s|#)[^\n]*|\/\*(?!M?!)[\s\S]*?\*\/|'[^'\\]*(?:\\[\s\S][^'\\]*)*'|"[^"\\]*(?:\\[\s\S][^"\\]*)*"|`[^`]*`/g,
+  postgres:
+    /--[^\n\r]*|\/\*[\s\S]*?\*\/|\bE'[^'\\]*(?:(?:\\[\s\S]|'')[^'\\]*)*'|'[^']*'|"[^"]*"|(?<![\w$])(\$(?:[a-z_]\w*)?\$)[\s\S]*?\1/gi,
+  sqlite: /--[^\n]*|\/\*[\s\S]*?\*\/|'[^']*'|"[^"]*"|`[^`]*`/g,
+};
+
+/** Ignores matches inside strings and comments. The first test spares ordinary statements the cost of removing those. */
+function occursInCode(pattern: RegExp, sql: string, database: DatabaseKind | undefined): boolean {
+  return pattern.test(sql) && (database === undefined || pattern.test(sql.replace(NOT_CODE[database], ' ')));
+}
+
+const READ = /^(?:SELECT|WITH|VALUES|TABLE|SHOW|DESC|DESCRIBE|EXPLAIN(?![\s\S]*\bANALY[SZ]E\b))\b/i;
+
+/** On a separate connection, a locking read could deadlock with the local transaction whose code is awaiting it. */
+const LOCKING = /\b(?:FOR\s+(?:NO\s+KEY\s+|KEY\s+)?(?:UPDATE|SHARE)|LOCK\s+IN\s+SHARE\s+MODE)\b/i;
+
+/** True for a single statement that looks like a read without locks. Only the server can tell whether it writes through a function or CTE. */
+export function isPlainRead(sql: string, database: DatabaseKind): boolean {
+  const text = sql.replace(LEAD, '');
+  return READ.test(text) && !occursInCode(LOCKING, text, database) && !occursInCode(SECOND_STATEMENT, text, database);
+}
+
+/** PostgreSQL allows a notification in a read-only transaction, although it is an effect that others see. */
+export function isNotification(sql: string): boolean {
+  return occursInCode(/\bpg_notify\s*\(/i, sql, 'postgres');
+}
+
 /** Classifies a statement by its text. The rules are the same for all databases, so that a service tested on SQLite also works on MySQL. */
 export function effectOfStatement(sql: string, database?: DatabaseKind, parameters?: unknown): StatementEffect {
   const text = sql.replace(LEAD, '');
-  if (USER_LOCK.test(text) || (database === 'postgres' && isKeptByPostgres(text, parameters))) return 'forbidden';
+  if (occursInCode(USER_LOCK, text, database) || (database === 'postgres' && isKeptByPostgres(text, parameters))) return 'forbidden';
   // With the driver option `multipleStatements`, one string can contain several statements.
-  if (NONE.test(text)) return /;\s*\S/.test(text) ? 'unseen' : 'none';
+  if (NONE.test(text)) return occursInCode(SECOND_STATEMENT, text, database) ? 'unseen' : 'none';
   return FORBIDDEN.test(text) ? 'forbidden' : 'unseen';
 }
 

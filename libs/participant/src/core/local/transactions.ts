@@ -4,9 +4,9 @@
  * survives a rollback: once an error has ended the transaction in the database, every later statement fails, even if the work caught it.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { isErrorOf, isRepeatable, runRepeatable } from '@assent/context';
+import { Attempt, currentAttempt, isErrorOf, isRepeatable, runRepeatable } from '@assent/context';
 import { type Dialect, type ErrorKind, type Handles, type LocalTransactionLimits, type TransactionBoundary, withinMs } from './dialect.js';
-import { CommitFailedError, LockWaitError, OutsideTransactionError, SessionEndedError, WorkTooLongError } from './errors.js';
+import { CommitFailedError, LockWaitError, refuseOutsideWrite, SessionEndedError, WorkTooLongError } from './errors.js';
 import { handlesOf } from './handles.js';
 import { LocalTransaction, unwrap } from './local-transaction.js';
 import type { Statements } from './statements.js';
@@ -74,7 +74,10 @@ export class Transactions<Tx = unknown, Connection = unknown> {
    */
   read<T>(limitMs: number, read: (tx: Tx) => Promise<T>): Promise<T> {
     const transactions = this.within(this.dialect.snapshot(limitMs));
-    return transactions.inTransaction(async (transaction) => ({ end: 'rollback', value: await transaction.work(read) }));
+    return transactions.inTransaction(async (transaction) => {
+      transaction.attempt.outlivesRollback = true;
+      return { end: 'rollback', value: await transaction.work(read) };
+    });
   }
 
   /** @internal Like `run`, for the library's own SQL. It does not involve the service's database client. */
@@ -90,19 +93,25 @@ export class Transactions<Tx = unknown, Connection = unknown> {
 
   /** @internal Returns the library's own error if the database client has wrapped it in `error`, and otherwise `error`. */
   unwrap(error: unknown): unknown {
-    return unwrap(this.dialect, error);
+    return unwrap(this.dialect, currentAttempt(), error);
   }
 
   /**
    * Runs `work` without a transaction, in read-only mode. Use it for code that is run repeatedly, such as a saga function. `work` may read
    * data, but must not write or make requests that change other services.
    */
-  withoutWrites<T>(work: () => Promise<T>): Promise<T> {
-    const unwrapped = () =>
-      work().catch((error: unknown) => {
-        throw this.unwrap(error);
-      });
-    return runRepeatable(() => this.dialect.readOnly(unwrapped));
+  async withoutWrites<T>(work: () => Promise<T>): Promise<T> {
+    const attempt = new Attempt(this.dialect);
+    try {
+      const value = await runRepeatable(() => this.dialect.readOnly(() => attempt.run(work)));
+      const swallowed = attempt.failure ?? attempt.refusal;
+      if (swallowed !== undefined) throw swallowed;
+      return value;
+    } catch (error) {
+      throw attempt.failure ?? unwrap(this.dialect, attempt, error);
+    } finally {
+      attempt.end('released');
+    }
   }
 
   /** Like `run`, but the return value of `work` decides whether the transaction commits or rolls back. */
@@ -115,8 +124,10 @@ export class Transactions<Tx = unknown, Connection = unknown> {
    * send the library's SQL and call the service's code. The return value of `body` decides whether the transaction commits or rolls back.
    */
   async inTransaction<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>): Promise<T> {
+    const outer = currentAttempt();
+    if (outer?.state === 'returned') await outer.settled();
     // This also applies to a different data source: if the outer transaction were retried, this one would already have committed.
-    if (isRepeatable()) throw new OutsideTransactionError(this.dialect.handleName);
+    if (isRepeatable() || currentAttempt() !== undefined) throw refuseOutsideWrite(this.dialect.handleName);
     for (let run = 1; ; run += 1) {
       try {
         return await this.runOnce(body);
@@ -162,7 +173,11 @@ export class Transactions<Tx = unknown, Connection = unknown> {
     let ending: Ending<T>;
     try {
       const workMs = this.boundary?.workMs() ?? this.limits.workMs;
-      const inTime = () => withinMs(workMs, body(transaction), () => new WorkTooLongError(workMs));
+      const tooLong = () => {
+        transaction.attempt.end('undone');
+        return new WorkTooLongError(workMs);
+      };
+      const inTime = () => withinMs(workMs, body(transaction), tooLong);
       ending = await runRepeatable(() => this.dialect.guard(inTime));
     } catch (error) {
       await this.rollBack(transaction);
@@ -172,6 +187,8 @@ export class Transactions<Tx = unknown, Connection = unknown> {
       throw transaction.fatal === null || this.dialect.kindOf(transaction.fatal) === 'failed' ? error : transaction.fatal;
     }
     transaction.close();
+    const { attempt } = transaction;
+    if (ending.end === 'rollback' && attempt.outlivesRollback && transaction.fatal === null) attempt.end('released');
     if (ending.end === 'rollback' || transaction.fatal !== null) await this.rollBack(transaction);
     if (transaction.fatal !== null) throw transaction.fatal;
     return ending;

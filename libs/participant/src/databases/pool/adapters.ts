@@ -1,5 +1,6 @@
 /** The adapters for common database clients. None of them imports its client; the type of the handle is inferred from the argument. */
 import { MAX_TIMER_MS } from '@assent/protocol';
+import { type HandledCall } from '../../core/local/index.js';
 
 export const ISOLATION_LEVELS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'] as const;
 
@@ -24,6 +25,11 @@ export interface Database<Tx> {
    * The isolation level of local transactions. Defaults to READ COMMITTED on PostgreSQL, and to the server's default on MySQL and MariaDB.
    */
   readonly isolationLevel?: IsolationLevel;
+  /**
+   * Runs in the transaction of every branch handler and event handler, before the handler. Use it to select the tenant or role for
+   * row-level security. The rules for handlers apply to it.
+   */
+  beforeHandler?(tx: Tx, call: HandledCall): PromiseLike<unknown> | undefined;
 }
 
 /**

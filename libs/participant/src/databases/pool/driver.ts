@@ -44,6 +44,12 @@ export interface Driver {
   readonly size: number | undefined;
   /** Returns a stub response for a statement that was intercepted instead of sent. */
   emptyResponse(): unknown;
+  /** Returns the number of connections that are checked out or being opened, if the pool reveals it. */
+  inUse(): number | undefined;
+  /** True once the application has started to close the pool. */
+  isClosed(): boolean;
+  /** Checks out a connection without preparing it, from a pool that no participant uses. */
+  take(): Promise<Connection>;
   /** Prepares the pool for local transactions. It is called once. */
   open(limits: LocalTransactionLimits): Connections;
 }

@@ -3,14 +3,15 @@
  * drivers call their own methods from the async context of other requests.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { shared } from '@assent/context';
+import { type Attempt, currentAttempt, shared, withoutScopes } from '@assent/context';
 import type { Pool as Mysql2Pool } from 'mysql2';
 import type { Driver, Method, Methods } from './driver.js';
 import { type MariadbPool, mariadbDriver, mysql2Driver } from './mysql-drivers.js';
 import { readOnlySender, readOnlyStandIn } from './outside-reads.js';
 import { type PgPool, pgDriver } from './pg-driver.js';
-import { type Guard, newGuard, type Work } from './shared-pool.js';
-import { inCallersStyle, overlay } from './stand-in.js';
+import { DatabaseComparison } from './same-database.js';
+import { type Guard, newGuard } from './shared-pool.js';
+import { inCallersStyle, isStreaming, overlay } from './stand-in.js';
 
 export interface GuardPoolOptions {
   /** The maximum number of connections. Defaults to the configured size of a `pg` or `mysql2` pool, and otherwise to 10. */
@@ -26,7 +27,7 @@ export interface GuardPoolOptions {
 const DEFAULT_SIZE = 10;
 
 /** The guards, keyed by the original pool and by each of its wrappers. All copies of this library in the process share the map. */
-const guards = shared('guarded-pools.v1', () => new WeakMap<object, { readonly guard: Guard; readonly guarded: object }>());
+const guards = shared('guarded-pools.v2', () => new WeakMap<object, { readonly guard: Guard; readonly guarded: object }>());
 
 /**
  * Wraps a `pg`, `mysql2` or `mariadb` connection pool, so that a branch handler's writes commit atomically with the record that
@@ -82,19 +83,49 @@ function driverOf(pool: object): Driver {
   throw new TypeError('guardPool needs a pool of pg or mysql2, or one of the promise API of mariadb');
 }
 
-function guardedMethods(pool: Methods, { driver, inside }: Guard): Methods {
-  const guarded = (method: string, inWork: (work: Work, parameters: unknown[]) => unknown): Method => {
-    return (...parameters) => {
-      const work = inside.value;
-      return work === undefined ? pool[method]?.(...parameters.map(inCallersContext)) : inWork(work, parameters);
-    };
+function guardedMethods(pool: Methods, guard: Guard): Methods {
+  const { driver, inside, beforeEnd } = guard;
+  const comparison = new DatabaseComparison(driver);
+  /** True if the calling code may only read. Returns a promise if that is not known yet. */
+  const isRestricted = (attempt: Attempt | undefined): boolean | Promise<void> => {
+    if (attempt === undefined) return inside.isOpen;
+    if (attempt.state === 'returned') return attempt.settled();
+    return attempt.state === 'undone' || inside.isOpen || comparison.isDatabaseOf(attempt);
   };
+  const guarded = (method: string, restricted: (attempt: Attempt | undefined, parameters: unknown[]) => unknown): Method => {
+    const call: Method = (...parameters) => {
+      const attempt = currentAttempt();
+      let verdict = isRestricted(attempt);
+      if (typeof verdict !== 'boolean') {
+        if (!isStreaming(driver, parameters)) return callAfter(verdict, call, parameters);
+        verdict.catch(() => undefined);
+        verdict = attempt?.state === 'returned';
+      }
+      if (verdict) return restricted(attempt ?? inside.value?.attempt, parameters);
+      const bound = parameters.map(inCallersContext);
+      // A new socket would keep the async context of a handler that uses a second database.
+      return attempt === undefined ? pool[method]?.(...bound) : withoutScopes(() => pool[method]?.(...bound));
+    };
+    return call;
+  };
+  const end: Method = (...parameters) => pool.end?.(...parameters);
   const own: Methods = {
-    [driver.checkout]: guarded(driver.checkout, (work, [done]) => checkOut(driver, work, done as Method | undefined)),
+    [driver.checkout]: guarded(driver.checkout, (attempt, [done]) => checkOut(guard, attempt, done as Method | undefined)),
+    end: (...parameters) =>
+      beforeEnd.length === 0 ? end(...parameters) : callAfter(Promise.allSettled(beforeEnd.map((stop) => stop())), end, parameters),
   };
   for (const method of driver.senders)
-    own[method] = guarded(method, (work, parameters) => inCallersStyle(driver, method, parameters, readOnlySender(driver, work)));
+    own[method] = guarded(method, (attempt, parameters) => inCallersStyle(driver, method, parameters, readOnlySender(guard, attempt)));
   return own;
+}
+
+/** Delays a call of a method that responds with a promise or through a callback. */
+function callAfter(ready: Promise<unknown>, method: Method, parameters: readonly unknown[]): Promise<unknown> | undefined {
+  const done = parameters.at(-1);
+  if (typeof done !== 'function') return ready.then(() => method(...parameters));
+  // mysql2 returns an object whose `then` method throws.
+  ready.then(() => void method(...parameters)).catch(done as Method);
+  return undefined;
 }
 
 /**
@@ -105,10 +136,11 @@ function inCallersContext(parameter: unknown): unknown {
   return typeof parameter === 'function' ? AsyncResource.bind(parameter as Method) : parameter;
 }
 
-function checkOut(driver: Driver, work: Work, done: Method | undefined): Promise<object> | undefined {
+function checkOut(guard: Guard, attempt: Attempt | undefined, done: Method | undefined): Promise<object> | undefined {
+  const work = guard.inside.value ?? {};
   const { offer } = work;
   work.offer = undefined;
-  const connection = offer === undefined ? readOnlyStandIn(driver, work) : Promise.resolve(offer);
+  const connection = offer === undefined ? readOnlyStandIn(guard, attempt) : Promise.resolve(offer);
   if (done === undefined) return connection;
   // pg also passes the function that releases the connection.
   connection.then((one) => done(null, one, (one as Methods).release), done);

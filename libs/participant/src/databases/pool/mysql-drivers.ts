@@ -1,8 +1,8 @@
 /** The `Driver`s for pools of `mysql2` and of `mariadb`, which Prisma uses for both MySQL and MariaDB. */
-import { ALLOW_WRITES, interruptSession, PLAIN_MODE, READ_UP_TO_DATE, UNKNOWN_VARIABLE } from '@assent/database/mysql';
+import { ALLOW_WRITES, interruptSession, PLAIN_MODE, READ_UP_TO_DATE, setUpSession, UNKNOWN_VARIABLE } from '@assent/database/mysql';
 import type { Pool, PoolConnection, QueryOptions } from 'mysql2';
 import { effectOfStatement } from '../../core/local/index.js';
-import { prepareMysqlPools, sessionVariables } from '../servers/index.js';
+import { lockWaitVariables, prepareMysqlPools, sessionVariables } from '../servers/index.js';
 import {
   type Connection,
   type Connections,
@@ -38,19 +38,64 @@ function connectionOn(raw: Releasable, query: Connection['query'], reportingMeth
     raw,
     query,
     beforeStatement(sql, method) {
-      isReusable &&= method === reportingMethod || effectOfStatement(sql) !== 'unseen';
+      isReusable &&= method === reportingMethod || effectOfStatement(sql, 'mysql') !== 'unseen';
     },
     end: endingOnce((how) => void (how === 'release' && isReusable ? raw.release() : raw.destroy())),
   };
+}
+
+const LOCK_WAITS = ['innodb_lock_wait_timeout', 'lock_wait_timeout'];
+
+/** The application's own statements keep their lock wait timeouts, which a session stores in variables while the library uses it. */
+function shortenLockWaits(lockWaitMs: number): string {
+  return `SET ${LOCK_WAITS.map((name) => `@assent_${name} = @@SESSION.${name}`).join(', ')}, SESSION ${lockWaitVariables(lockWaitMs)}`;
+}
+
+const RESTORE_LOCK_WAITS = `SET SESSION ${LOCK_WAITS.map((name) => `${name} = CAST(COALESCE(@assent_${name}, @@SESSION.${name}) AS UNSIGNED)`).join(', ')}`;
+
+/** Returns the library's checkout. The timeouts are switched only when a connection passes between the library and the application. */
+function checkoutWithLockWait(pool: Pool, lockWaitMs: number): () => Promise<PoolConnection> {
+  const shortened = new WeakSet<PoolConnection>();
+  const take = pool.getConnection.bind(pool);
+  pool.getConnection = (done) =>
+    take((error, raw) => {
+      if (shortened.delete(raw)) setUpSession(raw, RESTORE_LOCK_WAITS);
+      done(error, raw);
+    });
+  return async () => {
+    const [raw] = (await viaCallback(take)) as [PoolConnection];
+    if (!shortened.has(raw)) setUpSession(raw, shortenLockWaits(lockWaitMs));
+    shortened.add(raw);
+    return raw;
+  };
+}
+
+/** A pool's `queryFormat` would not replace `?`. It cannot be overridden for one statement, but the driver applies it synchronously. */
+function withDefaultFormat({ config }: PoolConnection, send: () => void): void {
+  const { queryFormat } = config;
+  config.queryFormat = undefined;
+  try {
+    send();
+  } finally {
+    config.queryFormat = queryFormat;
+  }
+}
+
+/** The private members of a mysql2 pool that are used here. */
+interface PoolState {
+  readonly _allConnections: { readonly length: number };
+  readonly _freeConnections: { readonly length: number };
+  readonly _closed: boolean;
 }
 
 export function mysql2Driver(pool: Pool): Driver {
   const { connectionLimit, connectionConfig } = pool.config as { connectionLimit?: number; connectionConfig?: { typeCast?: unknown } };
   // A pool's `typeCast` function can be overridden only by another function, which slows down reads, so pass one only if needed.
   const options = { ...OWN_OPTIONS, typeCast: typeof connectionConfig?.typeCast === 'function' ? withoutConversion : true };
+  const state = pool as Pool & PoolState;
   const connectionOf = (raw: PoolConnection) => {
     const query: Connection['query'] = (sql, parameters = []) =>
-      viaCallback((done) => raw.query({ sql, ...options } as QueryOptions, parameters, done)).then(
+      viaCallback((done) => withDefaultFormat(raw, () => raw.query({ sql, ...options } as QueryOptions, parameters, done))).then(
         ([rows]) => resultOf(rows),
         throwAsDriverError,
       );
@@ -63,11 +108,18 @@ export function mysql2Driver(pool: Pool): Driver {
     style: 'callbacks',
     size: connectionLimit === 0 ? Number.POSITIVE_INFINITY : connectionLimit,
     emptyResponse: () => [{ affectedRows: 0, insertId: 0 }, undefined],
-    open: (limits) => ({
-      renew: prepareMysqlPools([pool], limits).renew,
-      take: () => viaCallback((done) => pool.getConnection(done)).then(([raw]) => connectionOf(raw as PoolConnection)),
-      interrupt: (busy, other) => interruptSession(busy.raw as PoolConnection, other.raw as PoolConnection, (sql) => other.query(sql)),
-    }),
+    inUse: () => state._allConnections.length - state._freeConnections.length,
+    isClosed: () => state._closed,
+    take: () => viaCallback((done) => pool.getConnection(done)).then(([raw]) => connectionOf(raw as PoolConnection)),
+    open(limits) {
+      const { renew } = prepareMysqlPools([pool], limits, 'SHARED');
+      const checkOut = checkoutWithLockWait(pool, limits.lockWaitMs);
+      return {
+        renew,
+        take: () => checkOut().then(connectionOf),
+        interrupt: (busy, other) => interruptSession(busy.raw as PoolConnection, other.raw as PoolConnection, (sql) => other.query(sql)),
+      };
+    },
   };
 }
 
@@ -79,6 +131,8 @@ interface MariadbConnection extends Releasable {
 }
 
 export interface MariadbPool {
+  readonly closed: boolean;
+  activeConnections(): number;
   getConnection(): Promise<MariadbConnection>;
 }
 
@@ -99,6 +153,9 @@ export function mariadbDriver(pool: MariadbPool): Driver {
     style: 'promises',
     size: undefined,
     emptyResponse: () => ({ affectedRows: 0, insertId: 0n }),
+    inUse: () => pool.activeConnections(),
+    isClosed: () => pool.closed,
+    take: () => takeMariadb(pool),
     open: ({ lockWaitMs }) => openMariadb(pool, lockWaitMs),
   };
 }
@@ -110,13 +167,24 @@ interface MariadbSession {
   readonly setup: string;
 }
 
+async function takeMariadb(pool: MariadbPool): Promise<Connection> {
+  const raw = await pool.getConnection();
+  return connectionOn(raw, (sql, parameters) => raw.query({ sql, ...MARIADB_OPTIONS }, parameters).then(resultOf, throwAsDriverError));
+}
+
+/** Queues the restoration ahead of the release without waiting for it. It can fail only on a broken connection, which the pool drops. */
+function restoringLockWaits(connection: Connection): Connection {
+  const end = endingOnce((how) => {
+    if (how === 'release') connection.query(RESTORE_LOCK_WAITS).catch(() => undefined);
+    connection.end(how);
+  });
+  return { ...connection, end };
+}
+
 function openMariadb(pool: MariadbPool, lockWaitMs: number): Connections {
   const sessions = new WeakMap<object, MariadbSession>();
   const identityOf = ({ raw }: Connection) => (raw as MariadbConnection).info;
-  const { take, renew } = renewable(async () => {
-    const raw = await pool.getConnection();
-    return connectionOn(raw, (sql, parameters) => raw.query({ sql, ...MARIADB_OPTIONS }, parameters).then(resultOf, throwAsDriverError));
-  }, identityOf);
+  const { take, renew } = renewable(() => takeMariadb(pool), identityOf);
   return {
     renew,
     async take() {
@@ -126,7 +194,7 @@ function openMariadb(pool: MariadbPool, lockWaitMs: number): Connections {
         sessions.set(identityOf(connection), session);
         // Repeat this on every checkout, because the pool may reset a session when it is returned.
         await connection.query(session.setup);
-        return connection;
+        return restoringLockWaits(connection);
       } catch (error) {
         connection.end('destroy');
         renew();
@@ -157,5 +225,5 @@ async function inspectSession(connection: Connection, lockWaitMs: number): Promi
     }
   }
   const [{ server }] = (await connection.query("SELECT CONCAT(@@hostname, ':', @@port) AS server")).rows as [{ server: string }];
-  return { server, setup: `SET SESSION ${[...known, sessionVariables(lockWaitMs, PLAIN_MODE)].join(', ')}` };
+  return { server, setup: [shortenLockWaits(lockWaitMs), ...known, sessionVariables(PLAIN_MODE)].join(', ') };
 }

@@ -1,21 +1,30 @@
 /** The `Dialect` of a guarded pool. The library takes a connection, begins the transaction, and sends its own SQL directly to the driver. */
+
+import { isErrorOf } from '@assent/context';
 import {
   type Dialect,
   type Gate,
+  type HandledCall,
   type LocalTransactionLimits,
-  NoAnswerError,
   type OwnTables,
   type Session,
   type Statements,
   type TransactionBoundary,
   withinMs,
 } from '../../core/local/index.js';
-import { kindOfMysqlError, kindOfPostgresError, MAX_CONNECTIONS_TRIED, postgresSettings, silenceMsOf } from '../servers/index.js';
+import {
+  isLostConnection,
+  kindOfMysqlError,
+  kindOfPostgresError,
+  MAX_CONNECTIONS_TRIED,
+  postgresSettings,
+  silenceMsOf,
+} from '../servers/index.js';
 import { type Database, ISOLATION_LEVELS, type IsolationLevel } from './adapters.js';
 import type { Connection } from './driver.js';
 import { guardOf } from './guard-pool.js';
 import { PoolSession, type SessionParts } from './pool-session.js';
-import { SharedPool } from './shared-pool.js';
+import { PoolDeadlockError, SharedPool } from './shared-pool.js';
 
 /** A transaction on a connection. A `TransactionBoundary` can change its settings before it begins. */
 interface Begun {
@@ -41,6 +50,7 @@ const FIND_SCHEMA = "SELECT relnamespace::regnamespace::text AS name FROM pg_cla
 class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   readonly name: 'mysql' | 'postgres';
   readonly handleName = 'tx';
+  readonly wrapsErrors = true;
   readonly kindOf: Dialect['kindOf'];
   readonly tables: OwnTables = { qualify: (sql) => this.qualify(sql) };
   readonly outside: Statements = {
@@ -57,7 +67,8 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   ) {
     const { driver, schema } = parts.guard;
     this.name = driver.database;
-    this.kindOf = driver.database === 'mysql' ? kindOfMysqlError : kindOfPostgresError;
+    const kindOf = driver.database === 'mysql' ? kindOfMysqlError : kindOfPostgresError;
+    this.kindOf = (error) => (isErrorOf(PoolDeadlockError, error) ? 'conflict' : kindOf(error));
     this.schema = schema === undefined ? undefined : `"${schema.replaceAll('"', '""')}"`;
   }
 
@@ -92,15 +103,15 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   }
 
   guard<T>(work: () => Promise<T>): Promise<T> {
-    return this.parts.guard.inside.run(work, { pool: this.parts.pool });
+    return this.parts.guard.inside.run(work, {});
   }
 
   readOnly<T>(work: () => Promise<T>): Promise<T> {
     return this.guard(work);
   }
 
-  lastRefusal(): Error | undefined {
-    return this.parts.guard.inside.value?.refusal;
+  beforeHandler(tx: Tx, call: HandledCall): PromiseLike<unknown> | undefined {
+    return this.parts.database.beforeHandler?.(tx, call);
   }
 
   limited(workMs: number): TransactionBoundary<Begun> {
@@ -182,9 +193,8 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
     try {
       return await withinMs(limitMs, use(connection));
     } catch (error) {
-      const kind = this.kindOf(error);
-      if (kind === 'unfit') this.renew();
-      if (error instanceof NoAnswerError || kind === 'over' || kind === 'unfit') connection.end('destroy');
+      if (this.kindOf(error) === 'unfit') this.renew();
+      if (isLostConnection(this.name, error)) connection.end('destroy');
       throw error;
     } finally {
       connection.end('release');

@@ -2,34 +2,55 @@
  * Restricts the global client inside a handler or saga function to reading committed data on another connection. Each statement runs in a
  * read-only transaction, so that the server also rejects a SELECT that calls a function that writes.
  */
-import { effectOfStatement, type Gate, NoAnswerError, OutsideTransactionError, withinMs } from '../../core/local/index.js';
-import { isLockingRead, isWriteInReadOnlyTransaction } from '../servers/index.js';
+import { type Attempt, currentAttempt, noteFailure, withoutScopes } from '@assent/context';
+import {
+  defaultLimits,
+  effectOfStatement,
+  type Gate,
+  isNotification,
+  isPlainRead,
+  refuseOutsideWrite,
+  withinMs,
+} from '../../core/local/index.js';
+import { isLostConnection, isWriteInReadOnlyTransaction } from '../servers/index.js';
 import type { Connection, Driver } from './driver.js';
-import { notingRefusals, type Work } from './shared-pool.js';
+import type { Guard } from './shared-pool.js';
 import { ROLLBACK, type Sender, senderOn, standIn } from './stand-in.js';
 
-const READ = /^(?:[\s(]|--[^\n]*\n|\/\*[\s\S]*?\*\/)*(?:SELECT|WITH|VALUES)\b/i;
-
 /** Returns a read-only connection proxy, for code that checks out a connection from the guarded pool. */
-export async function readOnlyStandIn(driver: Driver, work: Work): Promise<object> {
-  const reader = new Reader(driver, await work.pool.take(), work);
-  return standIn(driver, reader.connection, reader.gate, () => reader.release());
+export async function readOnlyStandIn(guard: Guard, attempt: Attempt | undefined): Promise<object> {
+  const reader = await openReader(guard, attempt);
+  return standIn(guard.driver, reader.connection, reader.gate, () => reader.release());
 }
 
 /** Returns a read-only sender, for statements that are sent directly through the guarded pool. */
-export function readOnlySender(driver: Driver, work: Work): Sender {
+export function readOnlySender(guard: Guard, attempt: Attempt | undefined): Sender {
   return async (method, statement) => {
-    const reader = new Reader(driver, await work.pool.take(), work);
+    if (!isRead(guard.driver, statement.sql, statement.values) && !ROLLBACK.test(statement.sql)) throw refuseOutsideWrite('tx', attempt);
+    const reader = await openReader(guard, attempt);
     try {
-      return await senderOn(driver, reader.connection, reader.gate)(method, statement);
+      return await senderOn(guard.driver, reader.connection, reader.gate)(method, statement);
     } finally {
       reader.release();
     }
   };
 }
 
+function isRead({ database }: Driver, sql: string, parameters: unknown): boolean {
+  return isPlainRead(sql, database) && !isNotification(sql) && effectOfStatement(sql, database, parameters) !== 'forbidden';
+}
+
+async function openReader({ driver, opened }: Guard, attempt: Attempt | undefined): Promise<Reader> {
+  try {
+    const connection = await (opened?.takeForRead(attempt) ?? withoutScopes(() => driver.take()));
+    return new Reader(driver, connection, attempt, (opened?.limits ?? defaultLimits).workMs);
+  } catch (error) {
+    noteFailure(error, attempt);
+    throw error;
+  }
+}
+
 class Reader {
-  readonly gate: Gate;
   /** Settles when the last statement has ended. Never rejects. */
   private last: Promise<unknown> = Promise.resolve();
   private isReleased = false;
@@ -37,48 +58,60 @@ class Reader {
   constructor(
     private readonly driver: Driver,
     readonly connection: Connection,
-    private readonly work: Work,
-  ) {
-    this.gate = notingRefusals(work, (...statement) => this.pass(...statement));
-  }
+    private readonly attempt: Attempt | undefined,
+    private readonly limitMs: number,
+  ) {}
 
   release(): void {
     this.isReleased = true;
-    void this.last.then(() => this.connection.end('release'));
+    void this.last.then(() => this.end('release'));
   }
 
-  private async pass(sql: string, parameters: unknown, send: () => Promise<unknown>): Promise<unknown> {
+  readonly gate: Gate = async (sql, parameters, send) => {
+    const { attempt, driver } = this;
+    // The client's own code around the handler must not wait for the outcome, because the COMMIT waits for that code.
+    if (attempt?.state === 'returned' && currentAttempt() === attempt) await attempt.settled();
+    if (attempt?.state === 'released' && !this.isReleased) return this.inTurn(send);
     // A client rolls back after its BEGIN was rejected. Failing that ROLLBACK would hide the original error.
-    if (ROLLBACK.test(sql)) return this.driver.emptyResponse();
-    const isRead = READ.test(sql) && !isLockingRead(sql) && effectOfStatement(sql, this.driver.database, parameters) === 'none';
+    if (ROLLBACK.test(sql)) return driver.emptyResponse();
     // Drizzle does not release a connection whose BEGIN has failed.
-    if (!isRead) this.release();
-    if (this.isReleased) throw new OutsideTransactionError('tx');
-    const response = this.last.then(() => this.readInTime(send));
+    if (!isRead(driver, sql, parameters)) this.release();
+    if (this.isReleased) throw refuseOutsideWrite('tx', attempt);
+    return this.inTurn(() => this.readInTime(send));
+  };
+
+  private inTurn(send: () => Promise<unknown>): Promise<unknown> {
+    const response = this.last.then(send);
     this.last = response.catch(() => undefined);
     return response;
   }
 
   private async readInTime(send: () => Promise<unknown>): Promise<unknown> {
     try {
-      return await withinMs(this.work.pool.limits.workMs, this.read(send));
+      return await withinMs(this.limitMs, this.read(send));
     } catch (error) {
-      if (error instanceof NoAnswerError) this.close();
-      throw isWriteInReadOnlyTransaction(error) ? new OutsideTransactionError('tx') : error;
+      if (isWriteInReadOnlyTransaction(error)) throw refuseOutsideWrite('tx', this.attempt);
+      if (isLostConnection(this.driver.database, error)) {
+        this.end('destroy');
+        noteFailure(error, this.attempt);
+      }
+      throw error;
     }
   }
 
   private async read(send: () => Promise<unknown>): Promise<unknown> {
-    const timeout = this.driver.database === 'postgres' ? `; SET LOCAL statement_timeout = ${this.work.pool.limits.workMs}` : '';
+    const timeout = this.driver.database === 'postgres' ? `; SET LOCAL statement_timeout = ${this.limitMs}` : '';
     try {
       await this.connection.query(`START TRANSACTION READ ONLY${timeout}`);
       return await send();
     } finally {
-      await this.connection.query('ROLLBACK').catch(() => this.close());
+      // A ROLLBACK drops the notifications that a function has sent, which is right only if the handler was rolled back, too.
+      await this.connection.query(this.attempt?.state === 'undone' ? 'ROLLBACK' : 'COMMIT').catch(() => this.end('destroy'));
     }
   }
 
-  private close(): void {
-    this.connection.end('destroy');
+  /** The pool may now open a socket for its next user, which must not inherit the handler's async context. */
+  private end(how: 'release' | 'destroy'): void {
+    withoutScopes(() => this.connection.end(how));
   }
 }

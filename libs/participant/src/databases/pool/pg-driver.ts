@@ -9,6 +9,9 @@ interface PooledClient extends PostgresClient {
 
 export interface PgPool {
   readonly options?: { readonly max?: number | string };
+  readonly totalCount?: number;
+  readonly idleCount?: number;
+  readonly ending?: boolean;
   connect(): Promise<PooledClient>;
 }
 
@@ -24,6 +27,9 @@ export function pgDriver(pool: PgPool): Driver {
     // `pg` also accepts the size as a string, such as the value of an environment variable.
     size: pool.options?.max === undefined ? undefined : Number(pool.options.max),
     emptyResponse: () => ({ command: '', rowCount: null, rows: [], fields: [] }),
+    inUse: () => (pool.totalCount === undefined ? undefined : pool.totalCount - (pool.idleCount ?? 0)),
+    isClosed: () => pool.ending === true,
+    take,
     open(limits) {
       if (!('_clients' in pool)) return renewable(take, ({ raw }) => raw);
       // Without a listener, losing an idle connection would crash the process.

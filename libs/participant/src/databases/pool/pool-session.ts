@@ -2,6 +2,8 @@
  * The `Session` on a guarded pool (docs/database-clients.md#how-it-works). The library begins the real transaction. When the client opens
  * its own, it gets a proxy for the same connection, which intercepts its BEGIN, COMMIT and ROLLBACK instead of sending them.
  */
+
+import { type Attempt, currentAttempt, noteFailure } from '@assent/context';
 import {
   type Gate,
   type Session,
@@ -11,7 +13,7 @@ import {
 } from '../../core/local/index.js';
 import type { Database } from './adapters.js';
 import type { Connection, Driver } from './driver.js';
-import { type Guard, notingRefusals, type SharedPool } from './shared-pool.js';
+import type { Guard, SharedPool } from './shared-pool.js';
 import { BEGIN, COMMIT, ROLLBACK, standIn } from './stand-in.js';
 
 export interface SessionParts<Tx> {
@@ -29,7 +31,9 @@ export class PoolSession<Tx> implements Session<Tx> {
     private readonly connection: Connection,
     private readonly gate: Gate,
     readonly interrupt: () => Promise<void>,
-  ) {}
+  ) {
+    parts.pool.sessions += 1;
+  }
 
   async query<T>(sql: string, parameters?: unknown[]): Promise<T> {
     return (await this.connection.query(sql, parameters)).rows as T;
@@ -39,13 +43,15 @@ export class PoolSession<Tx> implements Session<Tx> {
     return (await this.connection.query(sql, parameters)).changedRows;
   }
 
-  lend<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
-    const { guard, database } = this.parts;
+  lend<T>(work: (tx: Tx) => Promise<T>, attempt: Attempt): Promise<T> {
+    const { guard, pool, database } = this.parts;
     const current = guard.inside.value;
     if (current === undefined) return Promise.reject(new TransactionOverError());
-    const loan = new Loan(guard.driver, this.gate, work);
+    const loan = new Loan(guard.driver, this.gate, work, attempt);
+    pool.handlers.add(attempt);
+    current.attempt = attempt;
     this.loan = loan;
-    current.offer = standIn(guard.driver, this.connection, notingRefusals(current, loan.gate));
+    current.offer = standIn(guard.driver, this.connection, loan.gate);
     return loan.run(database);
   }
 
@@ -63,17 +69,25 @@ export class PoolSession<Tx> implements Session<Tx> {
   }
 
   async release(): Promise<void> {
+    const { pool } = this.parts;
+    pool.sessions -= 1;
+    pool.handlers.delete(this.loan?.attempt);
     this.loan?.end('rolled back');
     try {
       this.connection.end('release');
     } finally {
-      this.parts.pool.returnSlot();
+      pool.returnSlot();
     }
   }
 }
 
 /** Knex sends this on the first connection that it gets. */
 const READ_VERSION = /^\s*SELECT\s+version\(\)\s*;?\s*$/i;
+
+const TRANSACTION_OPTIONS = /^\s*SET\s+(?:(?:SESSION|LOCAL)\s+)?TRANSACTION/i;
+
+const CLIENT_ROLLED_BACK =
+  'The database client has rolled back the transaction of a running handler, because the client was disconnected or its own transaction timeout expired';
 
 /** In `flushing`, the work has returned, but an ORM's unit of work may still flush its writes. In `over`, the result is settled. */
 type Phase = 'new' | 'begun' | 'working' | 'flushing' | 'over';
@@ -92,6 +106,7 @@ class Loan<Tx, T> {
     private readonly driver: Driver,
     private readonly gateOfWork: Gate,
     private readonly work: (tx: Tx) => Promise<T>,
+    readonly attempt: Attempt,
   ) {
     this.committed.promise.catch(() => undefined);
   }
@@ -100,8 +115,8 @@ class Loan<Tx, T> {
   run(database: Database<Tx>): Promise<T> {
     const transaction = async () => database.transaction((tx) => this.runWork(tx));
     transaction().then(
-      () => this.phase === 'over' || this.fail(new Error('database.transaction has returned without committing its transaction')),
-      (error: unknown) => this.fail(error),
+      () => this.phase === 'over' || this.clientHasEnded(new Error('database.transaction has returned without committing its transaction')),
+      (error: unknown) => this.clientHasEnded(error),
     );
     return this.result.promise;
   }
@@ -117,14 +132,28 @@ class Loan<Tx, T> {
     const { phase } = this;
     if (phase === 'new' && BEGIN.test(sql)) this.phase = 'begun';
     else if (phase === 'flushing' && COMMIT.test(sql)) await this.commit();
-    else if (phase === 'working' || !ROLLBACK.test(sql)) return this.pass(sql, parameters, send);
+    else if (!ROLLBACK.test(sql) || (phase === 'working' && currentAttempt() === this.attempt)) return this.pass(sql, parameters, send);
+    else if (phase === 'working') this.abandon(new Error(CLIENT_ROLLED_BACK));
     return this.driver.emptyResponse();
   };
+
+  /** Knex ends its transaction as soon as the handler's `tx.rollback()` is refused. The handler then reports that refusal itself. */
+  private clientHasEnded(error: unknown): void {
+    if (this.phase !== 'working') this.fail(this.attempt.refusal ?? error);
+    else if (this.attempt.refusal === undefined) this.abandon(error);
+  }
+
+  /** Fails the call without waiting for the handler, which is not at fault, whatever errors it meets from now on. */
+  private abandon(error: unknown): void {
+    noteFailure(error, this.attempt);
+    this.attempt.end('undone');
+    this.fail(error);
+  }
 
   private async pass(sql: string, parameters: unknown, send: () => Promise<unknown>): Promise<unknown> {
     if (this.phase === 'over') throw new TransactionOverError();
     // Reject transaction options, because ignoring one such as an isolation level would silently weaken the transaction.
-    if ((this.phase === 'new' && !READ_VERSION.test(sql)) || this.phase === 'begun') {
+    if ((this.phase === 'new' && !READ_VERSION.test(sql)) || (this.phase === 'begun' && TRANSACTION_OPTIONS.test(sql))) {
       const error = new StatementForbiddenError(
         `"${sql}"`,
         'Open the transaction without options, and set database.isolationLevel instead.',
@@ -157,6 +186,7 @@ class Loan<Tx, T> {
       this.phase = 'working';
       // The client must not wait for a handler that hangs after the time limit has rolled the transaction back.
       this.value = (await Promise.race([this.work(tx), this.committed.promise])) as T;
+      if (this.attempt.refusal !== undefined) throw this.attempt.refusal;
       if (this.phase === 'working') this.phase = 'flushing';
     } catch (error) {
       this.fail(error);

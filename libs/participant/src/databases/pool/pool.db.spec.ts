@@ -158,6 +158,15 @@ describeOnPostgres('a guarded pool of pg', (server) => {
     expect(runs).toBe(2);
   });
 
+  it('reports a failure of the server instead of the error that the work has made of it', async () => {
+    const transactions = transactionsOn(poolDatabase(open()));
+    const reject = () => Promise.reject(new Error('sold out'));
+    await expect(transactions.run((tx) => tx.query('DO $$ BEGIN RAISE disk_full; END $$').catch(reject))).rejects.toThrow('disk_full');
+    await expect(transactions.run(() => pool.query('SELECT pg_terminate_backend(pg_backend_pid())').catch(reject))).rejects.toThrow(
+      'terminat',
+    );
+  });
+
   it('rejects a cursor', async () => {
     const cursor = { text: 'SELECT 1', submit: () => undefined };
     await expect(transactionsOn(poolDatabase(open())).run(async (tx) => tx.query(cursor))).rejects.toThrow(
@@ -186,6 +195,17 @@ describeOnMariadb('a guarded pool of mysql2', () => {
       { big: '9007199254740993', name: 'utf8mb4_bin' },
     ]);
     expect((await transactions.run((tx) => tx.query('SELECT :one', { one: 1 })))[0]).toEqual([['number 1']]);
+  });
+
+  it("applies the pool's queryFormat only to the statements of the application", async () => {
+    const transactions = transactionsOn(poolDatabase(open({ queryFormat: (sql) => sql.replace(':one', '1') })));
+    expect(await transactions.execute((statements) => statements.query('SELECT ? AS n', [':one']))).toEqual([{ n: ':one' }]);
+    expect((await transactions.run((tx) => tx.query('SELECT :one AS n')))[0]).toEqual([{ n: 1 }]);
+  });
+
+  it("reports the driver's timeout even if the work has caught it", async () => {
+    const run = transactionsOn(poolDatabase(open())).run((tx) => tx.query({ sql: 'SELECT SLEEP(1)', timeout: 1 }).catch(() => undefined));
+    await expect(run).rejects.toThrow('timeout');
   });
 
   it('closes a connection whose session a prepared statement has changed', async () => {

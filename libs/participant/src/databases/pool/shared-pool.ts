@@ -1,25 +1,15 @@
 /** The state of a guarded pool, and the library's connection checkout, in which every wait and every queue is bounded. */
-import { isErrorOf, Scope } from '@assent/context';
+import { type Attempt, Scope, withoutScopes } from '@assent/context';
 import { MAX_TIMER_MS } from '@assent/protocol';
-import {
-  type Gate,
-  type LocalTransactionLimits,
-  LockWaitError,
-  OutsideTransactionError,
-  StatementForbiddenError,
-  TooManyWaitingError,
-  withinMs,
-} from '../../core/local/index.js';
-import type { Connection, Connections, Driver } from './driver.js';
-import { ROLLBACK } from './stand-in.js';
+import { type LocalTransactionLimits, LockWaitError, TooManyWaitingError, withinMs } from '../../core/local/index.js';
+import { type Connection, type Connections, type Driver, endingOnce } from './driver.js';
 
 /** The pool's state for the local transaction or saga function to which the calling code belongs. */
 export interface Work {
-  readonly pool: SharedPool;
   /** The connection proxy that the next checkout receives. It is set while the client begins its transaction. */
   offer?: object | undefined;
-  /** The error that blocked the last statement. It is kept here because clients wrap errors in too many ways to unwrap them. */
-  refusal?: Error | undefined;
+  /** The handler's attempt, for the client's own code around the handler, such as the hooks of a flush. */
+  attempt?: Attempt;
 }
 
 export interface Guard {
@@ -29,57 +19,100 @@ export interface Guard {
   readonly inside: Scope<Work>;
   /** The shared state, or `null` until a participant uses the pool. */
   opened: SharedPool | null;
+  /** The functions that must finish before the application closes the pool. */
+  readonly beforeEnd: (() => Promise<void>)[];
 }
 
 export function newGuard(driver: Driver, size: number, schema: string | undefined): Guard {
-  return { driver, size, schema, inside: new Scope(), opened: null };
+  return { driver, size, schema, inside: new Scope(), opened: null, beforeEnd: [] };
 }
 
-/**
- * Wraps `gate` so that `work.refusal` holds the error that blocked the last statement. A ROLLBACK does not clear that error, because
- * clients send one after it.
- */
-export function notingRefusals(work: Work, gate: Gate): Gate {
-  return (sql, parameters, send) => {
-    if (work.refusal !== undefined && !/^\s*ROLLBACK\s+TO\b/i.test(sql) && !ROLLBACK.test(sql)) work.refusal = undefined;
-    return gate(sql, parameters, send).catch((error: unknown) => {
-      if (isErrorOf(StatementForbiddenError, error) || isErrorOf(OutsideTransactionError, error)) work.refusal = error;
-      throw error;
-    });
-  };
+/** Handlers count as deadlocked if their reads wait on a full pool that has served nobody for this long, in milliseconds. */
+const STALL_MS = 500;
+
+/** How long a deadlock lowers the number of concurrent transactions, unless the pool shows free connections earlier, in milliseconds. */
+const LOWERED_MS = 60_000;
+
+const READ_ADVICE = 'Enlarge the pool, read through `tx`, or take connections that stay in use (such as for LISTEN) from another pool.';
+
+/** Ends a transaction whose connection other handlers need for their reads. It is retried like the victim of any other deadlock. */
+export class PoolDeadlockError extends Error {
+  override readonly name = 'PoolDeadlockError';
+
+  constructor() {
+    super(`The pool has no connection left for reads through the global client. ${READ_ADVICE}`);
+  }
+}
+
+interface WaitingRead {
+  readonly attempt: Attempt | undefined;
+  readonly reject: (error: Error) => void;
 }
 
 /** The checkout state that all participants on one pool share. The first participant's limits apply to all of them. */
 export class SharedPool {
   readonly connections: Connections;
-  /** How many more transactions may begin. One connection is reserved, or handlers that read through the global client could deadlock. */
-  private freeSlots: number;
+  /** The number of transactions that have a connection. */
+  sessions = 0;
+  /** The attempts of those transactions that run a handler. */
+  readonly handlers = new Set<Attempt | undefined>();
+  /** One connection is reserved, or handlers that read through the global client would deadlock. */
+  private readonly maxSlots: number;
+  /** Less than `maxSlots` after a deadlock, which shows that the application keeps some connections for itself. */
+  private slots: number;
+  private takenSlots = 0;
+  private loweredAtMs = 0;
+  private readonly waitingReads = new Set<WaitingRead>();
+  private runningReads = 0;
+  private stallTimer: NodeJS.Timeout | undefined;
   private readonly waiting = new Set<() => void>();
   /** The checkout timeout, which allows for a connection being in use for a whole transaction before it becomes free. */
   private readonly checkoutMs: number;
 
   constructor(
-    { driver, size }: Guard,
+    private readonly guard: Guard,
     readonly limits: LocalTransactionLimits,
   ) {
-    this.connections = driver.open(limits);
-    this.freeSlots = Math.max(1, size - 1);
+    this.connections = guard.driver.open(limits);
+    this.maxSlots = Math.max(1, guard.size - 1);
+    this.slots = this.maxSlots;
     this.checkoutMs = Math.min(limits.workMs + 2 * limits.answerMs, MAX_TIMER_MS);
   }
 
   /** Checks out a connection. If it arrives only after the timeout `limitMs`, it is returned to the pool. */
-  take(limitMs = this.checkoutMs): Promise<Connection> {
+  take(limitMs = this.checkoutMs, lateError = noConnectionWithin): Promise<Connection> {
     const taken = this.connections.take();
     return withinMs(limitMs, taken, () => {
       taken.then((connection) => connection.end('release')).catch(() => undefined);
-      return noConnectionWithin(limitMs);
+      return lateError(limitMs);
+    });
+  }
+
+  /** Checks out a connection for a read through the global client. It gives up before `workMs`, so that the log names the cause. */
+  takeForRead(attempt: Attempt | undefined): Promise<Connection> {
+    return new Promise((resolve, reject) => {
+      const read = { attempt, reject };
+      if (this.waitingReads.add(read).size === 1) this.watchReads();
+      // A new socket keeps the async context in which it was opened, and would pass the handler's on to its later users.
+      withoutScopes(() => this.take(Math.ceil(this.limits.workMs / 2), noConnectionForRead)).then(
+        (connection) => {
+          if (this.waitingReads.delete(read)) resolve(this.countedAsRead(connection));
+          else connection.end('release');
+          this.watchReads();
+        },
+        (error: Error) => {
+          this.waitingReads.delete(read);
+          reject(error);
+        },
+      );
     });
   }
 
   /** Waits for a concurrency slot for a local transaction. Returns `undefined` if one is free immediately. */
   takeSlot(): Promise<void> | undefined {
-    if (this.freeSlots > 0) {
-      this.freeSlots -= 1;
+    this.wakeWaiting();
+    if (this.takenSlots < this.slots) {
+      this.takenSlots += 1;
       return undefined;
     }
     if (this.waiting.size >= this.limits.maxWaiting) throw new TooManyWaitingError(this.waiting.size);
@@ -93,14 +126,60 @@ export class SharedPool {
   }
 
   returnSlot(): void {
-    const [wake] = this.waiting;
-    if (wake === undefined) {
-      this.freeSlots += 1;
-      return;
-    }
-    this.waiting.delete(wake);
-    wake();
+    this.takenSlots -= 1;
+    this.wakeWaiting();
   }
+
+  private wakeWaiting(): void {
+    if (this.slots < this.maxSlots) this.raiseSlots();
+    if (this.waiting.size === 0) return;
+    for (const wake of this.waiting) {
+      if (this.takenSlots >= this.slots) return;
+      this.takenSlots += 1;
+      this.waiting.delete(wake);
+      wake();
+    }
+  }
+
+  private raiseSlots(): void {
+    const { size, driver } = this.guard;
+    const available = performance.now() - this.loweredAtMs > LOWERED_MS ? size : this.sessions + size - (driver.inUse() ?? size);
+    this.slots = Math.min(this.maxSlots, Math.max(this.slots, available - 1));
+  }
+
+  private countedAsRead(connection: Connection): Connection {
+    this.runningReads += 1;
+    const end = endingOnce((how) => {
+      this.runningReads -= 1;
+      connection.end(how);
+    });
+    return { ...connection, end };
+  }
+
+  private watchReads(): void {
+    clearTimeout(this.stallTimer);
+    if (this.waitingReads.size > 0) this.stallTimer = setTimeout(() => this.breakDeadlock(), STALL_MS).unref();
+  }
+
+  /** Lowers the number of slots so that one connection stays free, and ends the transactions that exceed it, the latest first. */
+  private breakDeadlock(): void {
+    this.watchReads();
+    const { size, driver } = this.guard;
+    const stuck = new Set([...this.waitingReads].map(({ attempt }) => attempt).filter((attempt) => this.handlers.has(attempt)));
+    if (stuck.size === 0 || this.sessions < 2 || this.runningReads > 0 || (driver.inUse() ?? size) < size) return;
+    this.slots = this.sessions - 1;
+    this.loweredAtMs = performance.now();
+    const victims = [...stuck].slice(this.slots - this.takenSlots);
+    for (const read of this.waitingReads) {
+      if (!victims.includes(read.attempt)) continue;
+      this.waitingReads.delete(read);
+      read.reject(new PoolDeadlockError());
+    }
+  }
+}
+
+function noConnectionForRead(limitMs: number): Error {
+  return new Error(`No connection became available for a read through the global client within ${limitMs} ms. ${READ_ADVICE}`);
 }
 
 function noConnectionWithin(limitMs: number): Error {

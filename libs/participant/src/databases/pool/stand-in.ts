@@ -1,4 +1,6 @@
 /** A stand-in is a proxy for a driver connection, through which the library sees every statement and controls the connection's release. */
+
+import { noteRefusal } from '@assent/context';
 import { type Gate, StatementForbiddenError } from '../../core/local/index.js';
 import { type Connection, type Driver, type Method, type Methods, throwAsDriverError, viaCallback } from './driver.js';
 
@@ -39,12 +41,13 @@ export function standIn(driver: Driver, connection: Connection, gate: Gate, rele
     return Promise.resolve();
   };
   const own: Methods = { release, end: release, destroy: release, close: release };
-  for (const method of driver.senders) own[method] = (...call) => inCallersStyle(driver, method, call, send);
+  for (const method of driver.senders) own[method] = (...call) => inCallersStyle(driver, method, call, send, released);
   for (const [method, sql] of Object.entries(TRANSACTION_METHODS))
     own[method] = (...call) => inCallersStyle(driver, 'query', [sql, ...call], send);
   for (const method of FORBIDDEN_METHODS) {
     own[method] = () => {
-      throw new StatementForbiddenError(`${method}()`, 'Use query() or execute().');
+      released?.();
+      throw noteRefusal(new StatementForbiddenError(`${method}()`, 'Use query() or execute().'));
     };
   }
   return overlay(connection.raw, own);
@@ -60,14 +63,31 @@ export function senderOn(driver: Driver, connection: Connection, gate: Gate): Se
     });
 }
 
-/** Forwards a call of a query method to `send`, and responds through the caller's callback if any. Throws for cursors and streams. */
-export function inCallersStyle(driver: Driver, method: string, parameters: readonly unknown[], send: Sender): unknown {
+/** True if a call of a query method has to return a cursor or stream at once, instead of responding with a promise or callback. */
+export function isStreaming(driver: Driver, parameters: readonly unknown[]): boolean {
+  const { submit, callback } = (parameters[0] ?? {}) as StatementOptions;
+  return submit !== undefined || (driver.style === 'callbacks' && typeof (callback ?? parameters.at(-1)) !== 'function');
+}
+
+/**
+ * Forwards a call of a query method to `send`, and responds through the caller's callback if any. For cursors and streams, it calls
+ * `release` and throws, because clients do not expect an error at that point, and would never release the connection.
+ */
+export function inCallersStyle(
+  driver: Driver,
+  method: string,
+  parameters: readonly unknown[],
+  send: Sender,
+  release?: () => void,
+): unknown {
   const [first, ...rest] = parameters;
   const options = (typeof first === 'string' ? { sql: first } : (first ?? {})) as StatementOptions;
   const sql = options.text ?? options.sql;
   const done = (typeof rest.at(-1) === 'function' ? rest.pop() : options.callback) as Method | undefined;
-  if (sql === undefined || options.submit !== undefined || (done === undefined && driver.style === 'callbacks'))
-    throw new StatementForbiddenError('A cursor or stream', 'Read in pages.');
+  if (sql === undefined || isStreaming(driver, parameters)) {
+    release?.();
+    throw noteRefusal(new StatementForbiddenError('A cursor or stream', 'Read in pages.'));
+  }
   const call = [options.callback === undefined ? first : { ...options, callback: undefined }, ...rest];
   const response = send(method, { sql, values: rest[0] ?? options.values, call });
   if (done === undefined) return response;

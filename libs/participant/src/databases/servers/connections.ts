@@ -22,11 +22,6 @@ export function silenceMsOf({ lockWaitMs, workMs = 0 }: SessionLimits): number {
   return Math.min(MAX_TIMER_MS, Math.max(MAX_STATEMENT_MS, workMs) + lockWaitMs);
 }
 
-/** Detects a locking read. On a separate connection, it could deadlock with the local transaction whose code is awaiting it. */
-export function isLockingRead(sql: string): boolean {
-  return /\b(?:FOR\s+(?:NO\s+KEY\s+|KEY\s+)?(?:UPDATE|SHARE)|LOCK\s+IN\s+SHARE\s+MODE)\b/i.test(sql);
-}
-
 /** True for the errors with which MySQL and PostgreSQL reject a SELECT that calls a function that writes. */
 export function isWriteInReadOnlyTransaction(error: unknown): boolean {
   const failure = driverErrorOf(error);

@@ -11,24 +11,28 @@ import { type SessionLimits, silenceMsOf } from './connections.js';
  * Classifies the error numbers that `isConflict` does not cover (https://mariadb.com/kb/en/mariadb-error-code-reference/). 1020 comes from
  * MariaDB's snapshot isolation. After 1206 (no memory for locks), InnoDB rolls back the whole transaction. `unfit` means that the server is
  * shutting down (1053), is read-only after a failover (1290, 1792, 1836), or that its cluster rejects the statement (1047, 3100).
+ * After a full disk (1021, 1114) or a killed connection (1927), the call must fail whatever the handler makes of the error.
  */
 const kinds: Readonly<Record<number, ErrorKind>> = {
   1020: 'conflict',
+  1021: 'over',
   1047: 'unfit',
   1053: 'unfit',
   1062: 'duplicate',
+  1114: 'over',
   1205: 'lock_wait',
   1206: 'over',
   1290: 'unfit',
   1792: 'unfit',
   1836: 'unfit',
+  1927: 'over',
   3100: 'unfit',
   ...Object.fromEntries(GROUP_NOT_READY.map((errno) => [errno, 'unfit'] as const)),
 };
 
 export function kindOfMysqlError(error: unknown): ErrorKind {
   const failure = driverErrorOf(error);
-  if (failure?.fatal === true) return 'over';
+  if (failure?.fatal === true || failure?.code === 'PROTOCOL_SEQUENCE_TIMEOUT') return 'over';
   return isConflict(failure) ? 'conflict' : (kinds[failure?.errno ?? 0] ?? 'other');
 }
 
@@ -39,17 +43,15 @@ export interface MysqlSessions {
   readonly renew: () => void;
 }
 
-/** Prepares all connections of these pools. */
-export function prepareMysqlPools(pools: readonly Pool[], limits: SessionLimits, access?: 'READ ONLY'): MysqlSessions {
+/** Prepares all connections of these pools. A `SHARED` pool keeps its lock wait timeouts, which the caller sets when it needs them. */
+export function prepareMysqlPools(pools: readonly Pool[], limits: SessionLimits, access?: 'READ ONLY' | 'SHARED'): MysqlSessions {
+  const lockWaits = access === 'SHARED' ? '' : `${lockWaitVariables(limits.lockWaitMs)}, `;
   const prepared = new WeakSet<PoolConnection>();
   const prepare = (connection: PoolConnection) => {
     if (prepared.has(connection)) return;
     prepared.add(connection);
     // The server then reports statements that change the session, so that the pool can replace the connection.
-    openSession(
-      connection,
-      `SET SESSION ${sessionVariables(limits.lockWaitMs, '@@SESSION.sql_mode', 'session_track_state_change = ON, ')}`,
-    );
+    openSession(connection, `SET SESSION ${lockWaits}session_track_state_change = ON, ${sessionVariables('@@SESSION.sql_mode')}`);
     if (access === 'READ ONLY') setUpSession(connection, 'SET SESSION TRANSACTION READ ONLY');
   };
   const renewables = pools.map((pool) => replaceUnfitConnections(pool, { silenceMs: silenceMsOf(limits), opened: prepare }));
@@ -62,12 +64,15 @@ export function prepareMysqlPools(pools: readonly Pool[], limits: SessionLimits,
 }
 
 /**
- * Returns the assignments that follow `SET SESSION`. `lock_wait_timeout` applies to metadata locks, such as those of ALTER TABLE, and
- * defaults to a year. Strict mode is added to the SQL expression `baseMode`, because the server would otherwise coerce invalid values with
- * only a warning, so that negative stock would become zero.
+ * Returns the assignments that follow `SET SESSION`. Strict mode is added to the SQL expression `baseMode`, because the server would
+ * otherwise coerce invalid values with only a warning, so that negative stock would become zero.
  */
-export function sessionVariables(lockWaitMs: number, baseMode: string, further = ''): string {
-  const mode = `CONCAT(${baseMode}, ',STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO')`;
+export function sessionVariables(baseMode: string): string {
+  return `sql_mode = CONCAT(${baseMode}, ',STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO'), ${SESSION_DEFAULTS}`;
+}
+
+/** `lock_wait_timeout` applies to metadata locks, such as those of ALTER TABLE, and defaults to a year. */
+export function lockWaitVariables(lockWaitMs: number): string {
   const lockWaitS = Math.max(1, Math.ceil(lockWaitMs / 1_000));
-  return `innodb_lock_wait_timeout = ${lockWaitS}, lock_wait_timeout = ${lockWaitS}, ${further}sql_mode = ${mode}, ${SESSION_DEFAULTS}`;
+  return `innodb_lock_wait_timeout = ${lockWaitS}, lock_wait_timeout = ${lockWaitS}`;
 }

@@ -16,6 +16,9 @@ const kinds: Readonly<Record<string, ErrorKind>> = {
 /** Matches an SQLSTATE code, but not system error codes such as EPIPE, which can also have five letters. */
 const SQLSTATE = /^(?!E)[0-9A-Z]{5}$/;
 
+/** Errors that say nothing about the statement: a broken connection, a lack of disk or memory, an I/O error, or a session timeout. */
+const SERVER_TROUBLE = /^(?:08|53|58|57P|25P0[34])/;
+
 export function kindOfPostgresError(error: unknown): ErrorKind {
   if (isErrorOf(SessionEndedError, error)) {
     // A retry can succeed after a shutdown or a lost connection, but it would hit a server or pooler timeout again.
@@ -26,7 +29,7 @@ export function kindOfPostgresError(error: unknown): ErrorKind {
   if (failure === undefined) return 'other';
   const { code = '' } = failure;
   // Connection errors have a different kind of code, such as ECONNRESET, or none.
-  return kinds[code] ?? (SQLSTATE.test(code) ? 'failed' : 'over');
+  return kinds[code] ?? (SQLSTATE.test(code) && !SERVER_TROUBLE.test(code) ? 'failed' : 'over');
 }
 
 /** The server closes a session that is idle for this much longer than `workMs`, so that a frozen process does not keep its locks. */

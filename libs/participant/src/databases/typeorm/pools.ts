@@ -4,13 +4,21 @@
  */
 
 import type { EventEmitter } from 'node:events';
-import { isErrorOf } from '@assent/context';
+import { currentAttempt, isErrorOf, noteFailure } from '@assent/context';
 import { DataSource, type Driver, type QueryRunner } from 'typeorm';
-import { type LocalTransactionLimits, OutsideTransactionError, withinMs, XidInUseError } from '../../core/local/index.js';
-import { isLockingRead, MAX_CONNECTIONS_TRIED, withHandshakeLimit } from '../servers/index.js';
+import {
+  isNotification,
+  isPlainRead,
+  type LocalTransactionLimits,
+  refuseOutsideWrite,
+  withinMs,
+  XidInUseError,
+} from '../../core/local/index.js';
+import { isLostConnection, MAX_CONNECTIONS_TRIED, withHandshakeLimit } from '../servers/index.js';
 import { prepareSessions } from './mysql-sessions.js';
 import { postgresPoolsOf, surviveEarlyErrors } from './postgres-pools.js';
 import { ownRunner, type Statement } from './query-runners.js';
+import { databaseOf } from './tables.js';
 
 interface ConnectionPool {
   createRunner(): QueryRunner;
@@ -88,8 +96,11 @@ export class OutsideReads {
    * closed, so that later reads are not blocked.
    */
   async query(...statement: Statement): Promise<unknown> {
-    if (!/^\s*SELECT\b/i.test(statement[0]) || isLockingRead(statement[0])) throw new OutsideTransactionError();
     const { connections, dataSource } = this;
+    const [sql] = statement;
+    const database = databaseOf(dataSource);
+    const attempt = currentAttempt();
+    if (!isPlainRead(sql, database) || (attempt?.state === 'undone' && isNotification(sql))) throw refuseOutsideWrite();
     this.opened ??= this.open();
     const driver = withPoolsOf((await this.opened).driver, dataSource.driver);
     // Use a runner from the application's data source, so that its hooks apply. With the `replication` option, it reads from a replica.
@@ -98,7 +109,9 @@ export class OutsideReads {
       return await withinMs(this.limits.workMs, connections.read(runner, statement));
     } catch (error) {
       if (!connections.isReusableAfter(error)) await connections.discard(runner);
-      throw connections.isWrite(error) ? new OutsideTransactionError() : error;
+      if (connections.isWrite(error)) throw refuseOutsideWrite();
+      if (isLostConnection(database, error)) noteFailure(error);
+      throw error;
     } finally {
       await runner.release().catch(() => connections.discard(runner));
     }

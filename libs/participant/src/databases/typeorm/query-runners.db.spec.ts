@@ -48,10 +48,13 @@ describeOnEachDatabase('a hook in createQueryRunner', (open) => {
     await transactions.run(async (manager) => {
       await manager.query('SELECT 2');
       await dataSource.query('SELECT 3');
+    });
+    const refused = transactions.run(async (manager) => {
       await expect(manager.query('COMMIT')).rejects.toThrow(StatementForbiddenError);
       await expect(manager.queryRunner?.release()).rejects.toThrow(StatementForbiddenError);
       await expect(dataSource.query('DELETE FROM seat')).rejects.toThrow(OutsideTransactionError);
     });
+    await expect(refused).rejects.toThrow(StatementForbiddenError);
     expect(seen).toEqual(expect.arrayContaining(['SELECT 1', 'SELECT 2', 'SELECT 3', 'COMMIT']));
   });
 

@@ -2,9 +2,9 @@
  * Adds what local transactions need to the query runners of a pooled data source. The application may have hooks of its own in
  * `createQueryRunner`, for example to choose a tenant for row-level security, so the runners are still created by that method.
  */
-import { Scope } from '@assent/context';
+import { currentAttempt, Scope } from '@assent/context';
 import type { DataSource, QueryRunner, ReplicationMode } from 'typeorm';
-import { OutsideTransactionError } from '../../core/local/index.js';
+import { refuseOutsideWrite } from '../../core/local/index.js';
 
 export type Statement = [sql: string, parameters?: unknown[], isStructured?: boolean];
 export type Send = (...statement: Statement) => Promise<unknown>;
@@ -55,10 +55,12 @@ export function watchQueryRunners({ driver }: DataSource, { inside, original, se
     const kind = hasMethods(runner, original) ? 'plain' : 'hooked';
     const connect = runner.connect.bind(runner);
     const send = sender(runner, runner.query.bind(runner) as Send, kind);
-    const isForeign = () => !watch.isOwn && inside.isOpen;
-    runner.connect = () => (isForeign() ? Promise.reject(new OutsideTransactionError()) : connect());
-    runner.query = ((...statement: Statement) => (isForeign() ? sendOutside(...statement) : send(...statement))) as QueryRunner['query'];
-    if (inside.isOpen) {
+    const isForeign = () => !watch.isOwn && mustNotWrite(inside);
+    const whenDecided = <T>(action: () => Promise<T>) => (watch.isOwn ? action() : afterOutcome(action));
+    runner.connect = () => whenDecided(() => (isForeign() ? Promise.reject(refuseOutsideWrite()) : connect()));
+    runner.query = ((...statement: Statement) =>
+      whenDecided(() => (isForeign() ? sendOutside(...statement) : send(...statement)))) as QueryRunner['query'];
+    if (mustNotWrite(inside)) {
       const release = () => (original.release as QueryRunner['release']).call(runner);
       // A runner that already has a connection is released through the hooks, so that they can reset its session.
       const isUnused = () => isForeign() && (runner as ConnectingRunner).databaseConnectionPromise === undefined;
@@ -69,6 +71,18 @@ export function watchQueryRunners({ driver }: DataSource, { inside, original, se
     runner.assentWatch = watch;
     return runner;
   };
+}
+
+/** True inside the scope, and for code whose handler has been rolled back. Between the two, `afterOutcome` has to wait. */
+export function mustNotWrite(inside: Scope): boolean {
+  const state = currentAttempt()?.state;
+  return state === 'undone' || (state !== 'returned' && inside.isOpen);
+}
+
+/** If the calling code has outlived its handler, delays `action` until the handler's transaction has ended. */
+function afterOutcome<T>(action: () => Promise<T>): Promise<T> {
+  const attempt = currentAttempt();
+  return attempt?.state === 'returned' ? attempt.settled().then(action) : action();
 }
 
 /**

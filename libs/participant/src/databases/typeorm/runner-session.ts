@@ -1,5 +1,5 @@
 /** The TypeORM side of a local transaction: the `Session` on a query runner, and the code that all three dialects share. */
-import { shared } from '@assent/context';
+import { noteRefusal, shared } from '@assent/context';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import {
   type Dialect,
@@ -144,7 +144,7 @@ const refuseStream = forbidden('stream()', 'Read in pages.');
 const refuseRelease = forbidden('release()', 'The query runner is released automatically.');
 
 function forbidden(method: string, instead: string): () => Promise<never> {
-  return () => Promise.reject(new StatementForbiddenError(method, instead));
+  return () => Promise.reject(noteRefusal(new StatementForbiddenError(method, instead)));
 }
 
 /** True if TypeORM rejected a statement because its runner was released, which happens when a PostgreSQL connection is lost. */

@@ -4,7 +4,7 @@
  * with it after its response had been sent.
  */
 
-import { isErrorOf, Scope } from '@assent/context';
+import { currentAttempt, isErrorOf, Scope } from '@assent/context';
 import type { DataSource, QueryRunner } from 'typeorm';
 import type { BetterSqlite3Driver } from 'typeorm/driver/better-sqlite3/BetterSqlite3Driver.js';
 import {
@@ -14,13 +14,14 @@ import {
 import {
   driverErrorOf,
   type ErrorKind,
+  isPlainRead,
   type LocalTransactionLimits,
   LockWaitError,
-  OutsideTransactionError,
+  refuseOutsideWrite,
   TooManyWaitingError,
   TransactionOverError,
 } from '../../core/local/index.js';
-import { exemptHooks } from './query-runners.js';
+import { exemptHooks, mustNotWrite } from './query-runners.js';
 import type { RunnerBoundary, RunnerDialect } from './runner-session.js';
 
 /**
@@ -162,7 +163,7 @@ class SqliteGate {
 
   /** True for code that must not write through the data source. */
   get isForbidden(): boolean {
-    return this.inside.isOpen || this.readOnly.isOpen;
+    return mustNotWrite(this.inside) || this.readOnly.isOpen;
   }
 
   /**
@@ -171,7 +172,9 @@ class SqliteGate {
    * transaction.
    */
   async enter(purpose: 'read' | 'write' = 'write'): Promise<void> {
-    if (purpose === 'read' ? this.inside.isOpen : this.isForbidden) throw new OutsideTransactionError();
+    const attempt = currentAttempt();
+    if (attempt?.state === 'returned') await attempt.settled();
+    if (purpose === 'read' ? this.inside.isOpen : this.isForbidden) throw refuseOutsideWrite();
     await this.lock.acquire(this.limits.lockWaitMs);
     // A plain BEGIN statement may have left a transaction open.
     if (this.inTransaction) this.connection.exec('ROLLBACK');
@@ -217,6 +220,11 @@ function openReadConnection(driver: BetterSqlite3Driver): Connection | null {
 /** Matches statements that are certain to be read-only. All others wait for the writer connection. */
 const READS = /^\s*SELECT\b/i;
 
+/** Recognizes a read that starts with a comment or a common table expression. */
+function isOtherRead(sql: string): boolean {
+  return isPlainRead(sql, 'sqlite') && !/\b(?:INTO|UPDATE|DELETE)\b/i.test(sql);
+}
+
 /** Replaces TypeORM's query runner, so that all statements go through `SqliteGate`. */
 class GatedQueryRunner extends BetterSqlite3QueryRunner {
   /** True while this runner holds the writer connection, which is for the duration of its transaction. */
@@ -228,13 +236,13 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
 
   /** Rejects a second connection inside a local transaction. This matches MySQL, where the pool might never have a free one. */
   override connect(): ReturnType<Runner['connect']> {
-    return this.gate.isForbidden && !this.holdsLock ? Promise.reject(new OutsideTransactionError()) : super.connect();
+    return this.gate.isForbidden && !this.holdsLock ? Promise.reject(refuseOutsideWrite()) : super.connect();
   }
 
   override query(...statement: Parameters<Runner['query']>): ReturnType<Runner['query']> {
     if (this.isReleased) return Promise.reject(new TransactionOverError());
     if (this.holdsLock) return this.gate.writer.query(...statement);
-    const purpose = READS.test(statement[0]) ? 'read' : 'write';
+    const purpose = READS.test(statement[0]) || (this.gate.isForbidden && isOtherRead(statement[0])) ? 'read' : 'write';
     if (this.gate.reader !== null && purpose === 'read') return this.gate.reader.query(...statement);
     return this.gate.alone(purpose, () => this.gate.writer.query(...statement));
   }

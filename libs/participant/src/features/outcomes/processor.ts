@@ -96,7 +96,12 @@ export class OutcomeProcessor {
     const gid = isServiceEvent(event) ? undefined : event.gid;
     // The client library and the outbox use this context to continue the trace.
     const carried = { gid, traceparent: event.trace, role: 'observer' as const };
-    await transaction.work((tx) => runInContext(carried, async () => handler.handle(event, { ...bothNames(tx), consumer, attempt })));
+    await transaction.work((tx) =>
+      runInContext(carried, async () => {
+        await this.transactions.dialect.beforeHandler?.(tx, { kind: 'event', consumer, payload: event });
+        return handler.handle(event, { ...bothNames(tx), consumer, attempt });
+      }),
+    );
     return 'handled';
   }
 

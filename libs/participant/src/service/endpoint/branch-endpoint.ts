@@ -4,7 +4,7 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { errorOf, isErrorOf, RepeatableWorkError, runInContext, thrownOf } from '@assent/context';
+import { currentAttempt, errorOf, isErrorOf, runInContext, thrownOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
 import { header, MAX_TIMER_MS, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
 import { isInlineOp, type SagaAnswer } from '@assent/saga';
@@ -22,20 +22,15 @@ import {
   resultText,
   sealedOp,
 } from '../../core/barrier/index.js';
-import {
-  bothNames,
-  LockWaitError,
-  OutsideTransactionError,
-  StatementForbiddenError,
-  TooManyWaitingError,
-  type Transactions,
-} from '../../core/local/index.js';
+import { bothNames, LockWaitError, TooManyWaitingError, type Transactions } from '../../core/local/index.js';
 import { ProblemError, problems } from '../../core/problems.js';
 import type { Groups, Mover, MovingCall } from '../../features/movements/index.js';
 import type { Reconciliation } from '../../features/reconciliation/index.js';
 import type { Branch, BranchOp, Handler, PlannedMoves } from '../contract/declarations.js';
 import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
 import { type BranchContract, type ContractRegistry, NEXT, type SagaContract } from '../contract/registry.js';
+import { type Admission } from './admission.js';
+import { isForbidden, mistakeBehind } from './handler-errors.js';
 import { answerSagaCall } from './saga-calls.js';
 import type { SignatureVerifier, VerifiedCall } from './signature.js';
 
@@ -57,13 +52,6 @@ const LARGEST_HISTORY_BYTES = 2.5 * 1_048_576;
 /** Returns the hard body size limit. It is at least the coordinator's maximum, because `maxBodyBytes` may have been higher earlier. */
 export function longestBodyBytes(maxBodyBytes: number, op: string): number {
   return Math.max(maxBodyBytes, op === NEXT || isInlineOp(op) ? LARGEST_HISTORY_BYTES : LARGEST_PAYLOAD_BYTES);
-}
-
-/** The errors that are thrown when a handler does something that is not allowed in a local transaction. */
-const forbidden = [StatementForbiddenError, OutsideTransactionError, RepeatableWorkError];
-
-function isForbidden(error: unknown): boolean {
-  return forbidden.some((kind) => isErrorOf<Error>(kind, error));
 }
 
 /** One request, independent of its transport. */
@@ -96,8 +84,8 @@ interface EndpointParts {
   readonly xa: Pick<Barrier, 'answer'> | null;
   /** The barrier for `dry-run-<op>` calls, which rolls back every local transaction. */
   readonly dryRuns: Barrier;
-  readonly maxConcurrentCalls: number;
   readonly errorDetails?: 'sent' | 'withheld' | undefined;
+  readonly admission: Admission;
   /** The payload size limit. It does not apply to ops that follow a forward op, because their payload has already been accepted. */
   readonly maxBodyBytes: number;
   /** Logs expected problems, for which the endpoint has a specific response. The transports log unexpected errors. */
@@ -111,10 +99,10 @@ interface CallDetails {
   readonly endsAtMs: number;
   readonly traceparent: string | undefined;
   readonly fields: CallFields;
+  readonly isDryRun: boolean;
 }
 
 export class BranchEndpoint {
-  private inProgress = 0;
   private unsignedLoggedAtMs = Number.NEGATIVE_INFINITY;
   /** The unknown contracts that have been called. Each is logged only once, because the coordinator keeps retrying its calls. */
   private readonly unknownLogged = new Set<string>();
@@ -125,14 +113,10 @@ export class BranchEndpoint {
 
   /** Handles one call. Throws `ProblemError`, or an error from the handler or the database, in which case the outcome is unknown. */
   async answer(request: BranchRequest): Promise<EndpointAnswer> {
-    if (this.inProgress >= this.parts.maxConcurrentCalls) throw new ProblemError('overloaded');
-    this.inProgress += 1;
     try {
-      return await this.answerVerified(request);
+      return await this.parts.admission.admit(request.local === undefined ? 'remote' : 'local', () => this.answerVerified(request));
     } catch (error) {
       throw isErrorOf(TooManyWaitingError, error) ? new ProblemError('overloaded') : errorOf(error);
-    } finally {
-      this.inProgress -= 1;
     }
   }
 
@@ -159,7 +143,8 @@ export class BranchEndpoint {
     if (verified.op === 'compensate' && hasBarrier && (contract === undefined || contract.pattern === 'code'))
       return this.compensateUnknown(verified, request, endsAtMs);
     if (contract === undefined) throw this.contractUnknown(call.contract, request.headers);
-    const details = { endsAtMs, traceparent: single(request.headers[header.traceparent]), fields: callFields(request.headers) };
+    const traceparent = single(request.headers[header.traceparent]);
+    const details = { endsAtMs, traceparent, fields: callFields(request.headers), isDryRun: dryRun !== null };
     if (contract.pattern === 'code') return this.sagaCall(contract, verified, details);
     const handler = contract.handlers.get(sealedOp(call.op) ?? call.op);
     if (handler === undefined) throw new ProblemError('op_unknown');
@@ -267,10 +252,25 @@ export class BranchEndpoint {
       const { context, pendingAfter } = this.contextOf(call, payload.value, tx, forward, details);
       // The client library and the outbox use this context to continue the trace.
       const carried = { gid: call.gid, traceparent: details.traceparent, role: 'branch' as const };
-      const result = await runInContext(carried, async () => handler(payload.value, context)).catch((error: unknown) => {
+      const { gid, contract, op } = call;
+      const result = await runInContext(carried, async () => {
+        const preparing = this.parts.transactions.dialect.beforeHandler?.(tx, {
+          kind: 'branch',
+          gid,
+          contract,
+          op,
+          payload: payload.value,
+        });
+        if (preparing !== undefined) await preparing;
+        return handler(payload.value, context);
+      }).catch((error: unknown) => {
         throw this.refusalOf(this.parts.transactions.unwrap(error), call, details.fields);
       });
+      const attempt = currentAttempt();
+      if (attempt?.refusal !== undefined) throw this.refusalOf(attempt.refusal, call, details.fields);
       const pending = pendingAfter();
+      // Most ops roll back when they are pending, and later check on the work that they have started.
+      if (attempt !== undefined) attempt.outlivesRollback = pending !== null && !details.isDryRun;
       return pending === null ? { kind: 'done', result: this.textOf(result, call, details.fields) } : { kind: 'pending', ...pending };
     };
   }
@@ -297,8 +297,8 @@ export class BranchEndpoint {
 
   /** Converts an error about a forbidden action in a local transaction into a rejection, because retrying would not help. */
   private refusalOf(error: unknown, { contract, op }: VerifiedCall, fields: CallFields): unknown {
-    if (!isForbidden(error)) return error;
-    const { message } = errorOf(error);
+    const message = mistakeBehind(error);
+    if (message === undefined) return error;
     this.parts.warn(`${contract} ${op} rejected: ${message}`, fields);
     return new BusinessRejection('handler_invalid', message);
   }

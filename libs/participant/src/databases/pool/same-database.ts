@@ -1,0 +1,49 @@
+/**
+ * Finds out whether a second guarded pool leads to the database of a handler's transaction. The servers are asked, because different
+ * connection settings can reach the same database.
+ */
+import { type Attempt, withoutScopes } from '@assent/context';
+import type { Dialect } from '../../core/local/index.js';
+import type { Driver } from './driver.js';
+
+const IDENTITY = {
+  mysql: "SELECT HEX(CONCAT_WS(':', @@hostname, @@port, DATABASE())) AS id",
+  postgres: "SELECT current_database() || ':' || extract(epoch FROM pg_postmaster_start_time()) AS id",
+} as const;
+
+type Identity = readonly [{ readonly id: string }];
+
+export class DatabaseComparison {
+  private readonly known = new WeakMap<Dialect, boolean | Promise<void>>();
+
+  constructor(private readonly driver: Driver) {}
+
+  /** Returns a promise if the answer is not known yet. Ask again after it has resolved. */
+  isDatabaseOf(attempt: Attempt): boolean | Promise<void> {
+    const dialect = attempt.database as Dialect;
+    if (dialect.name !== this.driver.database) return false;
+    const answer = this.known.get(dialect) ?? this.compare(dialect);
+    this.known.set(dialect, answer);
+    return answer;
+  }
+
+  private async compare(dialect: Dialect): Promise<void> {
+    const sql = IDENTITY[this.driver.database];
+    try {
+      const [[theirs], [own]] = await Promise.all([dialect.outside.query<Identity>(sql), withoutScopes(() => this.identify(sql))]);
+      this.known.set(dialect, theirs.id === own.id);
+    } catch (error) {
+      this.known.delete(dialect);
+      throw error;
+    }
+  }
+
+  private async identify(sql: string): Promise<Identity> {
+    const connection = await this.driver.take();
+    try {
+      return (await connection.query(sql)).rows as Identity;
+    } finally {
+      connection.end('release');
+    }
+  }
+}

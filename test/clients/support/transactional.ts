@@ -1,0 +1,57 @@
+/** The `@Transactional()` libraries as stacks. Their statements ignore `tx`, and find the transaction through the async context. */
+
+import type { PrismaClient } from '@generated/postgresql';
+import { Module } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { ClsPluginTransactional, TransactionHost } from '@nestjs-cls/transactional';
+import { TransactionalAdapterPrisma } from '@nestjs-cls/transactional-adapter-prisma';
+import { type Database, guardPool } from 'assent/participant/standalone';
+import { ClsModule } from 'nestjs-cls';
+import { DataSource } from 'typeorm';
+import * as transactional from 'typeorm-transactional';
+import { mariadb, postgres, type TestServer } from '../../support/databases.js';
+import { openPrisma, openPrismaOnMariadb } from './adapters.js';
+import { POOL_SIZE, type Stack, stack } from './stack.js';
+
+interface Service {
+  run(sql: string): PromiseLike<unknown>;
+}
+
+async function openCls(server: TestServer, url: string) {
+  const { database, client, close } = (server === postgres ? openPrisma : openPrismaOnMariadb)(url);
+  @Module({ providers: [{ provide: 'prisma', useValue: client }], exports: ['prisma'] })
+  class PrismaModule {}
+  const adapter = new TransactionalAdapterPrisma({ prismaInjectionToken: 'prisma' });
+  const imports = [ClsModule.forRoot({ plugins: [new ClsPluginTransactional({ imports: [PrismaModule], adapter })] })];
+  const module = await Test.createTestingModule({ imports }).compile();
+  const host = module.get<TransactionHost<TransactionalAdapterPrisma<PrismaClient>>>(TransactionHost);
+  const run = (sql: string) => host.withTransaction(async () => host.tx.$executeRawUnsafe(sql));
+  const transaction: Database<Service>['transaction'] = (work) => host.withTransaction({ timeout: 60_000 }, () => work({ run }));
+  return { database: { pool: database.pool, transaction }, client: { run: (sql: string) => client.$executeRawUnsafe(sql) }, close };
+}
+
+async function openTypeorm({ type }: TestServer, url: string) {
+  const { runInTransaction } = transactional;
+  transactional.initializeTransactionalContext({ storageDriver: transactional.StorageDriver.ASYNC_LOCAL_STORAGE });
+  transactional.deleteDataSourceByName('default');
+  const dataSource = transactional.addTransactionalDataSource(await new DataSource({ type, url, poolSize: POOL_SIZE }).initialize());
+  const member = type === 'postgres' ? 'master' : 'pool';
+  const pool = guardPool(Reflect.get(dataSource.driver, member) as object);
+  Reflect.set(dataSource.driver, member, pool);
+  const run = (sql: string) => runInTransaction(() => dataSource.query(sql));
+  const database: Database<Service> = { pool, transaction: (work) => runInTransaction(() => work({ run })) };
+  const client = {
+    run(sql: string) {
+      const runner = dataSource.createQueryRunner();
+      return runner.query(sql).finally(() => runner.release());
+    },
+  };
+  return { database, client, close: () => dataSource.destroy() };
+}
+
+const execute = (service: Service, sql: string) => service.run(sql);
+
+export const transactionalLibraries: readonly Stack[] = [postgres, mariadb].flatMap((server) => [
+  stack({ name: 'nestjs-cls', server, open: (url) => openCls(server, url), execute }),
+  stack({ name: 'typeorm-transactional', server, open: (url) => openTypeorm(server, url), execute }),
+]);
