@@ -10,7 +10,7 @@ import { transformSync } from '@swc/core';
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
 const folders = [
-  ...['protocol', 'engine', 'database', 'store', 'nats', 'context', 'saga', 'embedded', 'runtime', 'participant'].map(
+  ...['protocol', 'engine', 'database', 'store', 'nats', 'context', 'saga', 'embedded', 'client', 'runtime', 'participant'].map(
     (name) => `libs/${name}/src`,
   ),
   'libs/testing/src/memory',
