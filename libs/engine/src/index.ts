@@ -37,6 +37,7 @@ export {
   maxPlacesOf,
 } from './dispatch/index.js';
 export { Engine } from './engine.js';
+export * from './family-search.js';
 export { defaultEngineOptions, type EngineOptions } from './options.js';
 export * from './ports.js';
 export * from './reconciliation/index.js';

@@ -42,6 +42,10 @@ export interface SearchFilter {
   /** A range of finish times, with an inclusive start and an exclusive end. Unfinished transactions never match. */
   readonly endedFromMs: number | null;
   readonly endedBeforeMs: number | null;
+  /** Only the children of this saga, the sagas that run this function, and those that are waiting for a signal with this name. */
+  readonly parent: string | null;
+  readonly saga: string | null;
+  readonly signal: string | null;
   /** Only these transactions. */
   readonly gids: readonly string[];
   readonly term: SearchTerm | null;
@@ -89,6 +93,9 @@ export const everyTransaction: SearchFilter = {
   createdBeforeMs: null,
   endedFromMs: null,
   endedBeforeMs: null,
+  parent: null,
+  saga: null,
+  signal: null,
   gids: [],
   term: null,
   traceId: null,
@@ -162,6 +169,16 @@ export interface SearchCounts {
   readonly looked: number;
 }
 
+/** A transaction's place in a family of sagas. */
+export interface Relative extends Pick<StoredTransaction, 'gid' | 'businessKey' | 'createdBy'> {
+  readonly parent: string | null;
+  readonly children: readonly { readonly step: string; readonly gid: string }[];
+  /** If the saga has continued or continues another: the sagas of that chain to which it points. */
+  readonly chain: readonly string[];
+  /** True if it is unfinished and has a failed call. It has no attention row for that call while it is in the memory of a node. */
+  readonly mayBeRetrying: boolean;
+}
+
 /** All methods throw `StoreUnavailableError` while the database is unavailable. They take no locks and examine a limited number of rows. */
 export interface TransactionSearch {
   /**
@@ -177,6 +194,8 @@ export interface TransactionSearch {
   waitingCounts(): Promise<WaitingCounts>;
   /** The attention rows of these transactions by gid; those without are absent. Index: primary of attention. */
   attentionOf(gids: readonly string[]): Promise<ReadonlyMap<string, readonly Attention[]>>;
+  /** Those of these transactions that exist, by gid. Index: primary. */
+  relativesOf(gids: readonly string[]): Promise<ReadonlyMap<string, Relative>>;
 }
 
 /** The maximum number of branches that a list shows for each transaction. */

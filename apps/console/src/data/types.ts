@@ -194,6 +194,8 @@ export type Attention = {
   readonly step?: string;
   /** The participant's own code for the failure, such as `saga_changed`. */
   readonly errorCode?: string;
+  /** Set if this concerns a child saga, at any depth. `branch` is then the step that leads to it. */
+  readonly child?: ChildSaga;
   readonly since: string;
 };
 
@@ -323,6 +325,12 @@ export type ChainReport = {
   } | null;
   /** Result of the comparison with the head in the request. `changed` and `missing`: the chain was tampered with. `purged`: retention has deleted that part. */
   readonly kept: 'there' | 'changed' | 'missing' | 'purged' | null;
+};
+
+export type ChildSaga = {
+  readonly gid: string;
+  /** Ids of the steps that lead to the child saga. */
+  readonly path: readonly string[];
 };
 
 export type CoordinatorNode = {
@@ -486,6 +494,8 @@ export type ListedTransaction = {
   readonly status: Status;
   readonly version: number;
   readonly key: string | null;
+  /** Only for a child saga: its most distant ancestor. */
+  readonly root?: RootSaga;
   readonly createdBy: string;
   readonly mixed: boolean;
   readonly paused: boolean;
@@ -915,6 +925,11 @@ export type RetiredPolicy = Policy & {
   readonly outcome: 'done' | 'repeated';
 };
 
+export type RootSaga = {
+  readonly gid: string;
+  readonly key: string | null;
+};
+
 export type Safety = 'harmless' | 'reversible' | 'final';
 
 export type Signal = {
@@ -1033,6 +1048,8 @@ export type Summary = {
     readonly title?: string;
     /** What the participant reports about a failed call. */
     readonly error?: ParticipantError;
+    /** Set if this concerns a child saga, at any depth. `branch` is then the step that leads to it. */
+    readonly child?: ChildSaga;
   })[];
   /** What happens if no operator acts. */
   readonly withoutAction: {
@@ -1046,9 +1063,11 @@ export type Timeline = {
   readonly status: string;
   readonly version: number;
   readonly asOf: string;
+  /** Only for a child saga: its most distant ancestor. */
+  readonly root?: RootSaga;
   readonly headline: string;
   readonly summary: Summary;
-  /** Why the transaction needs attention or waits. */
+  /** Why the transaction or one of its child sagas needs attention or waits. */
   readonly attention: readonly Attention[];
   readonly entries: readonly TimelineEntry[];
 };

@@ -6,6 +6,7 @@ import { Panel } from '../../parts/panels.js';
 import { Scroll } from '../../parts/table.js';
 import { IsolatedText, Moment } from '../../parts/text.js';
 import { isNote, noteLabel, noteName, noteSign, type Stage, stagesOf, stepSign, stillRunning } from './code.js';
+import { useChildSign } from './family.js';
 import { End, functionSign, Step, signOf } from './plan.js';
 import { undoOrder } from './undo-order.js';
 
@@ -78,11 +79,14 @@ function StageRow({ stage, place, tx, asOf }: PlanProps & { readonly stage: Stag
 
 function StepCards({ step, tx, place }: { readonly step: Branch; readonly tx: Transaction; readonly place: number | undefined }) {
   const { id, kind, contract, childGid, pivot, forward, end, attention } = step;
+  const childSign = useChildSign(id);
   // A step after the pivot has only one call.
   const call = forward ?? end;
   if (call === null) return null;
   const what = kind === 'inline' ? 'inline step' : kind === 'child' ? 'child saga' : contract === id ? 'step' : (contract ?? 'step');
-  const sign = stepSign(step, tx) ?? signOf(call, attention === 'parked' && (forward === null || end === null));
+  const isEnding = forward !== null && ['pending', 'in_flight'].includes(end?.outcome ?? '');
+  const sign =
+    (isEnding ? null : childSign) ?? stepSign(step, tx) ?? signOf(call, attention === 'parked' && (forward === null || end === null));
   return (
     <>
       <Step name={id} label={`${what}${pivot ? ', pivot' : ''}`} sign={sign} outcome={call.outcome}>

@@ -5,6 +5,7 @@ import { outcomeSigns, type Tone } from '../../parts/tones.js';
 import type { Scale } from './call-scale.js';
 import type { DrawnCall } from './calls.js';
 import { noteLabel, noteName, noteSign, stepSign } from './code.js';
+import { useChildSign } from './family.js';
 import { spanStyle } from './flags.js';
 import { functionSign } from './plan.js';
 import { blockerOf, hasUnfinishedEnd } from './undo-order.js';
@@ -21,7 +22,8 @@ interface RowProps {
 export function Lane({ branch, ...row }: RowProps & { readonly branch: Branch }) {
   const { decision } = row.tx;
   const unsent = decision?.kind === 'abort' && !hasUnfinishedEnd(branch) ? 'not called, nothing to undo' : 'not called yet';
-  const never = stepSign(branch, row.tx)?.word ?? unsent;
+  const childSign = useChildSign(branch.id);
+  const never = (childSign ?? stepSign(branch, row.tx))?.word ?? unsent;
   return (
     <Row
       {...row}
@@ -32,7 +34,7 @@ export function Lane({ branch, ...row }: RowProps & { readonly branch: Branch })
         endpointName(branch, branch.end?.op)
       }
       never={branch.forward?.outcome === 'none' ? never : null}
-      presentState={stateSinceLastCall(branch, row.tx)}
+      presentState={childSign === null ? stateSinceLastCall(branch, row.tx) : { tone: childSign.tone, words: childSign.word }}
     />
   );
 }

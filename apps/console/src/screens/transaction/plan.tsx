@@ -4,6 +4,7 @@ import type { Branch, Call, Transaction } from '../../data/types.js';
 import { Icon } from '../../parts/icon.js';
 import { IsolatedText } from '../../parts/text.js';
 import { outcomeSigns, type Sign } from '../../parts/tones.js';
+import { useChildSign } from './family.js';
 import { blockerOf, isChain, undoOrder } from './undo-order.js';
 import { endpointName } from './urls.js';
 
@@ -58,10 +59,12 @@ function Forward({ branch, forward, tx, place, isOneByOne }: ForwardProps) {
 
 export function End(props: { readonly branch: Branch; readonly end: Call; readonly tx: Transaction; readonly place: number | undefined }) {
   const { branch, end, tx, place } = props;
+  const childSign = useChildSign(branch.id);
+  const sign = (end.outcome === 'pending' || end.outcome === 'in_flight' ? childSign : null) ?? endSign(branch, end, tx);
   // A compensation is labelled with its position in the rollback order. Other operations show their name, such as `confirm`.
   const isUndo = end.op === 'compensate' || end.op === 'undo';
   const label = isUndo ? `undo ${place ?? ''}` : end.op;
-  return <Step name={nameOf(branch, end)} label={label} sign={endSign(branch, end, tx)} outcome={end.outcome} isBack={isUndo} />;
+  return <Step name={nameOf(branch, end)} label={label} sign={sign} outcome={end.outcome} isBack={isUndo} />;
 }
 
 function nameOf(branch: Branch, { op }: Call): string {

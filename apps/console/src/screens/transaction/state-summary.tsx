@@ -174,6 +174,7 @@ function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {
         )}
         {waits.length > 1 && <>; {waits.length - 1} more</>}
       </span>
+      {first.child !== undefined && <Link href={`/transactions/${first.child.gid}`}>Open the child saga {first.child.path.join('/')}</Link>}
       {participant !== null && <Link href={`/participants/${encodeURIComponent(participant)}`}>Open {participant}</Link>}
     </Cell>
   );

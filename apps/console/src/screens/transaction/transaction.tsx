@@ -13,6 +13,7 @@ import { Actions } from './actions.js';
 import { CallChart } from './call-chart.js';
 import { CodePlan, Signals } from './code-plan.js';
 import { Content } from './content.js';
+import { ParkedChild, ShownTimeline } from './family.js';
 import { History } from './history.js';
 import { Plan } from './plan.js';
 import { StateSummary } from './state-summary.js';
@@ -25,11 +26,12 @@ export function TransactionScreen({ gid }: { readonly gid: string }) {
   const timeline = useLive<Timeline>(`${path}/timeline`, everyMs);
   const actions = useLive<{ readonly actions: readonly ActionChoice[] }>(`${path}/actions`, everyMs);
   if (transaction.error instanceof ServerProblem && transaction.error.status === 404) return <Missing gid={gid} />;
+  const parked = timeline.data?.attention.find(({ kind, child }) => kind === 'parked' && child !== undefined)?.child;
   return (
     <Answer query={transaction}>
       {(tx) => (
         <>
-          <Heading tx={tx} attention={timeline.data?.attention ?? []} />
+          <Heading tx={tx} timeline={timeline.data} />
           <div className="detail acting">
             <Answer query={timeline}>{({ summary, asOf }) => <StateSummary tx={tx} summary={summary} asOf={asOf} />}</Answer>
             <div className="stack">
@@ -37,6 +39,7 @@ export function TransactionScreen({ gid }: { readonly gid: string }) {
             </div>
             <aside className="stack">
               <Answer query={actions}>{({ actions: choices }) => <Actions tx={tx} choices={choices} asOf={timeline.data?.asOf} />}</Answer>
+              {parked !== undefined && <ParkedChild key={parked.gid} child={parked} />}
               <Content tx={tx} asOf={timeline.data?.asOf} />
             </aside>
           </div>
@@ -64,7 +67,7 @@ function Missing({ gid }: { readonly gid: string }) {
 
 function TimelinePanels({ tx, timeline }: { readonly tx: Transaction; readonly timeline: Timeline }) {
   return (
-    <>
+    <ShownTimeline.Provider value={timeline}>
       {tx.branches.length === 0 && tx.driver === 'coordinator' && tx.code === undefined && (
         <p className="panel note">The coordinator no longer keeps the branches of this transaction (ASSENT_KEEP_FINISHED_DAYS).</p>
       )}
@@ -83,16 +86,21 @@ function TimelinePanels({ tx, timeline }: { readonly tx: Transaction; readonly t
       <Panel title="History">
         <History entries={timeline.entries} asOf={timeline.asOf} />
       </Panel>
-    </>
+    </ShownTimeline.Provider>
   );
 }
 
-function Heading({ tx, attention }: { readonly tx: Transaction; readonly attention: Timeline['attention'] }) {
+function Heading({ tx, timeline }: { readonly tx: Transaction; readonly timeline: Timeline | undefined }) {
+  const { attention = [], root } = timeline ?? {};
   const { gid, workflow, name, status, pattern, policy, mixed, links } = tx;
   const worst = attention.find(needsOperator) ?? attention[0];
   const sign = worst === undefined ? statusSigns[status] : waitSign(worst);
-  const words = new Set([status, ...attention.map((one) => waitSign(one).word), ...(mixed ? ['mixed'] : [])]);
-  usePageTitle(titleOf(tx));
+  const words = new Set([
+    status,
+    ...attention.map((one) => `${one.child === undefined ? '' : 'child '}${waitSign(one).word}`),
+    ...(mixed ? ['mixed'] : []),
+  ]);
+  usePageTitle(titleOf({ ...tx, root }));
   // The configured links to external systems, such as tracing. The `console` link is omitted, because it leads to this page.
   const outside = Object.entries(links ?? {}).filter(([title, url]) => /^https?:/.test(url) && title !== 'console');
   return (
@@ -102,7 +110,7 @@ function Heading({ tx, attention }: { readonly tx: Transaction; readonly attenti
           <Link href="/transactions">Transactions</Link> / <IsolatedText>{workflow?.name || name}</IsolatedText>
         </p>
         <h1>
-          <IsolatedText>{titleOf(tx)}</IsolatedText>
+          <IsolatedText>{titleOf({ ...tx, root })}</IsolatedText>
         </h1>
         <Pill sign={sign}>{[...words].join(', ')}</Pill>
       </div>
@@ -117,6 +125,8 @@ function Heading({ tx, attention }: { readonly tx: Transaction; readonly attenti
         <span>
           {workflow === undefined ? pattern : 'workflow'}, {policy.name} v{policy.version}
         </span>
+        {root !== undefined && <Link href={`/transactions/${root.gid}`}>Root saga</Link>}
+        {tx.branches.some(({ kind }) => kind === 'child') && <Link href={`/transactions?parent=${gid}`}>Child sagas</Link>}
         {outside.map(([title, url]) => (
           <a key={title} href={url} target="_blank" rel="noreferrer">
             {title.charAt(0).toUpperCase() + title.slice(1)}

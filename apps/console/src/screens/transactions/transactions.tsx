@@ -51,7 +51,10 @@ export function TransactionsScreen() {
 function useSingleResult(address: URLSearchParams, { loaded }: List): void {
   const [, go] = useLocation();
   const isSearch = address.has('find') && address.size === 1;
-  const found = isSearch && loaded?.next === null ? loaded.items : [];
+  const items = isSearch ? (loaded?.items ?? []) : [];
+  const ancestors = items.filter(({ root }) => !items.some(({ gid }) => gid === root?.gid));
+  // Child sagas are listed after all transactions with this key, so further pages have none of those.
+  const found = loaded?.next === null || ancestors.length < items.length ? ancestors : [];
   const candidates = found.length === 1 ? found : found.filter(({ key }) => key === address.get('find'));
   const gid = candidates.length === 1 ? candidates[0]!.gid : null;
   useEffect(() => {

@@ -16,6 +16,7 @@ import { newGid } from '../../rest/ids.js';
 import { PeriodicService } from '../../rest/periodic-task.js';
 import { ActionService } from '../actions/action.service.js';
 import type { ActionParameters } from '../actions/catalogue.js';
+import { withFamilies } from '../search/families.js';
 import { readCursor, writeCursor } from '../search/list-query.js';
 import { chosenBy, type JobBody } from './job.schema.js';
 import { type ItemResult, type Job, type JobItem, type JobState, JobTable } from './job-table.js';
@@ -222,7 +223,7 @@ export class JobRunner extends PeriodicService {
     const filter = { ...everyTransaction, gids: done.map(({ gid }) => gid), statuses: UNFINISHED };
     const { items: unfinished } = await this.store.get().search.page({ filter, order: 'newest', after: null, limit: CANARY });
     let isAwaited = false;
-    for (const { gid, attention } of unfinished) {
+    for (const { gid, attention } of await withFamilies(this.store.get().search, unfinished)) {
       const item = done.find((one) => one.gid === gid);
       const parked = attention.find((one) => one.kind === 'parked' && one.branch === (branch ?? one.branch));
       if (item === undefined) continue;

@@ -1,15 +1,16 @@
 /** Builds the responses for transaction lists: the rows, and the reasons why transactions need attention. */
-import type { AttentionCount, FoundTransaction, SearchCounts, SearchPage, TransactionSummary, WaitingCounts } from '@assent/engine';
+import type { AttentionCount, SearchCounts, SearchPage, TransactionSummary, WaitingCounts } from '@assent/engine';
 import { type Attention, causeInWords, recoveryOf } from '@assent/protocol';
 import type { Cipher } from '../../rest/access/index.js';
 import { isoTime } from '../../rest/api/responses.js';
+import { type FamilyAttention, type ListedMember, rootBody } from './families.js';
 import { writeCursor } from './list-query.js';
 
 export type CountsBody = ReturnType<typeof countsBody>;
 
 /** Builds a list response. `summaries` has one entry per item. `cipher` encrypts the cursor, so services cannot learn others' gids. */
 export function listBody(
-  page: SearchPage,
+  page: Omit<SearchPage, 'items'> & { readonly items: readonly ListedMember[] },
   summaries: readonly TransactionSummary[],
   counts: CountsBody | null,
   cipher: Cipher | null,
@@ -31,16 +32,26 @@ export function countsBody(counts: SearchCounts, attention: readonly AttentionCo
   return { asOf: isoTime(asOfMs), matching, scope, looked, byStatus, waiting, attention: attention.slice(0, MAX_CAUSES).map(causeBody) };
 }
 
-export function attentionBody(row: Attention): object {
+export function attentionBody(row: FamilyAttention): object {
   const { branch, kind, code, participant, sinceMs, op, cause } = row;
-  return { branch, kind, code, participant, op: op ?? null, cause: cause ?? null, ...detailsOf(row), since: isoTime(sinceMs) };
+  return {
+    branch,
+    kind,
+    code,
+    participant,
+    op: op ?? null,
+    cause: cause ?? null,
+    ...detailsOf(row),
+    child: row.child,
+    since: isoTime(sinceMs),
+  };
 }
 
 function detailsOf({ saga, step, errorCode }: Attention | AttentionCount) {
   return { function: saga, step, errorCode };
 }
 
-function listItem(found: FoundTransaction, { moreBranches, ...summary }: TransactionSummary): object {
+function listItem(found: ListedMember, { moreBranches, ...summary }: TransactionSummary): object {
   const { gid, name, pattern, status, version, businessKey, createdBy, mixed, paused, createdAtMs, finishedAtMs, attention } = found;
   const self = `/v1/transactions/${gid}`;
   return {
@@ -50,6 +61,7 @@ function listItem(found: FoundTransaction, { moreBranches, ...summary }: Transac
     status,
     version,
     key: businessKey,
+    root: rootBody(found.root),
     createdBy,
     mixed,
     paused,

@@ -1,7 +1,9 @@
 /** Reads the query of `GET /v1/transactions`, and finds its pages. Jobs use the same filters to select transactions. */
 import { setImmediate } from 'node:timers/promises';
 import {
+  descendantsOf,
   everyTransaction,
+  GIDS_AT_ONCE,
   type SearchFilter,
   type SearchPage,
   type SearchPosition,
@@ -12,8 +14,9 @@ import {
 import { isLegalId, isLine, type Status } from '@assent/protocol';
 import type { Cipher } from '../../rest/access/index.js';
 import { bareText, type QueryText, readChoice, readLimit, readMoment, spellingsOf } from '../../rest/api/requests.js';
-import { LINE } from '../../rest/api/schemas.js';
+import { LEGAL_ID, LINE } from '../../rest/api/schemas.js';
 import { ApiError } from '../../rest/errors.js';
+import { MAX_FAMILY_ROWS } from './families.js';
 
 const STATUSES: readonly Status[] = ['active', 'committing', 'committed', 'aborting', 'aborted'];
 const ATTENTION = ['any', 'retrying', 'waiting', 'parked', 'paused', 'mixed'] as const;
@@ -30,7 +33,7 @@ const text = (description: string) => ({ type: 'string', maxLength: MAX_TEXT_LEN
 /** The query parameters, for the API documentation. */
 export const listQuery = {
   find: text(
-    'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), or a trace id. If the text matches nothing, the search is repeated without any surrounding quotes and spaces.',
+    'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces.',
   ),
   status: text('Comma-separated list of `active`, `committing`, `committed`, `aborting`, `aborted`.'),
   attention: {
@@ -63,6 +66,9 @@ export const listQuery = {
   pattern: { type: 'string', enum: PATTERNS, description: 'Transaction pattern.' },
   name: text('Only transactions with exactly this name.'),
   key: text('Only transactions with exactly this business key.'),
+  parent: text('Only the child sagas of the saga with this gid.'),
+  saga: text('Only sagas as code that run this function, such as `shop.order`.'),
+  signal: text('Only sagas as code that are waiting for a signal with this name.'),
   createdBy: text('Only transactions that this principal (authenticated caller) started.'),
   from: text('Started at or after this time (ISO 8601).'),
   to: text('Started before this time (ISO 8601).'),
@@ -126,6 +132,9 @@ export function filterOf(requested: FilterFields): SearchFilter {
     errorCode: shortText('code', requested.code),
     name: shortText('name', requested.name),
     businessKey: shortText('key', requested.key),
+    parent: legalId('parent', requested.parent),
+    saga: shortText('saga', requested.saga),
+    signal: legalId('signal', requested.signal),
     createdBy: shortText('createdBy', requested.createdBy),
     createdFromMs: moment('from', requested.from),
     createdBeforeMs: moment('to', requested.to),
@@ -141,6 +150,11 @@ function shortText(name: string, value: string | undefined): string | null {
     throw refused(`"${name}" must be ${LINE}, of at most ${MAX_TEXT_LENGTH}.`);
   }
   return value;
+}
+
+function legalId(name: string, value: string | undefined): string | null {
+  if (value !== undefined && !isLegalId(value)) throw refused(`"${name}" must be ${LEGAL_ID}.`);
+  return value ?? null;
 }
 
 function moment(name: string, value: string | undefined): number | null {
@@ -197,25 +211,66 @@ async function findText(search: TransactionSearch, request: SearchRequest): Prom
   const { term } = filter;
   if (term === null) return fillPage(search, request);
   if (!TRACE_ID.test(term.businessKey)) return findTerm(search, request, term);
-  // Matches by gid or business key have a cursor with the time 0. Any other cursor continues the search by trace.
-  if (after === null || after.createdAtMs === 0) {
+  // Matches by gid or business key have a cursor with the time 0 or `AMONG_DESCENDANTS`. Any other cursor continues the search by trace.
+  if (after === null || after.createdAtMs <= AMONG_DESCENDANTS) {
     const page = await findTerm(search, request, term);
     if (page.items.length > 0) return page;
   }
   return fillPage(search, { ...request, filter: { ...filter, term: null, traceId: term.businessKey.toLowerCase() } });
 }
 
-/** Lists the matches by gid or whole key first, so that thousands of longer keys cannot hide them, and then the matches by key prefix. */
+/** Takes the place of the time in a cursor that points to a descendant. */
+const AMONG_DESCENDANTS = 1;
+
+/**
+ * Lists the matches by gid or whole key first, so that thousands of other rows cannot hide them. The descendants of the sagas with that key
+ * follow, and then the matches by key prefix.
+ */
 async function findTerm(search: TransactionSearch, request: SearchRequest, term: SearchTerm): Promise<SearchPage> {
-  const byPrefix: SearchRequest = { ...request, filter: { ...request.filter, term: { ...term, isKeyPrefix: true } } };
-  if (request.after?.businessKey !== undefined) return fillPage(search, byPrefix);
-  const whole = await fillPage(search, request);
-  if (whole.next !== null) return whole;
-  const room = request.limit - whole.items.length;
-  const longer = await fillPage(search, { ...byPrefix, after: null, limit: Math.max(room, 1) });
-  if (room > 0) return { ...whole, items: [...whole.items, ...longer.items], next: longer.next };
-  const hasMore = longer.items.length > 0 || longer.next !== null;
-  return { ...whole, next: hasMore ? { createdAtMs: 0, gid: whole.items.at(-1)!.gid } : null };
+  const parts = [
+    (rest: SearchRequest) => fillPage(search, rest),
+    (rest: SearchRequest) => findDescendants(search, rest, term),
+    (rest: SearchRequest) => fillPage(search, { ...rest, filter: { ...rest.filter, term: { ...term, isKeyPrefix: true } } }),
+  ];
+  const { after, limit } = request;
+  // The time in a cursor is the number of the part that its row belongs to.
+  let lastPart = after?.businessKey === undefined ? Math.min(after?.createdAtMs ?? 0, AMONG_DESCENDANTS) : 2;
+  let page = await parts[lastPart]!(request);
+  for (let part = lastPart + 1; part < parts.length && page.next === null; part += 1) {
+    const room = limit - page.items.length;
+    const { items, next } = await parts[part]!({ ...request, after: null, limit: Math.max(room, 1) });
+    if (items.length === 0 && next === null) continue;
+    if (room === 0) return { ...page, next: { createdAtMs: lastPart, gid: page.items.at(-1)!.gid } };
+    page = { ...page, items: [...page.items, ...items], next };
+    lastPart = part;
+  }
+  return page;
+}
+
+/** The other filters apply to the descendants and not to their ancestors, so that `find=order-7&attention=any` finds a parked child. */
+async function findDescendants(search: TransactionSearch, request: SearchRequest, { businessKey }: SearchTerm): Promise<SearchPage> {
+  const { filter, order, after, limit } = request;
+  const byKey = { ...everyTransaction, pattern: 'saga', createdBy: filter.createdBy, term: { gids: [], businessKey } };
+  const { items: sagas, asOfMs } = await search.page({ filter: byKey, order: 'newest', after: null, limit: LARGEST_LIMIT });
+  const descendants = await descendantsOf(
+    search,
+    sagas.map(({ gid }) => gid),
+    { maxRows: MAX_FAMILY_ROWS },
+  );
+  // The other parts of the search list those whose own key matches.
+  const unlisted = descendants.filter((one) => !one.businessKey?.toLowerCase().startsWith(businessKey.toLowerCase()));
+  const isAhead = (gid: string) => after === null || (order === 'newest' ? gid < after.gid : gid > after.gid);
+  const gids = [...new Set(unlisted.map(({ gid }) => gid))].filter(isAhead).sort();
+  if (order === 'newest') gids.reverse();
+  const items: SearchPage['items'][number][] = [];
+  while (gids.length > 0) {
+    if (items.length === limit) return { items, asOfMs, next: { createdAtMs: AMONG_DESCENDANTS, gid: items.at(-1)!.gid } };
+    const some = { ...filter, term: null, gids: gids.splice(0, GIDS_AT_ONCE) };
+    const page = await fillPage(search, { filter: some, order, after: null, limit: limit - items.length });
+    items.push(...page.items);
+    if (page.next !== null) return { items, asOfMs, next: { createdAtMs: AMONG_DESCENDANTS, gid: page.next.gid } };
+  }
+  return { items, asOfMs, next: null };
 }
 
 /** Maximum search time for a page without a match yet; a few hundred thousand transactions are read per second. */

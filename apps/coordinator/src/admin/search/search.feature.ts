@@ -8,12 +8,27 @@ import { attentionKind, causeDetails, causeSchema, outcome, status, waitingSchem
 import { type Feature, Route } from '../../rest/api/route.js';
 import { count, flag, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
+import { withFamilies } from './families.js';
 import { type CountsBody, countsBody, listBody } from './list-body.js';
 import { findPage, listQuery, readCounts, readListQuery } from './list-query.js';
 
+export const childSaga = {
+  title: 'ChildSaga',
+  type: 'object',
+  description: 'Set if this concerns a child saga, at any depth. `branch` is then the step that leads to it.',
+  properties: { gid: text, path: { type: 'array', items: text, description: 'Ids of the steps that lead to the child saga.' } },
+} as const;
+
+export const rootSaga = {
+  title: 'RootSaga',
+  type: 'object',
+  description: 'Only for a child saga: its most distant ancestor.',
+  properties: { gid: text, key: textOrNull },
+} as const;
+
 export const attention = {
   title: 'Attention',
-  ...partialObject(['function', 'step', 'errorCode'], {
+  ...partialObject(['function', 'step', 'errorCode', 'child'], {
     branch: text,
     kind: attentionKind,
     code: text,
@@ -21,6 +36,7 @@ export const attention = {
     op: { ...textOrNull, description: 'The operation that waits, such as `compensate`; `null` if unknown.' },
     cause: { ...textOrNull, description: 'Last response of the participant, such as `http_500`.' },
     ...causeDetails,
+    child: childSaga,
     since: time,
   }),
 } as const;
@@ -43,13 +59,14 @@ const decision = {
 
 const item = {
   title: 'ListedTransaction',
-  ...partialObject(['moreBranches', 'waitsFor'], {
+  ...partialObject(['moreBranches', 'waitsFor', 'root'], {
     gid: text,
     name: text,
     pattern: text,
     status,
     version: count,
     key: textOrNull,
+    root: rootSaga,
     createdBy: text,
     mixed: flag,
     paused: flag,
@@ -125,7 +142,8 @@ curl -s 'localhost:4100/v1/transactions?find=order-77&counts=no'`,
     const request = limitedTo(creator, readListQuery(query, cipher));
     const page = await findPage(this.store.get().search, request);
     const summaries = await this.engine.get().summarize(page.items);
-    return listBody(page, summaries, readCounts(query) ? await this.countsWith(request, creator) : null, cipher);
+    const items = await withFamilies(this.store.get().search, page.items);
+    return listBody({ ...page, items }, summaries, readCounts(query) ? await this.countsWith(request, creator) : null, cipher);
   }
 
   /**

@@ -1,14 +1,6 @@
 /** `GET /v1/transactions/{gid}/timeline`: what happened to a transaction, in order, with a summary for people. */
-import {
-  type Attention,
-  headlineOf,
-  isHandled,
-  momentInWords,
-  momentsOf,
-  summaryOf,
-  type TimelineCall,
-  type TransactionView,
-} from '@assent/protocol';
+import { rootsOf } from '@assent/engine';
+import { headlineOf, isHandled, momentInWords, momentsOf, type Summary, summaryOf, type TransactionView } from '@assent/protocol';
 import { Controller, Param, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
@@ -20,11 +12,13 @@ import { type Feature, Route } from '../../rest/api/route.js';
 import { count, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 import { readHistory } from '../../transactions/get.js';
+import { inheritedAttention, MAX_FAMILY_ROWS, rootBody, troubledDescendantsOf } from '../search/families.js';
 import { attentionBody } from '../search/list-body.js';
-import { attention } from '../search/search.feature.js';
+import { attention, childSaga, rootSaga } from '../search/search.feature.js';
+import { childWaitsOf, headlineWithChildren, summaryWithChildren } from './family-summary.js';
 
 const wait = {
-  ...partialObject(['title', 'error'], {
+  ...partialObject(['title', 'error', 'child'], {
     branch: { ...textOrNull, description: '`null`: the transaction as a whole.' },
     participant: textOrNull,
     kind: {
@@ -40,6 +34,7 @@ const wait = {
     nextAt: { ...timeOrNull, description: 'The next call, if one is planned.' },
     title: { ...text, description: 'For a failing function or step of a saga as code: the cause in one sentence.' },
     error: participantErrorSchema,
+    child: childSaga,
   }),
 } as const;
 
@@ -111,17 +106,17 @@ const entry = {
 
 export const timelineSchema = {
   title: 'Timeline',
-  type: 'object',
-  properties: {
+  ...partialObject(['root'], {
     gid: text,
     status: text,
     version: { type: 'integer' },
     asOf: time,
+    root: rootSaga,
     headline: text,
     summary: summarySchema,
-    attention: { type: 'array', items: attention, description: 'Why the transaction needs attention or waits.' },
+    attention: { type: 'array', items: attention, description: 'Why the transaction or one of its child sagas needs attention or waits.' },
     entries: { type: 'array', items: entry },
-  },
+  }),
 } as const;
 
 @Controller()
@@ -152,11 +147,16 @@ class TimelineController {
     const engine = this.engine.get();
     await this.ownership.check(reply, gid, engine);
     const { role } = principalOf(reply);
-    const view = viewFor(role, await engine.get(gid), this.configuration.plainFields);
+    const { search } = this.store.get();
+    const read = async (one: string) => viewFor(role, await engine.get(one), this.configuration.plainFields);
+    const view = await read(gid);
     const { attempts: calls, actions } = await readHistory(this.store.get().store, gid);
     const attempts = callsFor(role, calls, this.configuration.plainFields);
-    const attention = (await this.store.get().search.attentionOf([gid])).get(gid) ?? [];
+    const attention = (await search.attentionOf([gid])).get(gid) ?? [];
     const asOfMs = this.store.clock.nowMs();
+    const troubled = await troubledDescendantsOf(search, view.code === undefined ? [] : [view], MAX_FAMILY_ROWS);
+    const childWaits = await childWaitsOf(view, troubled, read, asOfMs);
+    const roots = await rootsOf(search, view.code?.parent === undefined ? [] : [gid]);
     const { status, version } = view;
     reply.header('etag', `"${version}"`);
     return {
@@ -164,17 +164,16 @@ class TimelineController {
       status,
       version,
       asOf: isoTime(asOfMs),
-      headline: headlineOf(view, asOfMs, attention),
-      summary: summaryBody(view, asOfMs, attention, attempts),
-      attention: attention.map(attentionBody),
+      root: rootBody(roots.get(gid)),
+      headline: headlineWithChildren(headlineOf(view, asOfMs, attention), childWaits),
+      summary: summaryBody(view, summaryWithChildren(summaryOf(view, asOfMs, attention, attempts), view, childWaits)),
+      attention: [...attention, ...inheritedAttention(troubled)].map(attentionBody),
       entries: momentsOf(view, attempts, actions).map((moment) => entryOf(view, moment)),
     };
   }
 }
 
-function summaryBody(view: TransactionView, asOfMs: number, attention: readonly Attention[], calls: readonly TimelineCall[]): object {
-  const { waits, withoutAction, ...progress } = summaryOf(view, asOfMs, attention, calls);
-  const { decision } = view;
+function summaryBody({ decision }: TransactionView, { waits, withoutAction, ...progress }: Summary): object {
   return {
     decision: decision === null ? null : { kind: decision.kind, at: isoTime(decision.atMs), reason: decision.reason ?? null },
     ...progress,

@@ -1,7 +1,8 @@
 /** Command-line output that is specific to sagas as code: their part of `assent show`, and `assent history`. */
 import { memberText } from '@assent/protocol';
+import type { timelineSchema } from '../../admin/timeline/timeline.feature.js';
 import type { transactionSchema } from '../../rest/api/response-schemas.js';
-import type { BodyOf } from '../../rest/api/schemas.js';
+import type { BodyOf, ResponseOf } from '../../rest/api/schemas.js';
 import type { Terminal } from '../command.js';
 import { printTable } from '../table.js';
 import { CoordinatorApi, type RestOptions } from './api.js';
@@ -32,6 +33,15 @@ export function printCode(terminal: Terminal, { code, progress, unreadSignals = 
   printSection(terminal, ['NAMED', 'KIND', 'STATE', 'UNTIL'], notes.map(noteRow));
   const rows = signals.map(({ id, name, by, at }) => [name, id, by, at, unreadSignals.some((unread) => unread.id === id) ? 'no' : 'yes']);
   printSection(terminal, ['SIGNAL', 'ID', 'FROM', 'AT', 'READ'], rows);
+}
+
+/** Prints the root of a child saga, and the most urgent problems of a saga's descendants. */
+export function printFamily(terminal: Terminal, { root, summary }: Pick<ResponseOf<typeof timelineSchema>, 'root' | 'summary'>): void {
+  if (root !== undefined) terminal.print(`Belongs to ${root.gid}${root.key === null ? '' : `, key ${root.key}`}`);
+  const rows = summary.waits.flatMap(({ child, kind, title, message }) =>
+    child === undefined ? [] : [[child.path.join('/'), child.gid, kind, title === undefined ? message : `${title} (${message})`]],
+  );
+  printSection(terminal, ['CHILD SAGA', 'GID', 'STATE', 'CAUSE'], rows);
 }
 
 function noteRow({ id, kind, state, signal, step, until = '' }: NonNullable<Code['notes']>[number]): string[] {

@@ -8,7 +8,7 @@ import type { BodyOf, ResponseOf } from '../../rest/api/schemas.js';
 import { heading, parseDuration, type Terminal, UsageError } from '../command.js';
 import { printNext, printTable } from '../table.js';
 import { type Answer, CoordinatorApi, type RestOptions } from './api.js';
-import { printCode } from './sagas.js';
+import { printCode, printFamily } from './sagas.js';
 
 /** Options that the REST API takes unchanged, as parameters of the same name. */
 const unchanged = [
@@ -24,6 +24,9 @@ const unchanged = [
   'pattern',
   'name',
   'key',
+  'parent',
+  'saga',
+  'signal',
   'createdBy',
   'from',
   'endedFrom',
@@ -52,9 +55,17 @@ export async function list(terminal: Terminal, options: ListOptions): Promise<vo
   const { body, json } = await api.get('/v1/transactions', { ...(await filterOf(options, api)), ...page });
   if (options.json) return terminal.print(json);
   const { items, next, counts, asOf } = body as Page;
-  const rows = items.map(({ gid, name, pattern, status, key, createdAt, attention, waitsFor: [wait] = [] }) => {
+  const rows = items.map(({ gid, name, pattern, status, key, root, createdAt, attention, waitsFor: [wait] = [] }) => {
     const why = shortAttention(attention) || (wait === undefined ? '' : `(waits for ${wait.kind} ${wait.name ?? wait.id})`);
-    return [gid, name, pattern, status, durationInWords(Date.parse(asOf) - Date.parse(createdAt)), key ?? '', why];
+    return [
+      gid,
+      name,
+      pattern,
+      status,
+      durationInWords(Date.parse(asOf) - Date.parse(createdAt)),
+      [key, root?.key && `(child of ${root.key})`].filter(Boolean).join(' '),
+      why,
+    ];
   });
   printTable(terminal, ['GID', 'NAME', 'PATTERN', 'STATUS', 'AGE', 'KEY', 'ATTENTION'], rows, 'No transactions match.');
   if (rows.length === 0 && find !== undefined) terminal.print(`Searched for ${JSON.stringify(find)} ${SEARCHED_AS}.`);
@@ -124,10 +135,11 @@ export async function show(terminal: Terminal, gid: string, options: RestOptions
     return terminal.print(`{"transaction":${transaction.json},"timeline":${timeline.json}${lastMember}}`);
   }
   const shown = transaction.body as Transaction;
-  const { headline, attention, entries } = timeline.body as Timeline;
+  const { headline, attention, entries, ...family } = timeline.body as Timeline;
   terminal.print(heading(terminal, headline));
   terminal.print(`${gid}  ${kindOf(shown)}, ${shown.status}, version ${shown.version}${shown.key === null ? '' : `, key ${shown.key}`}`);
   printBranches(terminal, shown, attention);
+  printFamily(terminal, family);
   printCode(terminal, shown);
   printUrls(terminal, shown);
   printTimeline(terminal, entries, Date.parse(shown.createdAt));
