@@ -133,6 +133,18 @@ describeShop('a service with typeorm-transactional', postgres, (shop) => {
     expect([hooks, await shop.skus()]).toEqual([['rollback'], []]);
   });
 
+  it('lets commit hooks and rollback hooks write', async () => {
+    const writes: Promise<unknown>[] = [];
+    await runHandler(database, async () => runOnTransactionCommit(() => writes.push(add('committed'))));
+    await runHandler(database, async () => {
+      runOnTransactionRollback(() => writes.push(add('rolled back')));
+      throw new BusinessRejection('NOT_SOLD', 'tea');
+    });
+    await until('both hooks have run', () => writes.length === 2);
+    await Promise.all(writes);
+    expect(await shop.skus()).toEqual(['committed', 'rolled back']);
+  });
+
   it('rejects REQUIRES_NEW in a handler', async () => {
     expect(await runHandler(database, () => add('tea', transactional.Propagation.REQUIRES_NEW))).toMatchObject({ code: 'handler_invalid' });
     expect(await shop.skus()).toEqual([]);

@@ -83,6 +83,22 @@ export const databaseChecks: Readonly<Record<string, (db: TestedDatabase) => Pro
     assert.deepEqual(await db.written(), ['elsewhere']);
   },
 
+  async 'rejects a handler that has caught the refusal of its write'(db) {
+    assertInvalid(await db.call((tx) => db.write(db.client, 'dropped').catch(() => db.write(tx, 'undone'))), /\btx\b/);
+    assert.deepEqual(await db.written(), []);
+  },
+
+  async 'lets code that outlives its handler write after a commit, but not after a rollback'(db) {
+    const responded = latch();
+    const writes: Promise<void>[] = [];
+    const writeLater = async (name: string) => void writes.push(responded.opened.then(() => db.write(db.client, name)));
+    await db.call(() => writeLater('after commit'));
+    await db.call(() => writeLater('after rollback').then(() => Promise.reject(new BusinessRejection('SOLD_OUT', 'nothing left'))));
+    responded.open();
+    await Promise.allSettled(writes);
+    assert.deepEqual(await db.written(), ['after commit']);
+  },
+
   async 'rejects a SELECT through the global client that calls a function that writes'(db) {
     const insert = `INSERT INTO ${db.table} (name) VALUES ('function')`;
     const body = db.name === 'postgres' ? `LANGUAGE sql AS $$ ${insert}; SELECT 1 $$` : `DETERMINISTIC BEGIN ${insert}; RETURN 1; END`;
