@@ -3,7 +3,7 @@ import { readDatabaseUrl } from '@assent/database/mysql';
 import { CHECK_ADDRESS, type Diagnosis, diagnosisOf, inspectTables, passed } from '../inspection.js';
 import { UnusableServerError } from '../server/errors.js';
 import type { MysqlError } from './errors.js';
-import { connectionError, mysqlDataSource, UNKNOWN_DATABASE } from './open-mysql.js';
+import { connectionError, mysqlDataSource, runStatement, UNKNOWN_DATABASE } from './open-mysql.js';
 import { adviceOnServer } from './session.js';
 import { WriterConnection } from './writer-connection.js';
 
@@ -27,12 +27,16 @@ async function inspectServer(url: string, leaseMs: number): Promise<InspectedSer
   const { server, database, shown } = readDatabaseUrl(url);
   const limits = { connectTimeoutMs: TIMEOUT_MS, answerTimeoutMs: TIMEOUT_MS, lockWaitS: 1, idleS: TIMEOUT_MS / 1_000 };
   try {
+    // Without a database, because it may not exist yet.
+    await runStatement(server, 'DO 0').catch((cause: unknown) =>
+      cause instanceof UnusableServerError ? Promise.reject(cause) : undefined,
+    );
     const connection = await WriterConnection.open({ address: { ...server, database }, ...limits });
     connection.destroy();
     const advice = adviceOnServer(connection.variables, leaseMs).map(diagnosisOf);
     return { canBeRead: true, diagnoses: [passed('database', `${shown}, version ${connection.variables.get('version')}`), ...advice] };
   } catch (cause) {
-    if (cause instanceof UnusableServerError) return { canBeRead: true, diagnoses: cause.problems.map(diagnosisOf) };
+    if (cause instanceof UnusableServerError) return { canBeRead: false, diagnoses: cause.problems.map(diagnosisOf) };
     if ((cause as MysqlError).errno === UNKNOWN_DATABASE) {
       const detail = `${shown} does not exist yet; a coordinator creates it when it starts, if its user may`;
       return { canBeRead: false, diagnoses: [passed('database', detail)] };

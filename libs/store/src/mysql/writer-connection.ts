@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import { ageLimitMs, type RenewablePool, readUpToDate, type ServerAddress } from '@assent/database/mysql';
 import mysql, { type Connection } from 'mysql2';
+import { refuseMysqlEngine } from '../server/engines.js';
 import { UnusableServerError } from '../server/errors.js';
 import { problemsOfSession, READ_VARIABLES, type ServerVariables, type SessionSettings, sessionSetup } from './session.js';
 
@@ -122,7 +123,8 @@ export class WriterConnection {
     });
     try {
       await connected(raw);
-      await ask(raw, sessionSetup(options), answerTimeoutMs);
+      await refuseMysqlEngine((sql) => ask(raw, sql, answerTimeoutMs));
+      await ask(raw, sessionSetup(options), answerTimeoutMs).catch(explainSetupFailure);
       await readUpToDate((sql) => ask(raw, sql, answerTimeoutMs));
       const rows = (await ask(raw, READ_VARIABLES, answerTimeoutMs)) as readonly { Variable_name: string; Value: string }[];
       const variables = new Map(rows.map((row) => [row.Variable_name, row.Value]));
@@ -179,4 +181,14 @@ function ask(connection: Connection, sql: string, timeoutMs: number): Promise<un
       else resolve(replies);
     });
   });
+}
+
+/** The errors for bad syntax, an unknown variable, a value that a variable cannot take, and an unsupported feature. */
+const NOT_UNDERSTOOD = [1_064, 1_193, 1_231, 1_235];
+
+/** A server that does not understand the session's settings is not having an outage, so retrying would not help. */
+function explainSetupFailure(cause: Error & { readonly errno?: number }): never {
+  if (!NOT_UNDERSTOOD.includes(cause.errno ?? 0)) throw cause;
+  const detail = `The database server rejects a session setting that the coordinator needs: ${cause.message}`;
+  throw new UnusableServerError(detail, [{ detail, remedy: 'Use MySQL or MariaDB, without a proxy that changes sessions' }]);
 }

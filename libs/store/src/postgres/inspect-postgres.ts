@@ -1,6 +1,7 @@
 /** Checks a PostgreSQL server for `assent doctor`. Changes nothing. */
 import { CHECK_ADDRESS, type Diagnosis, diagnosisOf, inspectTables, passed } from '../inspection.js';
 import { CONNECT_TIMEOUT_MS } from '../server/connections.js';
+import { UnusableServerError } from '../server/errors.js';
 import { postgresDataSource } from './open-postgres.js';
 import { Primary } from './primary.js';
 import { adviceOn, findPrimary, obstaclesOf, type ServerFacts } from './server.js';
@@ -16,6 +17,7 @@ export async function inspectPostgres(url: string): Promise<readonly Diagnosis[]
   try {
     facts = await findPrimary(primary);
   } catch (cause) {
+    if (cause instanceof UnusableServerError) return cause.problems.map(diagnosisOf);
     return [diagnosisOf({ detail: (cause as Error).message, remedy: CHECK_ADDRESS })];
   }
   const obstacles = obstaclesOf(facts, primary.address);

@@ -1,6 +1,7 @@
 /** Routes all connections of a node to the server that it currently believes to be the primary (docs/clusters.md#postgresql). */
 import pg from 'pg';
 import { CONNECT_TIMEOUT_MS, MAX_WAITING_READS } from '../server/connections.js';
+import { refuseEngine } from '../server/engines.js';
 import { failure } from './errors.js';
 import { type Limits, Session } from './session.js';
 import type { PostgresAddress } from './url.js';
@@ -64,14 +65,16 @@ export class Primary {
       }
     }
     const times = { maxLifetimeSeconds: longestLifeMs / 1_000, idleTimeoutMillis: IDLE_MS, connectionTimeoutMillis: CONNECT_TIMEOUT_MS };
-    return { Client: PrimarySession, onConnect: refuseStandby, max, ...times } as unknown as pg.PoolConfig;
+    return { Client: PrimarySession, onConnect: checkServer, max, ...times } as unknown as pg.PoolConfig;
   }
 }
 
-async function refuseStandby(session: Session): Promise<void> {
+/** Sends no settings, because an unsupported engine might reject them before it has been recognized. */
+async function checkServer(session: Session): Promise<void> {
   const timer = setTimeout(() => session.cutOff(`the connection was not ready within ${CONNECT_TIMEOUT_MS} ms`), CONNECT_TIMEOUT_MS);
   const { rows } = await session
-    .query<{ read_only: string }>("SELECT current_setting('transaction_read_only') AS read_only")
+    .call<{ read_only: string; version: string }>("SELECT current_setting('transaction_read_only') AS read_only, version() AS version", [])
     .finally(() => clearTimeout(timer));
+  refuseEngine(rows[0]?.version ?? '');
   if (rows[0]?.read_only !== 'off') throw failure('25006', 'the server is read-only, as a standby is');
 }

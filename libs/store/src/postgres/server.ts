@@ -3,7 +3,7 @@ import { driverCodeOf } from '@assent/database/mysql';
 import { StoreUnavailableError } from '@assent/engine';
 import { isDatabaseUnavailable } from '../data-source.js';
 import { CONNECT_TIMEOUT_MS } from '../server/connections.js';
-import { reasonOf, type SettingProblem } from '../server/errors.js';
+import { reasonOf, type SettingProblem, UnusableServerError } from '../server/errors.js';
 import { type Primary, SessionPool } from './primary.js';
 import { missingPrivileges, PRIVILEGES, type Privileges } from './privileges.js';
 import type { PostgresAddress } from './url.js';
@@ -88,6 +88,7 @@ function connectionError(failures: readonly unknown[], address: PostgresAddress)
     return new StoreUnavailableError(`The database ${shown} is not available: ${failures.map(reasonOf).join('; ')}`, {
       cause: failures[0],
     });
+  if (cause instanceof UnusableServerError) return cause;
   const code = driverCodeOf(cause);
   if (code === UNKNOWN_DATABASE)
     return new Error(`The database ${shown} does not exist. Create it: CREATE DATABASE "${database}" ENCODING 'UTF8'`, { cause });
