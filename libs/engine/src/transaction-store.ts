@@ -189,6 +189,12 @@ export type CommitStatus =
   | { readonly kind: 'dead'; readonly committed: boolean }
   | { readonly kind: 'inconsistent'; readonly flushes: number | null };
 
+/** One of `count` disjoint parts into which a store divides gids by a hash. A store that only one node can use ignores it. */
+export interface Share {
+  readonly index: number;
+  readonly count: number;
+}
+
 /** A row of `coordinator_node`: one run of a node. */
 export interface NodeRow {
   readonly incarnation: Incarnation;
@@ -228,7 +234,7 @@ export interface TransactionStore {
   /** The audit rows with these ids that exist. Index: primary. */
   findAudit(ids: readonly string[]): Promise<readonly AuditRow[]>;
   /** Idle transactions whose due time is between `fromMs` (default 0) and `nowMs`, earliest first. Index: (due_at). */
-  readDue(nowMs: number, limit: number, fromMs?: number): Promise<readonly StoredTransaction[]>;
+  readDue(nowMs: number, limit: number, fromMs?: number, share?: Share): Promise<readonly StoredTransaction[]>;
   /** Gids above `afterGid`, in order, that have a `retrying` or `waiting` attention row for this participant. Index: (participant). */
   readWaiting(participant: string, afterGid: string, limit: number): Promise<readonly string[]>;
   /** Rows with this incarnation as owner. Index: (owner). */

@@ -5,7 +5,7 @@
  */
 import { stateMachineVersion } from '@assent/protocol';
 import type { Clock } from '../ports.js';
-import type { Incarnation, NodeRow, TransactionStore } from '../transaction-store.js';
+import type { Incarnation, NodeRow, Share, TransactionStore } from '../transaction-store.js';
 import type { Writer } from '../writer/writer.js';
 
 /** Another node's flush counter, as this node last read it. */
@@ -38,6 +38,12 @@ export class FailureDetector {
   /** True if the last check has found no other live node. */
   get isAlone(): boolean {
     return this.observations.size === 0;
+  }
+
+  /** This node's position among the live nodes. */
+  get share(): Share {
+    const others = [...this.observations.keys()];
+    return { index: others.filter((other) => other < this.self).length, count: others.length + 1 };
   }
 
   /** The interval at which `check` must be called. */

@@ -142,8 +142,8 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
     return this.ask(() => this.context.database.store.findAudit(ids));
   }
 
-  readDue(nowMs: number, limit: number, fromMs?: number): Promise<readonly StoredTransaction[]> {
-    return this.ask(() => this.context.database.store.readDue(nowMs, limit, fromMs));
+  readDue(...query: Parameters<TransactionStore['readDue']>): Promise<readonly StoredTransaction[]> {
+    return this.ask(() => this.context.database.store.readDue(...query));
   }
 
   readWaiting(participant: string, afterGid: string, limit: number): Promise<readonly string[]> {

@@ -34,7 +34,7 @@ describeEveryDatabase('what nodes do by the minute', (opened, name) => {
     expect(await readDrivingNodes(opened().dataSource, 0)).toMatchObject([{ name: 'a', state: 'alive', transactions: 1 }]);
     if (name === 'MariaDB') await opened().dataSource.query('ANALYZE TABLE global_transaction');
     for (const [statement, parameters] of [
-      [drivingNodes, [0]],
+      [drivingNodes(opened().dataSource), [0]],
       [latestOfOthers, [0, '1']],
     ] as const) {
       const explain = name === 'SQLite' ? 'EXPLAIN QUERY PLAN' : 'EXPLAIN';

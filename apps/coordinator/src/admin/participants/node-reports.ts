@@ -5,7 +5,7 @@
 import type { DispatchState, NodeRow, RecentRefusals } from '@assent/engine';
 import type { Activity } from '@assent/observability';
 import { CachedRead } from '@assent/runtime/tasks';
-import { MinuteEntity, serializedWrite } from '@assent/store';
+import { dialectOf, MinuteEntity, nodesIn, presentNodes, serializedWrite } from '@assent/store';
 import { Injectable } from '@nestjs/common';
 import { type DataSource, LessThan, LessThanOrEqual, MoreThanOrEqual } from 'typeorm';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
@@ -137,10 +137,11 @@ export interface DrivingNode {
 }
 
 /** Lists nodes by name, with each node's live or latest incarnation last. Index: (owner), one range for each incarnation. */
-export const drivingNodes = `SELECT incarnation, name, state, seen_at, owned FROM (
-  SELECT n.incarnation AS incarnation, n.name AS name, n.state AS state, n.seen_at AS seen_at,
-    (SELECT COUNT(*) FROM global_transaction g WHERE g.owner = n.incarnation) AS owned FROM coordinator_node n
-) counted WHERE state = 'alive' OR owned > 0 OR (state = 'dead' AND seen_at > ?) ORDER BY name, state = 'alive', seen_at LIMIT 1000`;
+export function drivingNodes(dataSource: DataSource): string {
+  const dialect = dialectOf(dataSource);
+  return `SELECT incarnation, name, state, seen_at, (SELECT COUNT(*) FROM global_transaction g WHERE g.owner = n.incarnation) AS owned
+FROM ${presentNodes(dialect, `${nodesIn(dialect, 'dead')} AND seen_at > ?`)} ORDER BY name, state = 'alive', seen_at LIMIT 1000`;
+}
 
 type Whole = number | string;
 
@@ -150,7 +151,7 @@ type Whole = number | string;
  */
 export async function readDrivingNodes(dataSource: DataSource, diedAfterMs: number): Promise<readonly DrivingNode[]> {
   const rows = await dataSource.query<{ incarnation: Whole; name: string; state: NodeRow['state']; seen_at: Whole; owned: Whole }[]>(
-    drivingNodes,
+    drivingNodes(dataSource),
     [diedAfterMs],
   );
   const nodes = rows.map(({ incarnation, name, state, seen_at: seenAt, owned }) => {

@@ -80,7 +80,7 @@ const statements: readonly Planned[] = [
   ['finding what waits for a participant', ofReads((reads) => reads.readWaiting('inventory', 'tx-00003', 500)), { a: 'by_participant' }],
   ['finding what a node owns', ofReads((reads) => reads.readOwned(me, 500)), { g: 'by_owner' }],
   ['counting what a node owns', ofReads((reads) => reads.readOwnedGids(me, 500)), { g: 'by_owner' }],
-  ['finding nodes that own rows', ofReads((reads) => reads.readNodes()), { g: 'by_owner' }],
+  ['finding nodes that own rows', ofReads((reads) => reads.readNodes()), { g: 'by_owner', l: 'by_state' }],
   ['finding locked rows', ofReads((reads) => reads.readLocked(gids)), { t: 'PRIMARY' }],
 ];
 
@@ -95,7 +95,7 @@ const outboxStatements: readonly Planned[] = [
   ['writing events of updates', events(batch)[0] ?? '', { g: 'PRIMARY' }],
   ['reading the oldest', ofOutbox((outbox) => outbox.readEvents(me, 256)), { o: 'by_incarnation', p: 'PRIMARY', r: 'PRIMARY' }],
   ['deleting what was published', ofOutbox((outbox) => outbox.deleteEvents(keys)), { outbox: 'PRIMARY' }],
-  ['finding nodes that left events behind', ofOutbox((outbox) => outbox.adoptEvents(me, 1_000)), { o: 'by_incarnation', n: 'by_state' }],
+  ['finding nodes that left events behind', ofOutbox((outbox) => outbox.adoptEvents(me, 1_000)), { o: 'by_incarnation', n: 'PRIMARY' }],
   ['finding the events to adopt', ofOutbox((outbox) => outbox.adoptEvents(me, 1_000), 1), { o: 'by_incarnation' }],
   ['adopting', ofOutbox((outbox) => outbox.adoptEvents(me, 1_000), 2), { outbox: 'PRIMARY' }],
   ['counting', ofOutbox((outbox) => outbox.backlog(me)), { o: 'by_incarnation' }],
