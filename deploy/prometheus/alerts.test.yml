@@ -482,6 +482,35 @@ tests:
         alertname: AssentBreakerOpen
         exp_alerts: []
 
+  - name: expired records that are not deleted
+    interval: 1m
+    input_series:
+      - series: 'assent_purge_lag_seconds{instance="coordinator:4100",job="assent-coordinator",what="deleted"}'
+        values: '3600x60 14400x130'
+      - series: 'assent_service_purge_lag_seconds{service="order",what="barrier"}'
+        values: '3600x60 172800x130'
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: AssentPurgeBehind
+        exp_alerts: []
+      - eval_time: 2h
+        alertname: AssentPurgeBehind
+        exp_alerts:
+          - exp_labels: { severity: 'warning' }
+            exp_annotations:
+              summary: 'The cleanup of expired transactions is 4h 0m 0s behind'
+              runbook: docs/alerts.md#assentpurgebehind
+      - eval_time: 150m
+        alertname: AssentServicePurgeBehind
+        exp_alerts: []
+      - eval_time: 185m
+        alertname: AssentServicePurgeBehind
+        exp_alerts:
+          - exp_labels: { severity: 'warning', service: 'order', what: 'barrier' }
+            exp_annotations:
+              summary: 'The cleanup of the barrier of order is 2d 0h 0m 0s behind'
+              runbook: docs/alerts.md#assentservicepurgebehind
+
   - name: events that are not published
     interval: 15s
     input_series:

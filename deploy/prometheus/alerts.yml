@@ -236,6 +236,22 @@ groups:
           runbook: docs/alerts.md#assentflushqueue
           console: '{{ $externalLabels.assent_console }}/'
 
+      - alert: AssentPurgeBehind
+        expr: max(assent_purge_lag_seconds) > 3 * 3600
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The cleanup of expired transactions is {{ $value | humanizeDuration }} behind'
+          runbook: docs/alerts.md#assentpurgebehind
+
+      - alert: AssentServicePurgeBehind
+        expr: max by (service, what) (assent_service_purge_lag_seconds) > 24 * 3600
+        for: 2h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The cleanup of the {{ $labels.what }} of {{ $labels.service }} is {{ $value | humanizeDuration }} behind'
+          runbook: docs/alerts.md#assentservicepurgebehind
+
   - name: assent-events
     rules:
       - alert: AssentEventsLate

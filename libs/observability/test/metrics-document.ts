@@ -72,6 +72,14 @@ The order service of the demo shop makes this call.
 
 All instances of a service share one outbox table, so they report the same value for \`assent_service_outbox_rows\`.
 
+## Cleanup in a service
+
+| metric | kind | labels | meaning |
+|---|---|---|---|
+| \`assent_service_purge_lag_seconds\` | gauge | \`service\` \`what\` | Time since the oldest expired record expired, 0 if there is none |
+
+\`MovementMetrics\` reports it for the deduplication table (\`barrier\`), \`OutboxMetrics\` for the \`outbox\`, and \`OutcomeMetrics\` for the \`inbox\`.
+
 ## XA branches
 
 A participant reports these metrics once it calls \`XaMetrics.registerIn(registry)\`, as the services of the demo shop do.

@@ -97,7 +97,7 @@ export const reconciliationVariables = {
     .meta({ description: '`ends` resends lost confirmations and rollbacks after a nightly reconciliation. `none` repairs nothing.' }),
   ASSENT_RECONCILE_EXCEPT: participantNames.default([]).meta({
     description: 'Participants that reconciliation leaves out, comma separated.',
-    details: 'Exclude participants that do not use the participant library, and those that a second coordinator also calls.',
+    details: 'Exclude participants that do not use the participant library.',
     shownDefault: 'none',
   }),
 };

@@ -15,7 +15,7 @@ interface PeriodicTaskParts extends Pick<TaskParts, 'round' | 'everyMs' | 'first
 
 export class PeriodicTask extends Task {
   constructor({ log, failureMessage, ...task }: PeriodicTaskParts) {
-    super({ ...task, isExpected, onFailure: (err, inARow) => void (inARow === 1 && log.error({ err }, failureMessage)) });
+    super({ ...task, ...loggingFailures(log, failureMessage) });
   }
 
   /** Waits for `work` within a round, but rejects at once when the task stops: work that may take long must not delay the shutdown. */
@@ -49,6 +49,10 @@ export abstract class PeriodicService implements OnApplicationBootstrap, OnModul
   }
 
   protected abstract round(): Promise<unknown>;
+}
+
+export function loggingFailures(log: Pick<Log, 'error'>, message: string): Pick<TaskParts, 'isExpected' | 'onFailure'> {
+  return { isExpected, onFailure: (err, inARow) => void (inARow === 1 && log.error({ err }, message)) };
 }
 
 /** True for errors that need no log entry here: an `ApiError` such as `not_ready` during boot, or a database outage, logged elsewhere. */

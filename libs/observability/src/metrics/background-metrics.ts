@@ -49,13 +49,25 @@ const KINDS = ['emptied', 'deleted', 'flagged', 'audit', 'jobs'] as const;
 
 export type PurgedKind = (typeof KINDS)[number];
 
-/** Counts the data that the retention job has purged. */
+/** How far the retention job is behind, in milliseconds. */
+type PurgeLags = Readonly<Record<'emptied' | 'deleted', number>>;
+
+/** Counts the data that the retention job has purged, and shows its backlog. */
 export class RetentionMetrics {
   readonly #purged: Tally;
+  #lagsMs: () => Promise<PurgeLags | null> = async () => null;
 
   constructor(registry: Registry) {
     this.#purged = new Tally(retentionMetrics.purged, registry);
     for (const kind of KINDS) this.#purged.startAtZero(kind);
+    gauge(registry, retentionMetrics.lag, async (write) => {
+      for (const [what, lagMs] of Object.entries((await this.#lagsMs()) ?? {})) write({ what }, lagMs / 1_000);
+    });
+  }
+
+  /** `read` may reject while the database is unavailable, in which case the gauge is omitted. */
+  showLags(read: () => Promise<PurgeLags>): void {
+    this.#lagsMs = recentReading(read);
   }
 
   purged(kind: PurgedKind, count: number): void {

@@ -140,6 +140,11 @@ export const eventMetrics = {
 
 /** Metrics of the retention job, which deletes old data. */
 export const retentionMetrics = {
+  lag: gauge(
+    'assent_purge_lag_seconds',
+    'Time since the oldest transaction that is waiting to be purged expired, 0 if there is none',
+    'what',
+  ),
   purged: counter(
     'assent_purged_total',
     'Old records purged by this node; `flagged` counts expired transactions that were kept because they are undecided',

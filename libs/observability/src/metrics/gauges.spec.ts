@@ -161,7 +161,7 @@ describe('the page about metrics', () => {
     registerClock(metrics.registry, () => 0);
     registerProtection(metrics.registry, () => [protectedPayment]);
     new EventMetrics(metrics.registry).published(5);
-    new RetentionMetrics(metrics.registry).purged('deleted', 1);
+    new RetentionMetrics(metrics.registry).showLags(async () => ({ emptied: 0, deleted: 1_000 }));
     new ReconciliationMetrics(metrics.registry, ['inventory'], async () => ({
       findings: [{ participant: 'inventory', kind: 'missing', count: 1 }],
       participants: [{ name: 'inventory', ageSeconds: 60, violations: 0, differingRatio: 0 }],

@@ -66,5 +66,28 @@ export function addGauge(
   });
 }
 
+/** Returns for how long the oldest expired record has been expired, in milliseconds, or 0 if there is none. */
+export type ReadPurgeLag = () => Promise<number>;
+
+const PURGE_LAG = {
+  name: 'assent_service_purge_lag_seconds',
+  help: 'Time since the oldest expired record expired, 0 if there is none',
+  labels: ['service', 'what'],
+};
+
+/** The series of each such gauge, to which the barrier, the outbox and the inbox add theirs independently. */
+const purgeLags = new WeakMap<object, Map<Readonly<Record<string, string>>, () => Promise<number | null>>>();
+
+export function addPurgeLag(registry: MetricRegistry, service: string, what: 'barrier' | 'outbox' | 'inbox', read: ReadPurgeLag): void {
+  const registered = () => (registry as PromClient.Registry).getSingleMetric(PURGE_LAG.name) ?? {};
+  const series = purgeLags.get(registered()) ?? new Map<Readonly<Record<string, string>>, () => Promise<number | null>>();
+  if (series.set({ service, what }, scrapeRead(read)).size > 1) return;
+  addGauge(registry, PURGE_LAG, async () => {
+    const lags = await Promise.all([...series].map(async ([labels, lagMs]) => [labels, await lagMs()] as const));
+    return lags.flatMap(([labels, lagMs]) => (lagMs === null ? [] : [[labels, lagMs / 1_000] as const]));
+  });
+  purgeLags.set(registered(), series);
+}
+
 /** Histogram buckets in seconds. Messages and events normally take milliseconds, but minutes or hours if their receiver was down. */
 export const DELAY_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 30, 300, 3_600];

@@ -5,7 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { checkOptions, credential, MAX_TIMER_MS, noFailpoints, nullOr, OptionError, optionGroup, wholeNumberFrom } from '@assent/protocol';
-import { type LoopClock, PeriodicTask } from '@assent/runtime/tasks';
+import { CleanupTask, type LoopClock } from '@assent/runtime/tasks';
 import type { CoordinatorLink } from '../core/coordinator/link.js';
 import type { Transactions } from '../core/local/index.js';
 import { checkNatsAddress, type NatsAddress } from '../core/nats-options.js';
@@ -95,10 +95,10 @@ export class OutboxService<Tx = unknown> {
   private readonly publisher: FunctionPublisher | null;
   private isRunning = false;
   private stream: EventStream | null = null;
-  private readonly purging = new PeriodicTask({
-    round: () => this.messages.purge(),
+  private readonly purging: CleanupTask = new CleanupTask({
+    round: () => this.messages.purge(this.purging.batches),
     everyMs: PURGE_INTERVAL_MS,
-    onFailure: (error) => this.logger.warn(`Purge of the outbox failed, next run in ten minutes: ${String(error)}`),
+    onFailure: (error) => this.logger.warn(`Purge of the outbox failed, will retry: ${String(error)}`),
   });
 
   private readonly now: () => number;
@@ -114,7 +114,11 @@ export class OutboxService<Tx = unknown> {
     const { now = Date.now, failpoints = noFailpoints } = participant;
     this.now = now;
     this.messages = new MessageRows(this.transactions, now);
-    this.metrics = new OutboxMetrics(participant.name, () => this.messages.backlog());
+    this.metrics = new OutboxMetrics(
+      participant.name,
+      () => this.messages.backlog(),
+      () => this.messages.purgeLagMs(),
+    );
     const hasCoordinator = participant.coordinator !== undefined;
     const { publish, publishTimeoutMs = PUBLISH_TIMEOUT_MS } = options;
     const sender = { service: participant.name, source: participant.formerly?.[0] };

@@ -1,7 +1,7 @@
 /** The event consumers of a running service, independent of the framework. Subscribes each one on NATS, and purges old inbox rows. */
 
 import type { NatsClient } from '@assent/nats';
-import { PeriodicTask } from '@assent/runtime/tasks';
+import { CleanupTask } from '@assent/runtime/tasks';
 import type { NatsAddress } from '../core/nats-options.js';
 import { loadWith, natsPackages } from '../core/optional-packages.js';
 import type { ServiceEvent } from '../features/outbox/index.js';
@@ -32,7 +32,6 @@ export interface ConsumerLag {
   readonly lagMs: number;
 }
 
-const FIRST_PURGE_MS = 60_000;
 const PURGE_INTERVAL_MS = 3_600_000;
 const RESTART_LOG_MS = 60_000;
 
@@ -57,11 +56,12 @@ export class OutcomesService {
   private subscriptions: readonly OutcomeSubscription[] = [];
   /** For each publishing service, the time at which a reset of its sequence numbers was last logged. */
   private readonly restartsLogged = new Map<string, number>();
-  private readonly purging = new PeriodicTask({
-    round: () => this.purge(),
+  /** The events that were purged since that was last logged. */
+  private purged = 0;
+  private readonly purging = new CleanupTask({
+    round: (kind) => this.purge(kind),
     everyMs: PURGE_INTERVAL_MS,
-    firstAfterMs: FIRST_PURGE_MS,
-    onFailure: (error) => this.logger.warn(`Purge of the inbox failed, next run in an hour: ${String(error)}`),
+    onFailure: (error) => this.logger.warn(`Purge of the inbox failed, will retry: ${String(error)}`),
   });
 
   constructor(
@@ -86,6 +86,7 @@ export class OutcomesService {
     this.metrics = new OutcomeMetrics({
       service,
       deliveries,
+      purgeLagMs: () => this.inbox.purgeLagMs(this.keptSinceMs),
       // Report 0 for consumers that have no dead letters.
       waitingLetters: async () =>
         new Map([...this.handlers.map(({ consumer }) => [consumer, 0] as const), ...(await letters.countWaiting())]),
@@ -243,11 +244,17 @@ export class OutcomesService {
     );
   }
 
-  private async purge(): Promise<void> {
-    await this.reportSharedNames();
+  private get keptSinceMs(): number {
     const { now = Date.now, retentionMs = DEFAULT_INBOX_RETENTION_MS } = this.options;
-    const purged = await this.inbox.purge(now() - retentionMs);
-    if (purged > 0) this.logger.log(`${purged} handled events purged from the inbox`);
+    return now() - retentionMs;
+  }
+
+  private async purge(kind: 'whole' | 'follow-up'): Promise<void> {
+    if (kind === 'whole') await this.reportSharedNames();
+    this.purged += await this.inbox.purge(this.keptSinceMs, this.purging.batches);
+    if (kind !== 'whole' || this.purged === 0) return;
+    this.logger.log(`${this.purged} handled events purged from the inbox`);
+    this.purged = 0;
   }
 }
 

@@ -2,13 +2,13 @@
 
 import { errorOf } from '@assent/context';
 import { isLocalCoordinator, type LocalCoordinator, type LocalParticipant } from '@assent/embedded';
-import { PeriodicTask } from '@assent/runtime/tasks';
+import { CleanupTask } from '@assent/runtime/tasks';
 import { Barrier, rollingBack } from '../core/barrier/index.js';
 import { type AnnounceOptions, Announcer, schemaHashOf } from '../core/coordinator/announcer.js';
 import { CoordinatorLink, type CoordinatorLinkParts } from '../core/coordinator/link.js';
 import { pollRequester } from '../core/coordinator/polls.js';
 import { recentAt } from '../core/coordinator/recent-transactions.js';
-import { SqlBarrierStore } from '../core/sql/index.js';
+import { readBarrierLagMs, SqlBarrierStore } from '../core/sql/index.js';
 import { Groups, MovementMetrics, type Mover } from '../features/movements/index.js';
 import { type DeclaredCheck, DeclaredReads, Reconciliation } from '../features/reconciliation/index.js';
 import type { DeclaredContract } from './contract/declarations.js';
@@ -22,7 +22,6 @@ import { barrierOptions, DEFAULT_MAX_BODY_BYTES, DEFAULT_MAX_CONCURRENT_CALLS, k
 import type { OwnCoordinator } from './own-coordinator.js';
 import type { Log, NatsServer, Storage, Transports, Xa, XaSetup } from './ports.js';
 
-const FIRST_PURGE_MS = 60_000;
 const PURGE_INTERVAL_MS = 3_600_000;
 /** How long application startup waits for NATS, in milliseconds. */
 const FIRST_NATS_MS = 2_000;
@@ -52,12 +51,13 @@ export class ParticipantService<Tx = unknown> {
   readonly movementMetrics: MovementMetrics;
   readonly admission: Admission;
   private readonly logger: Log;
-  private readonly purging = new PeriodicTask({
-    round: () => this.purge(),
+  private readonly purging = new CleanupTask({
+    round: (kind) => this.purge(kind),
     everyMs: PURGE_INTERVAL_MS,
-    firstAfterMs: FIRST_PURGE_MS,
-    onFailure: (error) => this.logger.warn(`Purge of the barrier failed, next run in an hour: ${String(error)}`),
+    onFailure: (error) => this.logger.warn(`Purge of the barrier failed, will retry: ${String(error)}`),
   });
+  /** The branches that were purged since that was last logged. */
+  private purged = 0;
   private nats: NatsServer | null = null;
   private announcer: Announcer | null = null;
   private xa: Xa | null = null;
@@ -78,7 +78,9 @@ export class ParticipantService<Tx = unknown> {
     const isDatabaseClosed = () => parts.storage.database === 'present' && !parts.storage.isOpen();
     this.admission = new Admission(options.maxConcurrentCalls ?? DEFAULT_MAX_CONCURRENT_CALLS, isDatabaseClosed);
     this.barrier = new Barrier(new SqlBarrierStore(parts.storage.transactions), barrierOptions(options));
-    this.movementMetrics = new MovementMetrics(options.name, () => parts.movements.locked.size);
+    const { now, retentionMs } = barrierOptions(options);
+    const purgeLagMs = () => readBarrierLagMs(parts.storage.transactions.dialect.outside, now() - retentionMs);
+    this.movementMetrics = new MovementMetrics(options.name, () => parts.movements.locked.size, purgeLagMs);
     this.keys = keysOf(options);
     const coordinator = parts.coordinator ?? undefined;
     // A service without keys sends no signed requests.
@@ -242,12 +244,15 @@ export class ParticipantService<Tx = unknown> {
     this.logger.error({ message: `${call} failed: ${error.name}: ${error.message}`, ...fields }, error.stack);
   };
 
-  private async purge(): Promise<void> {
+  private async purge(kind: 'whole' | 'follow-up'): Promise<void> {
     const { coordinator, name } = this.options;
     const findRecent = coordinator === undefined || this.keys.length === 0 ? undefined : recentAt(this.coordinator, name);
     // Both barriers purge the same table, but each learns only from its own calls which transactions have finished.
-    const purged = (await this.barrier.purge(undefined, findRecent)) + ((await this.xa?.barrier.purge(undefined, findRecent)) ?? 0);
-    if (purged > 0) this.logger.log(`Barrier rows of ${purged} branches purged`);
+    for (const barrier of [this.barrier, this.xa?.barrier])
+      this.purged += (await barrier?.purge(undefined, findRecent, this.purging.batches)) ?? 0;
+    if (kind !== 'whole' || this.purged === 0) return;
+    this.logger.log(`Barrier rows of ${this.purged} branches purged`);
+    this.purged = 0;
   }
 }
 

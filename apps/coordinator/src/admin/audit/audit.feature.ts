@@ -22,19 +22,21 @@ import { AuditChain, type ChainHead, type ChainReport, chainHeadIn } from './aud
 
 /** How often new records are added to the chain, in milliseconds. */
 const EVERY_MS = 1_000;
-/** Maximum batches per round. The backlog after a database outage is spread over several rounds, so that it does not delay other work. */
+/** Maximum batches per round. A round that reaches it logs the head of the chain, and the next one follows at once. */
 const MAX_BATCHES = 20;
 
 @Injectable()
 class AuditAdministration implements OnApplicationBootstrap, OnApplicationShutdown {
   private readonly task: PeriodicTask;
+  private isBehind = false;
 
   constructor(
     private readonly store: StoreHandle,
     private readonly refusals: RefusalLog,
     private readonly log: Log,
   ) {
-    this.task = new PeriodicTask({ round: () => this.extend(), everyMs: EVERY_MS, log, failureMessage: 'Audit chain update failed' });
+    const everyMs = () => (this.isBehind ? 1 : EVERY_MS);
+    this.task = new PeriodicTask({ round: () => this.extend(), everyMs, log, failureMessage: 'Audit chain update failed' });
   }
 
   private get chain(): AuditChain {
@@ -61,10 +63,12 @@ class AuditAdministration implements OnApplicationBootstrap, OnApplicationShutdo
   /** Adds new records to the chain and logs its head. If the chain is later rebuilt in the database, it no longer matches the logs. */
   private async extend(): Promise<void> {
     let added = 0;
+    this.isBehind = false;
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
       const links = await this.chain.extend();
       added += links;
       if (links === 0) break;
+      this.isBehind = batch === MAX_BATCHES - 1;
     }
     if (added === 0) return;
     const head = await this.chain.head();

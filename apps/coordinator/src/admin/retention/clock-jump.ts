@@ -18,19 +18,23 @@ export interface ClockJump {
   readonly heldUntilMs: number;
 }
 
-/** Also reads `coordinator_node`, because a node that ran only briefly has no row in `minute`. Index: primary of `minute`. */
-const AROUND = `SELECT (SELECT MAX(at) FROM minute WHERE at < ?) AS minute_before, (SELECT MIN(at) FROM minute WHERE at >= ?) AS minute_after,
-  (SELECT MAX(seen_at) FROM coordinator_node WHERE seen_at < ?) AS node_before`;
+/** Index: primary. */
+const AROUND =
+  'SELECT (SELECT MAX(at) FROM minute WHERE at < ?) AS minute_before, (SELECT MIN(at) FROM minute WHERE at >= ?) AS minute_after';
+/** A node that ran only briefly has no row in `minute`. This reads every start of a node, so it runs only if `minute` has a gap. */
+const LAST_SEEN = 'SELECT MAX(seen_at) AS node_before FROM coordinator_node WHERE seen_at < ?';
 
 type Around = Readonly<Record<'minute_before' | 'minute_after' | 'node_before', number | string | null>>;
 
 /** Returns the clock jump within the last day, or `null` if there was none. `nowMs` is in database time. */
 export async function readClockJump(dataSource: DataSource, nowMs: number): Promise<ClockJump | null> {
   const dayAgoMs = nowMs - DAY_MS;
-  const [around] = await dataSource.query<[Around]>(AROUND, [dayAgoMs, dayAgoMs, dayAgoMs]);
-  const { minute_before: minuteBefore, minute_after: minuteAfter, node_before: nodeBefore } = around;
+  const [around] = await dataSource.query<[Around]>(AROUND, [dayAgoMs, dayAgoMs]);
+  const { minute_before: minuteBefore, minute_after: minuteAfter } = around;
+  const toMs = Math.min(nowMs, Number(minuteAfter ?? nowMs));
+  if (toMs - dayAgoMs <= MARGIN_MS || toMs - Number(minuteBefore) <= DAY_MS) return null;
+  const [{ node_before: nodeBefore }] = await dataSource.query<[Around]>(LAST_SEEN, [dayAgoMs]);
   if (minuteBefore === null && nodeBefore === null) return null;
   const fromMs = Math.max(Number(minuteBefore), Number(nodeBefore));
-  const toMs = Math.min(nowMs, Number(minuteAfter ?? nowMs));
-  return toMs - fromMs > DAY_MS && toMs - dayAgoMs > MARGIN_MS ? { fromMs, toMs, heldUntilMs: toMs + DAY_MS } : null;
+  return toMs - fromMs > DAY_MS ? { fromMs, toMs, heldUntilMs: toMs + DAY_MS } : null;
 }

@@ -6,6 +6,7 @@
  */
 import { BusinessRejection, isErrorOf, resultText } from '@assent/context';
 import { checkOptions, type Failpoints, initiatorBranch, noFailpoints, wholeNumberFrom } from '@assent/protocol';
+import type { Batches } from '@assent/runtime/tasks';
 import type { Ending } from '../local/index.js';
 import {
   answerEnd,
@@ -172,11 +173,11 @@ export class Barrier<Tx = unknown> {
    * since the record was written.
    *
    * The optional `findRecent` asks the coordinator for the status of individual transactions. Without it, one long-running transaction
-   * delays the cleanup of all transactions that started after it.
+   * delays the cleanup of all transactions that started after it. `batches` paces the work, which by default has no pauses.
    */
-  async purge(nowMs: number = this.options.now(), findRecent?: FindRecent): Promise<number> {
-    const { endedBeforeMs } = this;
-    return endedBeforeMs === null ? 0 : purgeRows(this.store, { nowMs, retentionMs: this.options.retentionMs, endedBeforeMs }, findRecent);
+  async purge(nowMs: number = this.options.now(), findRecent?: FindRecent, batches?: Batches): Promise<number> {
+    const [{ endedBeforeMs }, { retentionMs }] = [this, this.options];
+    return endedBeforeMs === null ? 0 : purgeRows(this.store, { nowMs, retentionMs, endedBeforeMs }, findRecent, batches);
   }
 
   /** Handles a call in its own local transaction. If a forward op is rejected, that rolls back and a second one stores the rejection. */

@@ -41,12 +41,22 @@ export interface PurgeBounds {
   readonly begunMs: number;
   /** A record is deleted only if it was written before this time. */
   readonly keptMs: number;
+  /** The `reachedMs` of the previous batch. The store may skip the records of transactions that started earlier. */
+  readonly fromMs?: number | undefined;
   /**
    * Exempts records from the purge, because an old record may still belong to an unfinished transaction. The callback `among` receives the
    * gids that are about to be purged, and returns those whose records must be kept. The store sets the write time of these records to
    * `renewAtMs`, so that later batches skip them.
    */
   readonly spare?: { readonly among: (gids: readonly string[]) => Promise<readonly string[]>; readonly renewAtMs: number };
+}
+
+export interface PurgedBatch {
+  readonly branches: number;
+  /** True if other branches may remain. */
+  readonly more: boolean;
+  /** The start time of the last transaction in the batch. */
+  readonly reachedMs?: number;
 }
 
 /**
@@ -63,8 +73,8 @@ export interface BarrierStore<Tx> {
   inTransaction<T>(body: (rows: BarrierRows<Tx>) => Promise<Ending<T>>, prepareAs?: BarrierCall): Promise<T>;
   /** Like `BarrierRows.insert`, but inserts the row in a local transaction that the application has started. */
   insertInto(tx: Tx, row: NewRow): Promise<boolean>;
-  /** Deletes the rows of up to `limit` finished branches that are older than both cutoff times. `more` is true if others may remain. */
-  purgeBatch(before: PurgeBounds, limit: number): Promise<{ readonly branches: number; readonly more: boolean }>;
+  /** Deletes the rows of up to `limit` finished branches that are older than both cutoff times. */
+  purgeBatch(before: PurgeBounds, limit: number): Promise<PurgedBatch>;
 }
 
 /**

@@ -3,6 +3,8 @@ import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../../te
 import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
 import { LocalTransactions } from '../../index.js';
 import { recentAt } from '../coordinator/recent-transactions.js';
+import { readBarrierLagMs } from '../sql/index.js';
+import { purgeRows } from './purge.js';
 
 describeOnEachDatabase('the purge beside a saga that has run for longer than the retention', (open) => {
   const begunAtMs = NOW_MS - 40 * DAY_MS;
@@ -38,6 +40,27 @@ describeOnEachDatabase('the purge beside a saga that has run for longer than the
     expect(await heldRows(dataSource, 'long')).toHaveLength(1);
   });
 
+  it('deletes a batch with one statement, and reports the backlog until then', async () => {
+    const barrier = await arranged();
+    const lagMs = () => readBarrierLagMs(LocalTransactions.of(dataSource).dialect.outside, NOW_MS - 30 * DAY_MS);
+    expect(await lagMs()).toBe(10 * DAY_MS);
+    const more = Array.from({ length: 1_800 }, (_, n) => `('t-${n >> 1}', 'b', ${1 + (n % 2)}, 'try', 'succeeded', NULL, ${n >> 3}, 0)`);
+    await dataSource.query(`INSERT INTO branch_barrier VALUES ${more.join()}`);
+    await answer(barrier, aCall('action', 'newer', { endedBeforeMs: NOW_MS }));
+    const logged = jest.spyOn(dataSource.logger, 'logQuery');
+    expect(await barrier.purge()).toBe(1_351);
+    expect(logged.mock.calls.filter(([sql]) => sql.startsWith('DELETE'))).toHaveLength(2);
+    logged.mockRestore();
+    expect([await lagMs(), await dataSource.query('SELECT phase FROM branch_barrier')]).toMatchObject([0, { length: 2 }]);
+  });
+
+  it('does not ask about rows that have only just expired, which would all be kept for another period', async () => {
+    const barrier = await arranged();
+    const findRecent = jest.fn(async () => []);
+    expect(await barrier.purge(begunAtMs + 30 * DAY_MS + 1_000, findRecent)).toBe(0);
+    expect(findRecent).not.toHaveBeenCalled();
+  });
+
   it('still runs new steps of the saga, but no repair of a transaction whose rows are gone', async () => {
     const barrier = await arranged();
     await barrier.purge(NOW_MS, async () => ['long']);
@@ -55,4 +78,13 @@ describeOnEachDatabase('the purge beside a saga that has run for longer than the
     await expect(barrier.purge(NOW_MS, findRecent)).rejects.toThrow(message);
     expect(await heldRows(dataSource, 'g-1')).toHaveLength(1);
   });
+});
+
+it('purges any number of batches in one round, each from where the previous one ended', async () => {
+  const purgeBatch = async ({ fromMs = 0 }: { fromMs?: number | undefined }) => ({
+    branches: 1,
+    more: fromMs < 2_999,
+    reachedMs: fromMs + 1,
+  });
+  expect(await purgeRows({ purgeBatch }, { nowMs: NOW_MS, retentionMs: DAY_MS, endedBeforeMs: NOW_MS })).toBe(3_000);
 });

@@ -1,5 +1,6 @@
 /** The table `branch_barrier`: its statements, and `SqlBarrierStore`, which runs them for the barrier. */
 
+export { readBarrierLagMs } from './barrier-purge.js';
 export {
   type BarrierRow,
   countReservations,
@@ -13,5 +14,5 @@ export {
   SqlBarrierRows,
   SqlBarrierStore,
 } from './sql-barrier-store.js';
-export { findDatabaseRisks, insertAllOrNone, isAscii, isInserted } from './statements.js';
+export { findDatabaseRisks, insertAllOrNone, isAscii, isInserted, pairsOf } from './statements.js';
 export { findMissing, probeTables, type TableGroup, tableProbes, withRemedy } from './table-probes.js';

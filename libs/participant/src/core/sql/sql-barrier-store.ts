@@ -11,11 +11,11 @@ import {
   type BarrierRows,
   type BarrierStore,
   type BranchKey,
-  forwardOpsWithoutPhase2,
   type HeldRow,
   type NewRow,
   type Phase,
   type PurgeBounds,
+  type PurgedBatch,
   type StoredOutcome,
 } from '../barrier/index.js';
 import {
@@ -29,6 +29,7 @@ import {
   type Statements,
   type Transactions,
 } from '../local/index.js';
+import { purgeBatch } from './barrier-purge.js';
 import { isInserted } from './statements.js';
 
 /**
@@ -61,26 +62,9 @@ export class SqlBarrierStore<Tx = unknown> implements BarrierStore<Tx> {
     return insertRow(this.transactions.handles.statementsOf(tx), this.transactions.dialect, row);
   }
 
-  async purgeBatch({ begunMs, keptMs, spare }: PurgeBounds, limit: number): Promise<{ branches: number; more: boolean }> {
-    const values = [begunMs, keptMs, ...forwardOpsWithoutPhase2, limit];
-    const rows = await this.transactions.execute((statements) => queryOwn<EndedBranch[]>(statements, FIND_ENDED, values));
-    if (rows.length === 0) return { branches: 0, more: false };
-    const branches = distinct(rows);
-    // Ask between the two local transactions, so that no connection is held while waiting for the coordinator.
-    const spared = new Set(await spare?.among([...new Set(branches.map(({ gid }) => String(gid)))]));
-    const isSpared = ({ gid }: EndedBranch) => spared.has(String(gid));
-    await this.transactions.execute(async (statements) => {
-      for (const row of branches) {
-        const [sql, ...changes] = isSpared(row) ? ([RENEW_ROW, spare?.renewAtMs] as const) : ([DELETE_ROW] as const);
-        for (const phase of [1, 2]) await queryOwn(statements, sql, [...changes, row.gid, row.branch, phase]);
-      }
-    });
-    return { branches: branches.filter((row) => !isSpared(row)).length, more: rows.length === limit };
+  purgeBatch(bounds: PurgeBounds, limit: number): Promise<PurgedBatch> {
+    return purgeBatch(this.transactions, bounds, limit);
   }
-}
-
-function distinct(rows: readonly EndedBranch[]): EndedBranch[] {
-  return [...new Map(rows.map((row) => [`${String(row.gid)}/${String(row.branch)}`, row])).values()];
 }
 
 /** The deduplication records within one local transaction. Exported for tests. */
@@ -235,24 +219,8 @@ function outcomeValues(key: BranchKey, phase: Phase, { outcome, result }: Change
   return [outcome, result, key.gid, key.branch, phase];
 }
 
-/**
- * Finds the finished branches that are older than the purge cutoffs. A branch has finished if it has a commit or rollback row (phase 2), or
- * if its forward op is in `forwardOpsWithoutPhase2` and is not pending. A `try` that was neither confirmed nor cancelled never matches,
- * because its reservation still holds. This read takes no locks, and rows are deleted by primary key. Index: branch_barrier_begun_at.
- */
-const FIND_ENDED = `SELECT gid, branch FROM branch_barrier
-WHERE begun_at < ? AND kept_at < ? AND (phase = 2 OR (phase = 1 AND outcome <> 'pending' AND op IN (${forwardOpsWithoutPhase2.map(() => '?').join(', ')})))
-ORDER BY begun_at LIMIT ?`;
-
-/** Ids as read by the driver (bytes on MySQL), to be passed back to it. A branch may occur twice, once for each row. */
-interface EndedBranch {
-  readonly gid: unknown;
-  readonly branch: unknown;
-}
-
-/** Deletes by full primary key, because a range would take gap locks. Phase 1 goes first, as in all transactions, to avoid deadlocks. */
+/** Deletes by full primary key, because a range would take gap locks. */
 const DELETE_ROW = 'DELETE FROM branch_barrier WHERE gid = ? AND branch = ? AND phase = ?';
-const RENEW_ROW = 'UPDATE branch_barrier SET kept_at = ? WHERE gid = ? AND branch = ? AND phase = ?';
 
 /**
  * Reads the time from which the table `branch_barrier` is complete. Earlier library versions purged rows by age alone, so rows of older

@@ -4,7 +4,7 @@
  */
 
 import { severalPrimariesIn } from '@assent/database/mysql';
-import { type Dialect, queryOwn, type Statements } from '../local/index.js';
+import { type DatabaseKind, type Dialect, queryOwn, type Statements } from '../local/index.js';
 
 interface Insert {
   readonly sql: string;
@@ -51,6 +51,12 @@ export async function insertAllOrNone(
   const placeholders = keys.map((columns) => `(${columns.map(() => '?').join(', ')})`).join(', ');
   await queryOwn(statements, `DELETE FROM ${table} WHERE (${key}) IN (${placeholders})`, keys.flat());
   return false;
+}
+
+/** The placeholders for `(a, b) IN (...)`. SQLite uses an index only if they are in a subquery. */
+export function pairsOf(database: DatabaseKind, count: number): string {
+  const pairs = `(?, ?)${', (?, ?)'.repeat(count - 1)}`;
+  return database === 'mysql' ? pairs : `SELECT column1, column2 FROM (VALUES ${pairs}) pairs`;
 }
 
 /** Checks ids and names that operators pass in URLs, because MySQL refuses to compare an ASCII column with non-ASCII text. */

@@ -1,6 +1,6 @@
 /** The metrics of declared movements, for the service's own Prometheus registry. */
 import type { Counter, Histogram, Registry } from 'prom-client';
-import { addGauge, promClient } from '../../core/metrics.js';
+import { addGauge, addPurgeLag, promClient, type ReadPurgeLag } from '../../core/metrics.js';
 import type { MetricRegistry } from '../../core/optional-packages.js';
 
 /** The reasons why some or all of a group's calls had to be run again (docs/design.md#groups). */
@@ -26,9 +26,10 @@ export class MovementMetrics {
   constructor(
     private readonly service: string,
     private readonly lockedRows: () => number,
+    private readonly purgeLagMs?: ReadPurgeLag,
   ) {}
 
-  /** Adds the metrics `assent_service_group_*` and `assent_service_rows_locked` to the registry. Call it only once. */
+  /** Adds the metrics `assent_service_group_*`, `assent_service_rows_locked` and `assent_service_purge_lag_seconds`. Call it only once. */
   registerIn(registry: MetricRegistry): void {
     const { service } = this;
     const { Counter, Histogram } = promClient();
@@ -41,6 +42,7 @@ export class MovementMetrics {
     for (const reason of REASONS) this.reruns.inc({ service, reason }, 0);
     const locked = { name: 'assent_service_rows_locked', help: 'Rows for which calls wait, because another program has locked them' };
     addGauge(registry, { ...locked, labels: ['service'] }, async () => [[{ service }, this.lockedRows()]]);
+    if (this.purgeLagMs !== undefined) addPurgeLag(registry, service, 'barrier', this.purgeLagMs);
   }
 
   grouped(calls: number): void {

@@ -3,11 +3,12 @@
  * own queries.
  */
 
+import { type Batches, withoutPauses } from '@assent/runtime/tasks';
 import type { Histogram, Registry } from 'prom-client';
 import { changedOwnRows, queryOwn, type Transactions } from '../../core/local/index.js';
-import { addGauge, DELAY_SECONDS, promClient, scrapeRead } from '../../core/metrics.js';
+import { addGauge, addPurgeLag, DELAY_SECONDS, promClient, type ReadPurgeLag, scrapeRead } from '../../core/metrics.js';
 import type { MetricRegistry } from '../../core/optional-packages.js';
-import { isAscii } from '../../core/sql/index.js';
+import { isAscii, pairsOf } from '../../core/sql/index.js';
 import { type MessageState, messageState } from './message.js';
 
 /** A message as the operator API shows it. */
@@ -52,9 +53,7 @@ const OLDEST = `SELECT MIN(created_at) AS oldest FROM (
 
 /** These queries do not read payloads, because a thousand payloads can total 1 GiB. */
 const OLDEST_FAILED = `SELECT seq FROM outbox_message WHERE ${OF_STATE} = ${failed} ORDER BY seq LIMIT ?`;
-const ENDED_BEFORE = `SELECT seq FROM (
-  SELECT seq, ended_at FROM outbox_message WHERE kind = ? AND state = ? ORDER BY seq LIMIT ?
-) oldest WHERE ended_at < ?`;
+const NEXT_ENDED = 'SELECT seq, created_at, ended_at FROM outbox_message WHERE kind = ? AND state = ? AND seq > ? ORDER BY seq LIMIT ?';
 const SENT_BETWEEN = `SELECT seq FROM outbox_message
   WHERE kind = ? AND state = ${sent} AND seq > ? AND ended_at BETWEEN ? AND ? ORDER BY seq LIMIT ?`;
 
@@ -68,11 +67,18 @@ const OLD_IDS = 'SELECT topic, id FROM outbox_used_id WHERE used_at < ? LIMIT ?'
 const MAX_PROBLEM_LENGTH = 1_024;
 /** The maximum number of messages that one local transaction republishes. */
 const MAX_AT_ONCE = 1_000;
-/** The rows per purge transaction, and the transactions per purge. Any remaining rows are left for the next purge. */
+/** The rows per purge transaction. */
 const PURGE_BATCH = 1_000;
-const PURGE_BATCHES = 1_000;
+const PURGED = ['transaction', 'event'].flatMap((kind) => [sent, discarded].map((state) => [kind, state] as const));
+/** When the first of the rows that the purge would read next expires. */
+const FIRST_EXPIRY = `SELECT MIN(at) AS at FROM (SELECT MIN(used_at) + ${KEEP_IDS_MS} AS at FROM outbox_used_id ${PURGED.map(
+  ([kind, state]) =>
+    `UNION ALL SELECT (SELECT ended_at FROM outbox_message WHERE kind = '${kind}' AND state = ${state} ORDER BY seq LIMIT 1) + ${KEEP_MS}`,
+).join(' ')}) expiries`;
 
 type Row = Omit<StoredMessage, 'state' | 'key'> & { readonly state: number | string; readonly orderKey: string | null };
+
+type EndedRow = Readonly<Record<'seq' | 'created_at' | 'ended_at', number | string>>;
 
 export class MessageRows {
   constructor(
@@ -157,41 +163,39 @@ export class MessageRows {
   }
 
   /** Deletes old sent and discarded messages, and returns their number. It reads them in `seq` order, so it needs no time index. */
-  async purge(): Promise<number> {
+  async purge(batches: Batches = withoutPauses): Promise<number> {
+    const [endedBeforeMs, usedBeforeMs] = [this.keptSinceMs, this.now() - KEEP_IDS_MS];
     let purged = 0;
-    for (const kind of ['transaction', 'event'] as const)
-      for (const state of [sent, discarded]) purged += await this.purgeOf(kind, state, this.keptSinceMs);
-    await this.purgeIds();
+    for (const [kind, state] of PURGED) {
+      let afterSeq = 0;
+      await batches(async () => {
+        const page = await queryOwn<EndedRow[]>(this.transactions.dialect.outside, NEXT_ENDED, [kind, state, afterSeq, PURGE_BATCH]);
+        const old = page.filter((row) => Number(row.ended_at) < endedBeforeMs).map(({ seq }) => Number(seq));
+        const sql = `DELETE FROM outbox_message WHERE seq IN (${old.map(() => '?').join(', ')})`;
+        if (old.length > 0) purged += await this.transactions.execute((statements) => changedOwnRows(statements, sql, old));
+        afterSeq = Number(page.at(-1)?.seq);
+        // Messages that were sent late stay longer than those behind them, so only a young message ends the search.
+        return page.length === PURGE_BATCH && Number(page.at(-1)?.created_at) < endedBeforeMs;
+      });
+    }
+    await batches(() => this.purgeIds(usedBeforeMs));
     return purged;
   }
 
-  private async purgeIds(): Promise<void> {
-    for (let batch = 0; batch < PURGE_BATCHES; batch += 1) {
-      const values = [this.now() - KEEP_IDS_MS, PURGE_BATCH];
-      const old = await queryOwn<{ readonly topic: string; readonly id: string }[]>(this.transactions.dialect.outside, OLD_IDS, values);
-      if (old.length === 0) return;
-      const sql = `DELETE FROM outbox_used_id WHERE (topic, id) IN (${old.map(() => '(?, ?)').join(', ')})`;
-      await this.transactions.execute((statements) =>
-        queryOwn(
-          statements,
-          sql,
-          old.flatMap(({ topic, id }) => [topic, id]),
-        ),
-      );
-      if (old.length < PURGE_BATCH) return;
-    }
+  /** See `ReadPurgeLag`. */
+  async purgeLagMs(): Promise<number> {
+    const [{ at }] = await queryOwn<[{ readonly at: unknown }]>(this.transactions.dialect.outside, FIRST_EXPIRY);
+    return at === null ? 0 : Math.max(0, this.now() - Number(at));
   }
 
-  private async purgeOf(kind: StoredMessage['kind'], state: number, endedBeforeMs: number): Promise<number> {
-    let purged = 0;
-    for (let batch = 0; batch < PURGE_BATCHES; batch += 1) {
-      const old = await this.seqs(ENDED_BEFORE, [kind, state, PURGE_BATCH, endedBeforeMs]);
-      if (old.length === 0) break;
-      const sql = `DELETE FROM outbox_message WHERE seq IN (${old.map(() => '?').join(', ')})`;
-      purged += await this.transactions.execute((statements) => changedOwnRows(statements, sql, old));
-      if (old.length < PURGE_BATCH) break;
-    }
-    return purged;
+  private async purgeIds(usedBeforeMs: number): Promise<boolean> {
+    const { name, outside } = this.transactions.dialect;
+    const old = await queryOwn<{ readonly topic: string; readonly id: string }[]>(outside, OLD_IDS, [usedBeforeMs, PURGE_BATCH]);
+    if (old.length === 0) return false;
+    const sql = `DELETE FROM outbox_used_id WHERE (topic, id) IN (${pairsOf(name, old.length)})`;
+    const keys = old.flatMap(({ topic, id }) => [topic, id]);
+    await this.transactions.execute((statements) => queryOwn(statements, sql, keys));
+    return old.length === PURGE_BATCH;
   }
 
   private async seqs(sql: string, values: readonly (string | number)[]): Promise<number[]> {
@@ -231,6 +235,7 @@ export class OutboxMetrics {
   constructor(
     private readonly service: string,
     private readonly backlog: () => Promise<Backlog>,
+    private readonly purgeLagMs?: ReadPurgeLag,
   ) {}
 
   /**
@@ -248,6 +253,7 @@ export class OutboxMetrics {
       registers: [registry as Registry],
     });
     this.lag.zero({ service });
+    if (this.purgeLagMs !== undefined) addPurgeLag(registry, service, 'outbox', this.purgeLagMs);
     // If the database is unavailable, only these two gauges are missing from the scrape.
     const present = scrapeRead(this.backlog);
     const oldest = 'Age of the oldest message that waits to be sent, 0 if there is none';

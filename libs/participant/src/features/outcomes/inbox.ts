@@ -2,6 +2,8 @@
  * The event consumers' state in the service's database. `InboxRows` stores the events that each consumer has handled, `DeadLetters` stores
  * those that it failed to handle, and `ConsumerRecords` stores its position in the stream.
  */
+
+import { type Batches, withoutPauses } from '@assent/runtime/tasks';
 import { changedOwnRows, type Dialect, queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
 import { isAscii, isInserted } from '../../core/sql/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
@@ -33,8 +35,6 @@ const LATEST = { mysql: ' LOCK IN SHARE MODE', postgres: ' FOR SHARE', sqlite: '
 const CLOCKS_DIFFER_MS = 30_000;
 /** Rows purged in one transaction. */
 const PURGE_BATCH = 1_000;
-/** The maximum number of batches per purge. Any remaining rows are left for the next purge. */
-const PURGE_BATCHES = 1_000;
 
 /**
  * Records which events a consumer has handled. `outcome_inbox` stores every event, so that a duplicate delivery has no effect.
@@ -101,17 +101,24 @@ export class InboxRows {
   }
 
   /** Deletes old rows, and returns their number. Waiting dead letters are kept, along with the rows that their replay needs. */
-  async purge(beforeMs: number): Promise<number> {
+  async purge(beforeMs: number, batches: Batches = withoutPauses): Promise<number> {
     let purged = 0;
     for (const rows of PURGED) {
       const sql = this.purgeOf(rows);
-      for (let batch = 0; batch < PURGE_BATCHES; batch += 1) {
+      await batches(async () => {
         const deleted = await this.transactions.execute((statements) => changedOwnRows(statements, sql, [beforeMs, PURGE_BATCH]));
         purged += deleted;
-        if (deleted < PURGE_BATCH) break;
-      }
+        return deleted === PURGE_BATCH;
+      });
     }
     return purged;
+  }
+
+  /** Returns by how much the oldest inbox row that `purge` would delete is older than `beforeMs`, or 0 if there is none. */
+  async purgeLagMs(beforeMs: number): Promise<number> {
+    const sql = `SELECT handled_at FROM outcome_inbox WHERE ${this.isPurgeable(PURGED[0])} ORDER BY handled_at LIMIT 1`;
+    const [oldest] = await queryOwn<{ readonly handled_at: unknown }[]>(this.transactions.dialect.outside, sql, [beforeMs]);
+    return beforeMs - Number(oldest?.handled_at ?? beforeMs);
   }
 
   private insert(statements: Statements, values: unknown[]): Promise<boolean> {
@@ -140,12 +147,16 @@ export class InboxRows {
     return true;
   }
 
-  /** Builds the statement that purges a table. Indexes: the one on its time column, and (state, consumer, id) of `dead_letter`. */
-  private purgeOf({ table, time, keptFor }: (typeof PURGED)[number]): string {
+  /** The condition for the rows to purge. Indexes: the one on the time column, and (state, consumer, id) of `dead_letter`. */
+  private isPurgeable({ table, time, keptFor }: (typeof PURGED)[number]): string {
     const { name } = this.transactions.dialect;
     const letters = `SELECT 1 FROM dead_letter d WHERE d.state = 'waiting' AND d.consumer = ${table}.consumer`;
-    const isOld = keptFor === null ? `${time} < ?` : `${time} < ? AND NOT EXISTS (${letters} AND ${keptFor(LETTER_IDS[name][table])})`;
-    const row = ROW_ID[name];
+    return keptFor === null ? `${time} < ?` : `${time} < ? AND NOT EXISTS (${letters} AND ${keptFor(LETTER_IDS[name][table])})`;
+  }
+
+  private purgeOf(rows: (typeof PURGED)[number]): string {
+    const { table, time } = rows;
+    const [isOld, row] = [this.isPurgeable(rows), ROW_ID[this.transactions.dialect.name]];
     return row === null
       ? `DELETE FROM ${table} WHERE ${isOld} ORDER BY ${time} LIMIT ?`
       : `DELETE FROM ${table} WHERE ${row} IN (SELECT ${row} FROM ${table} WHERE ${isOld} LIMIT ?)`;

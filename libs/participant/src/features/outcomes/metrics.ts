@@ -3,11 +3,12 @@
  * and `OutcomeMetrics` adds dead letters and the lag.
  */
 import type { Registry } from 'prom-client';
-import { addGauge, DELAY_SECONDS, promClient, scrapeRead } from '../../core/metrics.js';
+import { addGauge, addPurgeLag, DELAY_SECONDS, promClient, type ReadPurgeLag, scrapeRead } from '../../core/metrics.js';
 import type { MetricRegistry } from '../../core/optional-packages.js';
 
 interface OutcomeMetricsParts {
   readonly service: string;
+  readonly purgeLagMs?: ReadPurgeLag;
   readonly deliveries: DeliveryMetrics;
   /** The number of waiting dead letters by consumer, including consumers that the service no longer has. */
   readonly waitingLetters: () => Promise<ReadonlyMap<string, number>>;
@@ -31,8 +32,9 @@ export class OutcomeMetrics {
    * unavailable, and the lag metrics while NATS is unavailable.
    */
   registerIn(registry: MetricRegistry): void {
-    const { deliveries, waitingLetters, lagsMs } = this.parts;
+    const { deliveries, waitingLetters, lagsMs, service, purgeLagMs } = this.parts;
     deliveries.registerIn(registry);
+    if (purgeLagMs !== undefined) addPurgeLag(registry, service, 'inbox', purgeLagMs);
     this.gauge(registry, 'assent_consumer_dead_letters', 'Dead letters waiting for an operator', waitingLetters);
     this.gauge(registry, 'assent_consumer_lag_seconds', 'Age of the oldest unacknowledged event, 0 if there is none', async () => {
       const lags = await lagsMs();

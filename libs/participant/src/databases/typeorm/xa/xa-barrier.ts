@@ -4,6 +4,7 @@
  * such branch.
  */
 import { type Failpoints, noFailpoints } from '@assent/protocol';
+import type { Batches } from '@assent/runtime/tasks';
 import {
   answerForward,
   type Barrier,
@@ -39,8 +40,8 @@ export class XaBarrier<Tx> {
     return this.barrier.answer(call, nothing);
   }
 
-  purge(nowMs?: number, findRecent?: FindRecent): Promise<number> {
-    return this.barrier.purge(nowMs, findRecent);
+  purge(nowMs?: number, findRecent?: FindRecent, batches?: Batches): Promise<number> {
+    return this.barrier.purge(nowMs, findRecent, batches);
   }
 
   private async commit(call: BarrierCall): Promise<boolean> {
