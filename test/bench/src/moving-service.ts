@@ -11,7 +11,7 @@ import { Column, Entity, PrimaryColumn } from 'typeorm';
 import { z } from 'zod';
 import { isMysql } from '../../support/chosen-server.js';
 
-const [client, port = '', url = '', keys = ''] = process.argv.slice(2);
+const [client, port = '', url = '', keys = '', ...urls] = process.argv.slice(2);
 const Line = z.object({ sku: z.string() });
 
 async function serveOnTypeOrm(): Promise<void> {
@@ -42,7 +42,13 @@ async function serveOnTypeOrm(): Promise<void> {
 async function serveOnPool(): Promise<void> {
   const database = standalone.poolDatabase(standalone.guardPool(mysql.createPool({ uri: url })));
   const stock = standalone.placesOf('stock', { columns: ['available', 'sold'], refuse: 'OUT_OF_STOCK' });
-  const shop = standalone.createParticipant({ name: 'shop', keys, database, places: [stock] });
+  const shop = standalone.createParticipant({
+    name: 'shop',
+    keys,
+    database,
+    places: [stock],
+    ...(urls.length > 0 && { coordinator: { urls } }),
+  });
   shop.step('sell', { payload: Line, moves: { action: ({ sku }) => move(1, stock.available(sku), stock.sold(sku)) } });
   await shop.start();
   await fastify()

@@ -99,12 +99,25 @@ const postgresGroups: typeof groups = {
 
 export function rowsOf(report: Report): readonly string[] {
   const figures = figuresOf(report);
-  const ofServer = report.database?.startsWith('PostgreSQL') === true ? postgresGroups : groups;
+  const server = report.database?.startsWith('PostgreSQL') === true ? 'PostgreSQL' : 'MariaDB';
+  const scaling = { [`several nodes on ${server}`]: () => scalingRows(figures, server) };
+  const ofServer = { ...(server === 'PostgreSQL' ? postgresGroups : groups), ...scaling };
   return Object.entries({ ...ofServer, ...bothServers }).flatMap(([name, rows]) => {
     const measured = rows((figure, decimals = 0) => shownAs(figures, figure, decimals));
     if (measured.some((row) => row.includes(null))) return [];
     return [originOf(name, report), ...measured.map((cells) => rowOf(...cells.map(String)))];
   });
+}
+
+export const NODE_COUNTS = [1, 2, 4, 8];
+
+export function scalingRows(figures: Figures, server: 'MariaDB' | 'PostgreSQL'): readonly Row[] {
+  const decimals = { tx_per_s: 0, cpu_us: 0, commits: 3, log_bytes: 0, tx_per_core_s: 0 };
+  const cellsOf = (count: number) => Object.entries(decimals).map(([name, digits]) => shownAs(figures, `scaling.${count}.${name}`, digits));
+  return [
+    ...NODE_COUNTS.map((count) => [`${count} on ${server}`, ...cellsOf(count)]),
+    [`bytes that a two-step saga takes on ${server}`, shownAs(figures, 'scaling.stored_bytes', 0)],
+  ];
 }
 
 function transactions(title: string, name: string, shown: Shown): Row {

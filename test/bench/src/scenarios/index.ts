@@ -2,6 +2,7 @@
 import { atRest } from './at-rest.js';
 import { checkout } from './checkout.js';
 import { checkoutByPattern } from './checkout-by-pattern.js';
+import { cleanup } from './cleanup.js';
 import { code } from './code.js';
 import { operatorConsole } from './console.js';
 import { drain } from './drain.js';
@@ -20,6 +21,7 @@ import { protection } from './protection.js';
 import { raw } from './raw.js';
 import { reconciliation } from './reconciliation.js';
 import { saga } from './saga.js';
+import { scaling } from './scaling.js';
 import type { Scenario } from './scenario.js';
 import { secured } from './secured.js';
 import { sqlite } from './sqlite.js';
@@ -55,16 +57,18 @@ export const scenarios: readonly Scenario[] = [
   nats,
   protection,
   twoNodes,
+  scaling,
+  cleanup,
   takeover,
   operatorConsole,
   memory,
   raw,
 ];
 
-/** Those that are named; of none, all that can run: `target` needs a server to measure. Throws an Error that names what there is not. */
+/** The named scenarios, or else all but `cleanup`, which takes ten minutes, and `target`, unless it has a server. Throws for unknown names. */
 export function chosenScenarios(names: readonly string[], hasTarget: boolean): readonly Scenario[] {
   const unknown = names.filter((name) => scenarios.every((scenario) => scenario.name !== name));
   if (unknown.length > 0) throw new Error(`Unknown scenario ${unknown.join(', ')}. Use --list to see all scenarios`);
   if (names.length > 0) return scenarios.filter(({ name }) => names.includes(name));
-  return scenarios.filter(({ name }) => name !== target.name || hasTarget);
+  return scenarios.filter(({ name }) => name !== cleanup.name && (name !== target.name || hasTarget));
 }
