@@ -88,11 +88,14 @@ export type RegisterRequest = EndpointRequest & {
   readonly after?: readonly string[];
 };
 
-/** What to wait for: `decided` is reached when the decision to commit or abort is durable, and `final` when all branches have finished. */
-export type Milestone = 'decided' | 'final';
+/**
+ * What to wait for: `decided` is reached when the decision to commit or abort is durable, and `final` when all branches have finished. A saga
+ * is `suspended` when it is final or parked, or waits only for signals, sleeps, pending steps and suspended child sagas.
+ */
+export type Milestone = 'decided' | 'final' | 'suspended';
 
 export interface Waiting {
-  /** Wait until the transaction is `decided` or `final`. By default the call returns as soon as the request has been stored. */
+  /** Wait until the transaction is `decided`, `final` or `suspended`. By default the call returns as soon as the request has been stored. */
   readonly wait?: Milestone;
   /** How long to wait before the current state is returned, in milliseconds. Defaults to 5,000. */
   readonly timeoutMs?: number;
@@ -100,7 +103,7 @@ export interface Waiting {
 
 /** Throws `OptionError` for invalid values. `timeoutMs` may be 0 or fractional, because callers may pass their own remaining time. */
 export function checkWaiting(waiting: Waiting): void {
-  checkOptions('AssentClient', waiting, { wait: oneOf('decided', 'final'), timeoutMs: numberFrom(0, MAX_TIMER_MS) });
+  checkOptions('AssentClient', waiting, { wait: oneOf('decided', 'final', 'suspended'), timeoutMs: numberFrom(0, MAX_TIMER_MS) });
 }
 
 /** The methods of `AssentClient` that the builders and `GlobalTransaction` call. */

@@ -25,7 +25,8 @@ export function isUnknownGid({ status, body }: HttpAnswer): boolean {
  * True if the transaction has reached the milestone. A transaction with a heuristic (mixed) outcome, in which some branch does not match
  * the decision, also has the status `committed` or `aborted`, so it counts as final.
  */
-export function hasReached({ status }: { readonly status: Status }, milestone: Milestone): boolean {
+export function hasReached({ status, timedOut }: { readonly status: Status; readonly timedOut?: true }, milestone: Milestone): boolean {
+  if (milestone === 'suspended') return timedOut !== true;
   return milestone === 'decided' ? status !== 'active' : status === 'committed' || status === 'aborted';
 }
 

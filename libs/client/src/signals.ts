@@ -2,6 +2,7 @@
 import type { Status } from '@assent/protocol';
 import { AssentUnavailableError } from './errors.js';
 import { pathOf, type Waiting } from './requests.js';
+import { isWireTransaction, readTransaction, type TransactionResult } from './transaction-result.js';
 
 /**
  * Identifies the saga to which a signal is sent, by three values instead of its gid: the name in its `@Saga` decorator, its business key,
@@ -21,9 +22,25 @@ export interface SignalOptions extends Waiting {
 }
 
 /** Confirms that a signal (a message to a running saga) is stored. It does not mean that the saga function has received it. */
-export interface SignalReceipt {
+export interface SignalReceipt extends Partial<Pick<TransactionResult, 'progress' | 'waitsFor' | 'result' | 'rejection' | 'timedOut'>> {
   readonly gid: string;
   readonly status: Status;
+  /** True if a signal with this id was already stored, by an earlier call or by an attempt of this one whose response was lost. */
+  readonly duplicate?: true;
+  /** Only with `wait: 'suspended'`: whether the function has received the signal. The saga's creator then also gets its state. */
+  readonly read?: boolean;
+}
+
+/** Names a saga in errors. */
+export function labelOf(target: string | SignalTarget): string {
+  return typeof target === 'string' ? target : `${target.saga} ${target.key}`;
+}
+
+/** The path from which a transaction is read. */
+export function readPathOf(target: string | SignalTarget): string {
+  if (typeof target === 'string') return pathOf(target);
+  const { saga, key, createdBy } = target;
+  return `/v1/sagas?${new URLSearchParams({ saga, key, ...(createdBy !== undefined && { createdBy }) }).toString()}`;
 }
 
 export function signalRequest(target: string | SignalTarget, signal: object): { readonly path: string; readonly body: object } {
@@ -34,7 +51,11 @@ export function signalRequest(target: string | SignalTarget, signal: object): { 
 
 /** Reads the response to a signal. `target` only identifies the saga in the error that is thrown for a malformed body. */
 export function receiptIn(target: string, body: unknown): SignalReceipt {
-  const { gid, status } = Object(body) as Partial<SignalReceipt>;
+  const { gid, status, duplicate, read, timedOut } = Object(body) as Partial<SignalReceipt>;
   if (typeof gid !== 'string' || typeof status !== 'string') throw new AssentUnavailableError(target, 'bad_answer', null);
-  return { gid, status };
+  const receipt = { gid, status, ...(duplicate && { duplicate }), ...(timedOut && { timedOut }) };
+  if (read === undefined) return receipt;
+  if (!isWireTransaction(body)) return { ...receipt, read };
+  const { progress, waitsFor, result, rejection } = readTransaction(body);
+  return { ...receipt, read, progress, waitsFor, result, rejection };
 }

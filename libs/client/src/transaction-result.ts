@@ -19,6 +19,8 @@ export interface TransactionResult<Results = Record<string, unknown>, Result = u
   readonly joinToken?: string;
   /** True if the transaction already existed, so that this call started nothing. Set only by `begin`, `run` and `globalTransaction`. */
   readonly resumed?: true;
+  /** True if the call has waited, and the transaction has not reached the requested state in time. */
+  readonly timedOut?: true;
   /** The results of the forward operations (such as `try` or `action`) that succeeded, keyed by branch id. */
   readonly results: Partial<Results>;
   /** The return value of the saga function. It is absent until the function has returned. */
@@ -50,6 +52,7 @@ export type WireTransaction = Omit<
   readonly branches: readonly WireBranch[];
   readonly joinToken?: string;
   readonly resumed?: true;
+  readonly timedOut?: true;
 };
 
 /** True if `body` has the shape of a transaction. Any other 2xx body comes from a different server, such as a proxy. */
@@ -81,10 +84,13 @@ export function readTransaction<Results>(body: WireTransaction): TransactionResu
     decision,
     branches,
     results: resultsOf(branches) as Partial<Results>,
-    ...(body.code?.call?.outcome === 'succeeded' && { result: body.code.call.result }),
+    ...(body.code?.call?.outcome === 'succeeded' && body.continuedAs === undefined && { result: body.code.call.result }),
     ...(body.progress !== undefined && { progress: body.progress }),
     ...(body.waitsFor && { waitsFor: body.waitsFor.map(readWait) }),
     ...(body.unreadSignals && { unreadSignals: body.unreadSignals.map(({ at, ...signal }) => ({ ...signal, atMs: Date.parse(at) })) }),
+    ...(body.continuedAs !== undefined && { continuedAs: body.continuedAs }),
+    ...(body.chain && { chain: body.chain }),
+    ...(body.timedOut && { timedOut: true }),
     ...(rejection && { rejection }),
     ...(body.joinToken !== undefined && { joinToken: body.joinToken }),
   };

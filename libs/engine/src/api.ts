@@ -89,7 +89,9 @@ export type Notice =
   /** A pending branch has finished its work and should be polled now. */
   | { readonly kind: 'poll'; readonly branch: string }
   /** A parent saga tells its child saga whether to commit or abort, or that it will never decide. */
-  | { readonly kind: 'parent'; readonly decision: ParentDecision };
+  | { readonly kind: 'parent'; readonly decision: ParentDecision }
+  /** Tells the first saga of a chain about a successor that is stored. */
+  | { readonly kind: 'chain'; readonly gid: string; readonly number: number };
 
 export interface CommandResult {
   /** `repeated`: an earlier command had the same effect. */
@@ -105,6 +107,8 @@ export interface WaitRequest {
   readonly timeoutMs: number;
   /** If given, the wait ends as soon as the client disconnects. */
   readonly onDisconnect?: OnDisconnect;
+  /** The id of a signal. A wait for `suspended` then tells whether the function has received it. */
+  readonly signal?: string | undefined;
 }
 
 /** The details that a transaction list shows for each entry, in addition to the columns that the search returns. */

@@ -3,7 +3,7 @@
  * incarnation, that is, one registration of this node in the store. If another node declares the incarnation dead, the engine starts the
  * next one. It rejects requests while no incarnation is alive. All its methods fail only with `EngineError`.
  */
-import { hasReached, JOURNAL_VERSION, type Op, type Policy, type Transaction, type TransactionView, view } from '@assent/protocol';
+import { JOURNAL_VERSION, type Op, type Policy, type TransactionView, type WaitedView } from '@assent/protocol';
 import {
   type AbortRequest,
   type BeginRequest,
@@ -34,6 +34,7 @@ import {
   seal,
 } from './commands/index.js';
 import { storeUnavailable } from './driver/index.js';
+import { Follower, type Stored } from './follower.js';
 import { NodeSession } from './node-session.js';
 import { defaultEngineOptions, type EngineOptions } from './options.js';
 import type { ControlOrder, EnginePorts, ParticipantControl } from './ports.js';
@@ -57,6 +58,7 @@ export class Engine {
   private readonly policies: PolicyCache;
   private readonly scheduler: Scheduler;
   private readonly waiters: Waiters;
+  private readonly follower: Follower;
   private phase: Phase = 'new';
   private session: NodeSession | null = null;
   /** The newest incarnations of this process. If the store still has one as alive, it is not mistaken for another process. */
@@ -88,6 +90,8 @@ export class Engine {
     const { maxWaiters, pollEveryMs } = this.options;
     const failed = (error: unknown) => ports.monitor.alarm('look_failed', String(error));
     this.waiters = new Waiters(this.scheduler, maxWaiters, pollEveryMs, reader, failed);
+    const own = { drivenHere: (gid: string) => this.drivenHere(gid), nowMs: () => this.session?.nowMs() ?? 0 };
+    this.follower = new Follower({ ...ports, ...own, policies: this.policies, waiters: this.waiters });
   }
 
   /**
@@ -137,7 +141,9 @@ export class Engine {
   async begin(request: BeginRequest): Promise<BeginResult> {
     const { gid } = request;
     if (this.pendingRequests >= this.options.maxPendingRequests) this.serving(gid).admission.refuse(gid);
-    return this.admitted(gid, (session) => session.commands.begin(drivableByAll(request, session.oldestStateMachineVersion)));
+    return this.admitted(gid, (session) =>
+      session.commands.begin(drivableByAll(request, session.oldestStateMachineVersion, this.options.maxSteps)),
+    );
   }
 
   /** The admission control for new transactions, or `null` while no incarnation is alive. */
@@ -154,12 +160,13 @@ export class Engine {
   }
 
   async abort(gid: string, request: AbortRequest): Promise<CommandResult> {
-    return this.admitted(gid, (session) => session.commands.abort(gid, request));
+    return this.admitted(gid, (session) => this.follower.forwarded(gid, (to) => session.commands.abort(to, request)));
   }
 
   /** Stores a signal for a saga function; resolves once it is durable. */
   async signal(gid: string, request: SignalRequest): Promise<CommandResult> {
-    return this.admitted(gid, (session) => session.commands.signal(gid, request));
+    const result = await this.admitted(gid, (session) => this.follower.forwarded(gid, (to) => session.commands.signal(to, request)));
+    return result.view.continuedAs === undefined ? result : { ...result, view: await this.getCurrent(result.view.gid) };
   }
 
   /** Who may send the named signal, or `null` for an unknown gid. Reads the store unless `expected` may send it, as `creatorOf` does. */
@@ -232,10 +239,18 @@ export class Engine {
   }
 
   /** The transaction as stored. `resultsOf`: the branches whose results are included; default: all. */
-  async get(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
-    const active = this.drivenHere(gid);
-    if (active === null) return withEngineErrors(this.read(gid, resultsOf));
-    return view(active.durable, active.version, active.finishedAtMs, resultsOf);
+  get(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
+    return withEngineErrors(this.follower.get(gid, resultsOf));
+  }
+
+  /** Like `get`, for the saga that has taken the place of this one. Throws `handing_over` if there is none yet. */
+  getCurrent(gid: string): Promise<TransactionView> {
+    return withEngineErrors(this.follower.getCurrent(gid));
+  }
+
+  /** The gid of the saga that has taken the place of this one, or the same gid if it has not continued. */
+  currentGid(gid: string): Promise<string> {
+    return withEngineErrors(this.follower.currentGid(gid));
   }
 
   /** Builds the list entries for the transactions that a search has found, without reading them again. */
@@ -244,14 +259,9 @@ export class Engine {
     return Promise.all(found.map((one) => summaryOf(one, this.policies, (endpoint) => invoker.participantOf(endpoint))));
   }
 
-  /** Resolves when the transaction is decided or final in the store, or after the timeout with its stored state. */
-  async wait(gid: string, { until, timeoutMs, onDisconnect }: WaitRequest): Promise<TransactionView> {
-    const active = this.drivenHere(gid);
-    if (active === null || timeoutMs <= 0 || hasReached(active.durable.status, until)) {
-      const storedView = active === null ? await this.get(gid) : view(active.durable, active.version, active.finishedAtMs);
-      if (timeoutMs <= 0 || hasReached(storedView.status, until)) return storedView;
-    }
-    return withEngineErrors(this.waiters.wait(gid, until, timeoutMs, onDisconnect));
+  /** Resolves when the transaction or its last successor has reached the milestone in the store, or after the timeout with its state. */
+  wait(gid: string, request: WaitRequest): Promise<WaitedView> {
+    return withEngineErrors(this.follower.wait(gid, request));
   }
 
   participants(): ParticipantsNow {
@@ -284,18 +294,12 @@ export class Engine {
   }
 
   /** The stored state of a transaction that this node owns, so that no other node can have changed it. `null` if the store must be read. */
-  private drivenHere(gid: string): Driven | null {
+  private drivenHere(gid: string): Stored | null {
     const { session } = this;
     const active = session?.driver.find(gid);
     if (session === null || active === undefined || active.owner !== session.incarnation || !session.isLeaseValid) return null;
     const { durable, version, finishedAtMs } = active;
     return durable === null ? null : { durable, version, finishedAtMs };
-  }
-
-  private async read(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
-    const row = await this.ports.store.read(gid);
-    if (row === null) throw new EngineError('not_found', `There is no transaction ${gid}.`, { gid });
-    return viewOfRow(row, this.policies, resultsOf);
   }
 
   /** Runs a request, unless this node is not accepting requests or already has `maxPendingRequests` in progress. */
@@ -385,10 +389,4 @@ export class Engine {
     this.ports.monitor.info('Node restarted as a new incarnation', { was: session.incarnation, detail });
     void this.enter();
   }
-}
-
-interface Driven {
-  readonly durable: Transaction;
-  readonly version: number;
-  readonly finishedAtMs: number | null;
 }

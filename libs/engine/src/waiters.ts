@@ -1,13 +1,16 @@
 /**
- * Requests that wait until a transaction is decided or final in the store (long polling). If this node drives the transaction, the driver
+ * Requests that wait until a transaction meets a condition in the store (long polling). If this node drives the transaction, the driver
  * calls `notify` after each write. Transactions of other nodes are read together, in one query every 50 ms.
  */
-import { hasReached, type Milestone, type Status, type TransactionView } from '@assent/protocol';
+import { type TransactionView } from '@assent/protocol';
 import { EngineError, type OnDisconnect } from './api.js';
 import { ChurnMap } from './churn-map.js';
 import type { Timer } from './ports.js';
 import { Loop, type Scheduler, type TimerTarget } from './time.js';
 import type { StoredTransaction } from './transaction-store.js';
+
+export type StoredState = Pick<StoredTransaction, 'status' | 'version'>;
+export type Condition = (state: StoredState) => boolean;
 
 /** Provided by `Engine`. */
 export interface TransactionReader {
@@ -30,7 +33,7 @@ class Waiter implements TimerTarget {
 
   constructor(
     readonly gid: string,
-    readonly until: Milestone,
+    readonly until: Condition,
     private readonly waiters: Waiters,
   ) {
     this.promise = new Promise((resolve) => {
@@ -44,6 +47,8 @@ class Waiter implements TimerTarget {
 }
 
 export class Waiters {
+  /** True once this node has stopped, after which no timer fires. */
+  isClosed = false;
   private readonly byGid = new ChurnMap<string, Waiter[]>();
   private readonly loop: Loop;
   private isPolling = false;
@@ -72,8 +77,8 @@ export class Waiters {
     return this.count;
   }
 
-  /** Resolves when the transaction has reached `until` in the store, or with its stored state after the timeout or a disconnect. */
-  wait(gid: string, until: Milestone, timeoutMs: number, onDisconnect?: OnDisconnect): Promise<TransactionView> {
+  /** Resolves when the transaction meets `until` in the store, or with its stored state after the timeout or a disconnect. */
+  wait(gid: string, until: Condition, timeoutMs: number, onDisconnect?: OnDisconnect): Promise<TransactionView> {
     if (this.count >= this.maxWaiters) {
       throw new EngineError('too_many_waiters', `${this.maxWaiters} requests are already waiting for an outcome.`, {
         gid,
@@ -98,15 +103,15 @@ export class Waiters {
     return this.byGid.has(gid);
   }
 
-  /** Answers the requests that waited for this status. `view` is called at most once. */
-  notify(gid: string, status: Status, view: () => TransactionView | Promise<TransactionView>): void {
+  /** Answers the requests that waited for this state. `view` is called at most once. */
+  notify(gid: string, state: StoredState, view: () => TransactionView | Promise<TransactionView>): void {
     const waiting = this.byGid.get(gid);
     if (waiting === undefined) return;
-    const left = waiting.filter((waiter) => !hasReached(status, waiter.until));
+    const left = waiting.filter((waiter) => !waiter.until(state));
     if (left.length === waiting.length) return;
     const answer = view();
     for (const waiter of waiting) {
-      if (!hasReached(status, waiter.until)) continue;
+      if (!waiter.until(state)) continue;
       waiter.timer?.cancel();
       waiter.resolve(answer);
     }
@@ -129,6 +134,7 @@ export class Waiters {
 
   /** Ends all waits, because this node is stopping. */
   answerAll(): void {
+    this.isClosed = true;
     this.loop.stop();
     for (const waiting of [...this.byGid.values()]) for (const waiter of [...waiting]) this.endWait(waiter);
   }
@@ -144,6 +150,6 @@ export class Waiters {
     const rows = await this.reader.readMany(chunk);
     const chars = rows.reduce((sum, { definition, progress }) => sum + definition.length + progress.length, 0);
     this.pollSize = Math.min(MAX_POLL_GIDS, Math.ceil((MAX_POLL_CHARS * rows.length) / Math.max(1, chars)) || MAX_POLL_GIDS);
-    for (const row of rows) this.notify(row.gid, row.status, () => this.reader.viewOf(row));
+    for (const row of rows) this.notify(row.gid, row, () => this.reader.viewOf(row));
   }
 }

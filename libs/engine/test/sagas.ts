@@ -11,10 +11,12 @@ import { aTroubledWorld, type TroubledWorld } from './troubled-world.js';
 
 export interface History {
   readonly payload: Readonly<Record<string, unknown>>;
-  readonly steps: Readonly<Record<string, { readonly refused?: { readonly code: string } }>>;
+  readonly steps: Readonly<Record<string, { readonly result?: unknown; readonly refused?: { readonly code: string } }>>;
   readonly journal: readonly string[];
   readonly open: Readonly<Record<string, object>>;
   readonly input?: unknown;
+  readonly maxRules?: number;
+  readonly version?: number;
 }
 
 export type Code = (history: History) => Reply;
@@ -22,6 +24,8 @@ export type Code = (history: History) => Reply;
 export const step = (participant: string, more: object = {}) => ({ contract: `${participant}.work`, ...more });
 export const names = (steps: object = {}): Reply => ({ kind: 'responds', body: { steps, wait: 'any' } });
 export const awaits = (steps: object, progress: object): Reply => ({ kind: 'responds', body: { steps, wait: 'any', progress } });
+/** A response under rules 2. */
+export const responds = (body: object): Reply => ({ kind: 'responds', body: { steps: {}, wait: 'any', rules: 2, ...body } });
 export const returns = (result?: string): Reply => ({ kind: 'decides', outcome: { kind: 'succeeded', result } });
 export const refuses = (code: string, id?: string): Reply => ({
   kind: 'decides',
@@ -81,7 +85,8 @@ export class Sagas {
     const sagas = new Sagas(world, (await world.start('a', options)).engine);
     world.branches.otherwise(({ op, payload }) => {
       if (op !== 'next') return { kind: 'succeeds' };
-      sagas.asked.push(JSON.parse(payload) as History);
+      const body = JSON.parse(payload) as History & { readonly history?: History };
+      sagas.asked.push(body.history ?? body);
       return code(sagas.asked.at(-1)!);
     });
     return sagas;

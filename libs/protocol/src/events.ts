@@ -3,7 +3,7 @@
  * actions, and gets back the effect of each. Events carry the current time and random numbers, so that the state machine stays pure. The
  * events that are published to users are in `view/event.ts`.
  */
-import type { BranchDefinition, BranchId, EpochMs, LateOptions, Signal } from './model/definition.js';
+import { type BranchDefinition, type BranchId, type EpochMs, type Gid, type LateOptions, type Signal } from './model/definition.js';
 import type { Outcome } from './model/outcome.js';
 import type { Policy } from './model/policy.js';
 import type { Uptime } from './model/transaction.js';
@@ -91,6 +91,12 @@ export type ProtocolEvent =
   | { readonly kind: 'wakeRequested'; readonly sleep: BranchId | null; readonly atMs: EpochMs }
   /** A parent saga passes its decision to this child. `never` means that none will come, because an operator resolved the child's step. */
   | { readonly kind: 'parentDecided'; readonly decision: 'commit' | 'abort' | 'never'; readonly atMs: EpochMs }
+  /** All nodes now support rules 2, which is offered to a saga that started before. */
+  | { readonly kind: 'upgraded'; readonly maxEntries: number; readonly atMs: EpochMs }
+  /** An operator lets code of this version, or with 0 code without a version, continue a saga that newer code has run. */
+  | { readonly kind: 'versionLowered'; readonly version: number; readonly atMs: EpochMs }
+  /** Tells the first saga of a chain about a successor that has been stored. */
+  | { readonly kind: 'chainGrew'; readonly gid: Gid; readonly number: number; readonly atMs: EpochMs }
   /** An operator pauses all calls of the transaction, or resumes them. `via` is the ancestor that has passed the action on. */
   | { readonly kind: 'paused'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs }
   | { readonly kind: 'resumed'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs };
@@ -126,6 +132,9 @@ export type CommandRefusal =
   | 'signal_refused'
   | 'not_sleeping'
   | 'force_required'
+  | 'version_not_lower'
+  /** The saga has continued, so the command is meant for its successor. */
+  | 'handing_over'
   /** Raised by the engine instead of the state machine, because only the engine knows the store's maximum row size. */
   | 'unstorable';
 

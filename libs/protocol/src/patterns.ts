@@ -161,6 +161,7 @@ export const JOURNAL_VERSION = 5;
  * transaction, so new transactions that it could not drive are rejected while it is running.
  */
 export function stateMachineVersionFor({ pattern, code, dialect, deadlineMs }: Definition): number {
+  if (code?.maxEntries !== undefined) return FORMAT_5_VERSION;
   if (code?.journal || deadlineMs !== undefined) return JOURNAL_VERSION;
   if (dialect !== undefined) return 4;
   if (code !== undefined) return 3;

@@ -20,7 +20,7 @@ import {
   serialEndOrderOf,
   tookEffect,
 } from './model/facts.js';
-import { asleepUntilMs, isFunctionDue, isRecording, nextTimerMs } from './model/journal.js';
+import { asleepUntilMs, isFunctionDue, isRecording, laterLosersOf, nextTimerMs } from './model/journal.js';
 import { askRefOf, isByHand, type OpRef, timeoutMsOf } from './model/op-states.js';
 import type { BranchState, OpState, Transaction } from './model/transaction.js';
 import type { Op } from './patterns.js';
@@ -41,6 +41,8 @@ export interface Invoke {
   readonly needs: 'decision' | 'horizon';
   /** The gid of the child saga, if the step is one. The call then goes to that transaction, and not to a participant. */
   readonly child?: Gid | undefined;
+  /** The gid of the saga that this call starts, if it is a hand-over. */
+  readonly successor?: Gid | undefined;
 }
 
 /** What the engine has to do for one transaction now. */
@@ -190,10 +192,10 @@ function outstandingCalls(tx: Transaction): readonly OutstandingCall[] {
   return outstanding;
 }
 
-/** Adds the compensations of undone steps. They are sent immediately, regardless of the decision and of the steps that ran later. */
+/** Adds the compensations of undone steps. They wait neither for the decision nor for later steps, except those of the same race. */
 function addUndone(tx: Transaction, outstanding: OutstandingCall[]): void {
-  tx.branches.forEach(({ isUndone }, index) => {
-    if (isUndone) addEnd(tx, index, outstanding);
+  tx.branches.forEach(({ isUndone, end }, index) => {
+    if (isUndone && !hasEnded(end) && laterLosersOf(tx, index).every((later) => isRolledBack(tx, later))) addEnd(tx, index, outstanding);
   });
 }
 
@@ -221,8 +223,14 @@ function addNextEnd(tx: Transaction, outstanding: OutstandingCall[]): void {
 function addCommits(tx: Transaction, outstanding: OutstandingCall[]): void {
   const hasPassed = (before: number) => hasEnded(tx.branches[before]!.end) || tx.branches[before]!.isUndone;
   for (const index of tx.branches.keys()) {
+    if (tx.definition.branches[index]!.successor !== undefined && !isLastOp(tx, index)) continue;
     if (!tx.branches[index]!.isUndone && tx.graph.predecessors[index]!.every(hasPassed)) addEnd(tx, index, outstanding);
   }
+}
+
+/** True if all other branches have finished, so that a successor never overlaps with the saga that it continues. */
+function isLastOp({ branches }: Transaction, index: number): boolean {
+  return branches.every(({ forward, end }, other) => other === index || (forward.inFlight === null && hasEnded(end)));
 }
 
 /** Adds rollback ops in reverse dependency order: each branch waits until all its successors have been rolled back. */
@@ -261,12 +269,14 @@ function addCheck(tx: Transaction, outstanding: OutstandingCall[]): void {
 
 function addBranchCall(tx: Transaction, ref: OpRef & { index: number }, opState: OpState, op: Op, outstanding: OutstandingCall[]): void {
   if (nextCallMs(opState) === null) return;
-  const { id, payload: given, inline, child } = tx.definition.branches[ref.index]!;
+  const { id, payload: given, inline, child, successor, callTimeoutMs } = tx.definition.branches[ref.index]!;
   const payload = inline ? inlineBodyOf(tx, ref.index) : given;
-  addCall(tx, ref, opState, { branch: id, op, endpoint: endpointOf(tx, ref.index), payload, child }, outstanding);
+  addCall(tx, ref, opState, { branch: id, op, endpoint: endpointOf(tx, ref.index), payload, child, successor, callTimeoutMs }, outstanding);
 }
 
-type Target = Pick<Invoke, 'branch' | 'op' | 'endpoint' | 'payload' | 'child'>;
+type Target = Pick<Invoke, 'branch' | 'op' | 'endpoint' | 'payload' | 'child' | 'successor'> & {
+  readonly callTimeoutMs?: number | undefined;
+};
 
 function addCall(tx: Transaction, ref: OpRef, opState: OpState, target: Target, outstanding: OutstandingCall[]): void {
   const dueAtMs = nextCallMs(opState);
@@ -281,9 +291,10 @@ function addCall(tx: Transaction, ref: OpRef, opState: OpState, target: Target, 
     attempt,
     endpoint: target.endpoint,
     payload: target.payload,
-    timeoutMs: timeoutMsOf(tx.policy, ref, attempt),
+    timeoutMs: target.callTimeoutMs ?? timeoutMsOf(tx.policy, ref, attempt),
     needs: ref.kind === 'end' ? 'decision' : 'horizon',
     child: target.child,
+    successor: target.successor,
   };
   outstanding.push({ ref, notBeforeMs, call });
 }

@@ -52,8 +52,8 @@ export const journalMutants = [
   {
     name: 'stores a repeated signal twice',
     file: `${protocol}/step/signals.ts`,
-    original: 'isSameJson(known.payload, signal.payload)) return repeated(tx);',
-    mutated: 'isSameJson(known.payload, signal.payload)) return done(withCode(tx, { ...code, signals: [...signals, known] }));',
+    original: 'fingerprintOf(signal)) return repeated(tx);',
+    mutated: 'fingerprintOf(signal)) return done(withCode(tx, { ...code, signals: [...signals, own] }));',
     suite: journal,
   },
   {

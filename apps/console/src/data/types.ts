@@ -231,8 +231,10 @@ export type Branch = {
   readonly end: Call | null;
   /** Why the branch is not making normal progress. `retrying`: a call failed and will be retried. `parked`: the coordinator has stopped retrying, and an operator must act. `failed`: the commit or rollback of the branch failed permanently. */
   readonly attention: 'none' | 'retrying' | 'parked' | 'failed';
-  /** Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `child`: the step is a child saga. */
-  readonly kind?: 'inline' | 'child';
+  /** Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `child`: the step is a child saga. `successor`: the step starts the saga `continuedAs`. */
+  readonly kind?: 'inline' | 'child' | 'successor';
+  /** The step only starts its child saga, and does not wait for it. */
+  readonly detached?: true;
   /** Gid of the child saga. */
   readonly childGid?: string;
   /** Only for sagas as code: the length of `code.journal` at the time when the saga function requested this item (a step or an entry of `code.notes`). The item ran in parallel with all items that had not finished by then. */
@@ -545,7 +547,7 @@ export type NewApiKey = ApiKey & {
 export type Note = {
   readonly id: string;
   readonly kind: 'value' | 'sleep' | 'signal' | 'undo';
-  /** `timed_out`: no signal arrived in time. `dropped`: the function returned, or the saga aborted, while it was open. */
+  /** `timed_out`: no signal arrived in time. `dropped`: it lost a race, or the function returned, or the saga aborted, while it was open. */
   readonly state: 'open' | 'ended' | 'timed_out' | 'dropped';
   /** Only for sagas as code: the length of `code.journal` at the time when the saga function requested this item (a step or an entry of `code.notes`). The item ran in parallel with all items that had not finished by then. */
   readonly namedAfter?: number;
@@ -948,6 +950,8 @@ export type SignalledTransaction = {
   readonly joinToken?: string;
   /** Only in the response to a retried start request: the transaction already existed, and nothing new was started. */
   readonly resumed?: true;
+  /** Only after a wait: the requested state was not reached in time. */
+  readonly timedOut?: true;
   /** Only in the response to a start request without a gid: a retry would start a second transaction. */
   readonly safeToRepeat?: false;
   /** Only in the response to a start request with a gid other than a UUIDv7: after this time, a retry can start a second transaction. */
@@ -988,6 +992,10 @@ export type SignalledTransaction = {
   readonly code?: {
     readonly contract?: string;
     readonly call: Call | null;
+    /** The rules by which the saga function is replayed. Absent for rules 1. */
+    readonly rules?: number;
+    /** The highest version of the saga function that has run the saga. */
+    readonly version?: number;
     /** Ids of the steps and of the entries of `code.notes`, in the order in which they finished. A replay of the saga function follows this order. */
     readonly journal?: readonly string[];
     /** Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`. */
@@ -1001,6 +1009,18 @@ export type SignalledTransaction = {
       readonly held: boolean;
     };
   };
+  /** Gid of the saga that continues this one, whose function has ended with `saga.continueWith`. */
+  readonly continuedAs?: string;
+  /** Only for a saga that continues another. The gid `first` stays valid for the whole chain, and its saga has the number 1. */
+  readonly chain?: {
+    readonly first: string;
+    readonly previous: string;
+    readonly number: number;
+  };
+  /** Only in the response to a signal: one with this id was already stored. */
+  readonly duplicate?: true;
+  /** Only in the response to a signal with `wait: suspended`: the saga function has received it. */
+  readonly read?: boolean;
   /** Only for sagas as code: the value that the saga function last reported with `saga.progress`. */
   readonly progress?: unknown;
   /** Only for sagas as code: the steps, sleeps and waits for signals that have not finished. */
@@ -1112,6 +1132,8 @@ export type Transaction = {
   readonly joinToken?: string;
   /** Only in the response to a retried start request: the transaction already existed, and nothing new was started. */
   readonly resumed?: true;
+  /** Only after a wait: the requested state was not reached in time. */
+  readonly timedOut?: true;
   /** Only in the response to a start request without a gid: a retry would start a second transaction. */
   readonly safeToRepeat?: false;
   /** Only in the response to a start request with a gid other than a UUIDv7: after this time, a retry can start a second transaction. */
@@ -1152,6 +1174,10 @@ export type Transaction = {
   readonly code?: {
     readonly contract?: string;
     readonly call: Call | null;
+    /** The rules by which the saga function is replayed. Absent for rules 1. */
+    readonly rules?: number;
+    /** The highest version of the saga function that has run the saga. */
+    readonly version?: number;
     /** Ids of the steps and of the entries of `code.notes`, in the order in which they finished. A replay of the saga function follows this order. */
     readonly journal?: readonly string[];
     /** Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`. */
@@ -1165,6 +1191,18 @@ export type Transaction = {
       readonly held: boolean;
     };
   };
+  /** Gid of the saga that continues this one, whose function has ended with `saga.continueWith`. */
+  readonly continuedAs?: string;
+  /** Only for a saga that continues another. The gid `first` stays valid for the whole chain, and its saga has the number 1. */
+  readonly chain?: {
+    readonly first: string;
+    readonly previous: string;
+    readonly number: number;
+  };
+  /** Only in the response to a signal: one with this id was already stored. */
+  readonly duplicate?: true;
+  /** Only in the response to a signal with `wait: suspended`: the saga function has received it. */
+  readonly read?: boolean;
   /** Only for sagas as code: the value that the saga function last reported with `saga.progress`. */
   readonly progress?: unknown;
   /** Only for sagas as code: the steps, sleeps and waits for signals that have not finished. */
@@ -1229,7 +1267,9 @@ export type TransactionPage = {
 };
 
 export type Wait = {
-  readonly kind: 'step' | 'child' | 'sleep' | 'signal' | 'undo' | 'parent';
+  readonly kind: 'step' | 'child' | 'sleep' | 'signal' | 'undo' | 'parent' | 'held';
+  /** Why the saga function holds back a step of the kind `held`. */
+  readonly reason?: string;
   readonly id: string;
   /** Name of the signal. */
   readonly name?: string;

@@ -1,7 +1,7 @@
 /** `POST /v1/transactions`: begins a transaction, and optionally waits for its outcome. */
 import type { BeginRequest, BeginResult } from '@assent/engine';
 import { type IncomingHeaders, readTrace } from '@assent/observability';
-import { type BeginExtra, type Definition, hasReached, type TransactionView } from '@assent/protocol';
+import { type BeginExtra, type Definition, type TransactionView } from '@assent/protocol';
 import { type BeginBody, beginSchema, DEFAULT_POLICIES, definitionOf, readBegin, UNNAMED } from '@assent/transport/api';
 import { Body, Controller, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
@@ -14,7 +14,7 @@ import { EngineHandle } from '../rest/handles.js';
 import { containsTimestamp, contentHash, NOT_REPEATABLE, newGid } from '../rest/ids.js';
 import { BranchRules, endpointErrors } from './branch-rules.js';
 import { Policies } from './policies.js';
-import { answer, Waiting } from './waiting.js';
+import { answer, sendWaited, Waiting } from './waiting.js';
 
 const beginRoute: RouteDescription = {
   name: 'begin',
@@ -67,6 +67,7 @@ curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
     'invalid_definition',
     'unstorable',
     'too_many_waiters',
+    'handing_over',
     'older_node_alive',
     ...engineErrors,
   ],
@@ -105,7 +106,7 @@ export class BeginController {
     }
     const leftMs = this.waiting.timeoutOf(timeoutMs) - (performance.now() - startedMs);
     const waited = await this.waiting.waitFrom(view, wait, leftMs, reply);
-    sendTransaction(reply, hasReached(waited.status, wait) ? 200 : 202, waited, extra);
+    sendWaited(reply, waited, wait, extra);
   }
 
   /** Tells the client whether, or until when, a retry is safe, and how another service may take part in the transaction. */

@@ -151,6 +151,7 @@ curl -s localhost:4100/v1/transactions/transfer-6/abort -H 'content-type: applic
       'already_committing',
       'force_required',
       'abort_needs_approval',
+      'handing_over',
       'too_many_waiters',
       ...engineErrors,
     ],
@@ -164,7 +165,7 @@ curl -s localhost:4100/v1/transactions/transfer-6/abort -H 'content-type: applic
     const requested = reasonOf(body.reason, by.name);
     const isByHand = await this.ownership.isOfAnother(by, gid, engine);
     const { view } = isByHand
-      ? await this.abortByHand(gid, requested, by)
+      ? await this.abortByHand(await engine.currentGid(gid), requested, by)
       : await engine.abort(gid, { ...requested, answersCheck: 'if-workflow' });
     await this.waiting.sendDecided(reply, view, body);
   }

@@ -1,6 +1,6 @@
 /** Returns the stored state of a transaction, at once or after a wait, and on request its history, payloads and links to other tools. */
 import type { AuditRow, TransactionStore } from '@assent/engine';
-import { hasReached, type OpView, readLeniently, type TimelineAction, type TimelineCall, type TransactionView } from '@assent/protocol';
+import { type OpView, readLeniently, type TimelineAction, type TimelineCall, type TransactionView } from '@assent/protocol';
 import { parseJson, traceIdOf } from '@assent/transport';
 import { readMilestone, readTimeout } from '@assent/transport/api';
 import { Body, Controller, Param, Query, Res } from '@nestjs/common';
@@ -15,7 +15,7 @@ import { type BodyOf, idSchema, reasonSchema, requestOf, text, timeoutSchema, wa
 import { ApiError } from '../rest/errors.js';
 import { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { newGid } from '../rest/ids.js';
-import { answer, Waiting } from './waiting.js';
+import { answer, sendWaited, Waiting } from './waiting.js';
 
 const PARTS = ['attempts', 'audit'] as const;
 
@@ -108,7 +108,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
 
   @Route('GET /v1/transactions/{gid}/wait', {
     name: 'wait',
-    summary: 'Waits until a transaction is decided or final',
+    summary: 'Waits until a transaction is decided, final or suspended',
     example: "curl -s 'localhost:4100/v1/transactions/order-77/wait?until=final&timeoutMs=5000'",
     access: openTo.allRoles,
     query: waitQuery,
@@ -116,7 +116,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
       answer(200, 'The transaction has reached the state requested in `until`.'),
       answer(202, 'The wait timed out. The response contains the current state of the transaction.'),
     ],
-    errors: ['invalid_gid', 'not_found', 'too_many_waiters'],
+    errors: ['invalid_gid', 'not_found', 'too_many_waiters', 'handing_over'],
   })
   async wait(
     @Param('gid') gidText: string,
@@ -129,11 +129,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
     const engine = this.engine.get();
     await this.ownership.check(reply, gid, engine);
     const view = await this.waiting.waitFor(gid, until, timeoutMs, reply);
-    sendTransaction(
-      reply,
-      hasReached(view.status, until) ? 200 : 202,
-      viewFor(principalOf(reply).role, view, this.configuration.plainFields),
-    );
+    sendWaited(reply, viewFor(principalOf(reply).role, view, this.configuration.plainFields), until);
   }
 
   @Route('POST /v1/transactions/{gid}/payloads', {

@@ -1,28 +1,33 @@
-/** The routes by which services send signals to sagas as code (docs/design.md#signals), by gid or by business key. */
+/** The routes by which services send signals to sagas as code (docs/design.md#signals), and find them by business key. */
 import { EngineError, everyTransaction, type FoundTransaction, type SearchPosition } from '@assent/engine';
-import { type Definition, hasReached, isFinal, type TransactionView } from '@assent/protocol';
+import { type Definition, isFinal, type WaitedView } from '@assent/protocol';
 import {
+  endOfWait,
+  type MatchingSaga,
+  nameSchema,
   payloadOf,
   readSignal,
+  readTarget,
   readTargeted,
+  requireOneOpen,
   type SignalBody,
   type SignalTarget,
   signalSchema,
   targetedSchema,
 } from '@assent/transport/api';
-import { Body, Controller, Param, Res } from '@nestjs/common';
+import { Body, Controller, Param, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
-import { LOCAL_PRINCIPAL, Ownership, openTo, principalOf } from '../rest/access/index.js';
+import { Configuration } from '../configuration/index.js';
+import { creatorFilterOf, LOCAL_PRINCIPAL, Ownership, openTo, principalOf } from '../rest/access/index.js';
 import { readGid } from '../rest/api/requests.js';
 import { transactionSchema } from '../rest/api/response-schemas.js';
-import { sendJson, sendTransaction } from '../rest/api/responses.js';
+import { sendJson, sendTransaction, viewFor } from '../rest/api/responses.js';
 import { engineErrors, Route } from '../rest/api/route.js';
-import { ApiError } from '../rest/errors.js';
 import { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { BranchRules } from './branch-rules.js';
 import { Waiting } from './waiting.js';
 
-/** The response to a signal. A listed sender that did not create the transaction receives only `gid` and `status`. */
+/** The response to a signal. A listed sender that did not create the transaction receives nothing else of it than `gid` and `status`. */
 const receiptSchema = { ...transactionSchema, title: 'SignalledTransaction', required: ['gid', 'status'] };
 
 const answer = (status: number, meaning: string) => ({ status, meaning, schema: receiptSchema });
@@ -32,8 +37,8 @@ const described = {
     'A signal is a named message to a running [saga that is written as a function](code-sagas.md). The coordinator stores the ' +
     'signal until the function waits for it. ' +
     'By default, only the principal (authenticated caller) that started the saga may send a signal. The start request can ' +
-    'instead list the allowed senders of a signal in `code.signalsFrom`. A listed sender that did not start the saga receives only `gid` ' +
-    'and `status` in the response.',
+    'instead list the allowed senders of a signal in `code.signalsFrom`. A listed sender that did not start the saga receives only `gid`, ' +
+    '`status`, `duplicate`, `read` and `timedOut` in the response.',
   access: openTo.initiators,
   answers: [
     answer(
@@ -45,7 +50,15 @@ const described = {
   ],
 } as const;
 
-const signalErrors = ['not_found', 'signal_refused', 'content_differs', 'payload_too_large', 'too_many_waiters', ...engineErrors] as const;
+const signalErrors = [
+  'not_found',
+  'signal_refused',
+  'content_differs',
+  'payload_too_large',
+  'too_many_waiters',
+  'handing_over',
+  ...engineErrors,
+] as const;
 
 /** Page size and page limit for searching the transactions with one business key and creator. Beyond that, senders must use the gid. */
 const [PAGE, MAX_PAGES] = [50, 20];
@@ -58,6 +71,7 @@ export class SignalController {
     private readonly ownership: Ownership,
     private readonly rules: BranchRules,
     private readonly waiting: Waiting,
+    private readonly configuration: Configuration,
   ) {}
 
   @Route('POST /v1/transactions/{gid}/signals', {
@@ -95,48 +109,87 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
     const sagas = await this.find(target, caller === LOCAL_PRINCIPAL.name ? null : (target.createdBy ?? caller));
     const [newest] = sagas;
     const sender = newest === undefined ? null : await this.ownership.checkSender(reply, newest.gid, body.name, this.engine.get());
-    if (newest === undefined || sender === null)
-      throw new EngineError('not_found', `There is no saga ${target.saga} with the key "${target.key}".`);
-    if (sagas.filter(({ status }) => !isFinal(status)).length > 1)
-      throw new ApiError('key_ambiguous', `Several unfinished sagas ${target.saga} have the key "${target.key}".`);
+    if (newest === undefined || sender === null) throw noSuchSaga(target);
+    requireOneOpen(target, sagas);
     await this.send(newest.gid, body, sender, reply);
   }
 
-  /** The sagas that match the target, the newest first. */
-  private async find({ saga, key }: SignalTarget, createdBy: string | null): Promise<readonly FoundTransaction[]> {
+  @Route('GET /v1/sagas', {
+    name: 'getByKey',
+    summary: 'Returns the stored state of a saga as code that is identified by its business key',
+    example: "curl -s 'localhost:4100/v1/sagas?saga=inventory.takeBack&key=order-77'",
+    notes:
+      '`saga` and `key` are required. A service finds only the sagas that it has started. Other roles find all, unless they set `createdBy`.',
+    access: openTo.allRoles,
+    query: {
+      ...targetedSchema.properties.target.properties,
+      createdBy: { ...nameSchema, description: 'Principal that started the saga.' },
+    },
+    answers: [{ status: 200, meaning: 'The newest matching saga, or the one that continues it.', schema: transactionSchema }],
+    errors: ['invalid_request', 'not_found', 'key_ambiguous'],
+  })
+  async getByKey(@Query() query: object, @Res() reply: FastifyReply): Promise<void> {
+    const target = readTarget({ ...query });
+    const principal = principalOf(reply);
+    const own = creatorFilterOf(principal);
+    const createdBy = principal.name === LOCAL_PRINCIPAL.name ? null : (target.createdBy ?? own);
+    const sagas = own === null || own === createdBy ? await this.find(target, createdBy) : [];
+    if (sagas[0] === undefined) throw noSuchSaga(target);
+    requireOneOpen(target, sagas);
+    const view = await this.engine.get().getCurrent(sagas[0].gid);
+    sendTransaction(reply, 200, viewFor(principal.role, view, this.configuration.plainFields));
+  }
+
+  /** The newest saga that matches the target, followed by the unfinished ones. */
+  private async find({ saga, key }: SignalTarget, createdBy: string | null): Promise<readonly MatchingSaga[]> {
     const filter = { ...everyTransaction, businessKey: key, createdBy };
-    const sagas: FoundTransaction[] = [];
+    const sagas: MatchingSaga[] = [];
     let after: SearchPosition | null = null;
     for (let pages = 0; pages < MAX_PAGES; pages += 1) {
       const { items, next } = await this.store.get().search.page({ filter, order: 'newest', after, limit: PAGE });
-      for (const found of items) if (found.businessKey === key && (await this.functionOf(found)) === saga) sagas.push(found);
+      for (const found of items) {
+        if (found.businessKey !== key || (sagas.length > 0 && isFinal(found.status))) continue;
+        const { contract, chain } = await this.codeOf(found);
+        if (contract === saga) sagas.push({ gid: found.gid, status: found.status, chain });
+      }
       if (next === null) break;
       after = next;
     }
     return sagas;
   }
 
-  /** Returns the contract of a saga's function. Asks the engine for a large transaction, whose definition the search omits. */
-  private async functionOf({ gid, definition, branchesLeftOut }: FoundTransaction): Promise<string | undefined> {
-    if (branchesLeftOut !== null) return (await this.engine.get().get(gid, [])).code?.contract;
-    const endpoint = (JSON.parse(definition) as Definition).code?.endpoint;
-    return endpoint !== undefined && 'contract' in endpoint ? endpoint.contract : undefined;
+  /** Returns the function and the chain of a saga. Asks the engine for a large transaction, whose definition the search omits. */
+  private async codeOf({ gid, definition, branchesLeftOut }: FoundTransaction) {
+    if (branchesLeftOut !== null) {
+      const { code, chain } = await this.engine.get().get(gid, []);
+      return { contract: code?.contract, chain };
+    }
+    const { endpoint, chain } = (JSON.parse(definition) as Definition).code ?? {};
+    return { contract: endpoint !== undefined && 'contract' in endpoint ? endpoint.contract : undefined, chain };
   }
 
   /** A sender that is only `listed` must not see the saga, not even as part of an error. */
   private async send(gid: string, body: SignalBody, sender: 'creator' | 'listed', reply: FastifyReply): Promise<void> {
     const { name, id = name, wait } = body;
     const signal = { id, name, payload: payloadOf(body, '', this.rules), by: principalOf(reply).name };
-    let view: TransactionView;
-    try {
-      ({ view } = await this.engine.get().signal(gid, signal));
-    } catch (error) {
-      if (sender === 'creator' || !(error instanceof EngineError)) throw error;
-      throw new EngineError(error.code, error.detail, { gid, retryAfterMs: error.retryAfterMs });
-    }
-    if (wait !== undefined) view = await this.waiting.waitFrom(view, wait, this.waiting.timeoutOf(body.timeoutMs), reply);
-    const status = wait === undefined || hasReached(view.status, wait) ? 200 : 202;
-    if (sender === 'creator') sendTransaction(reply, status, view);
-    else sendJson(reply, status, { gid, status: view.status });
+    const { kind, view: stored } = await this.engine
+      .get()
+      .signal(gid, signal)
+      .catch((error: unknown) => {
+        if (sender === 'creator' || !(error instanceof EngineError)) throw error;
+        throw new EngineError(error.code, error.detail, { gid, retryAfterMs: error.retryAfterMs });
+      });
+    const timeoutMs = this.waiting.timeoutOf(body.timeoutMs);
+    let view: WaitedView = stored;
+    if (wait === 'suspended') view = await this.waiting.waitFor(stored.gid, wait, timeoutMs, reply, id);
+    else if (wait !== undefined) view = await this.waiting.waitFrom(stored, wait, timeoutMs, reply);
+    const { status, extra } = endOfWait(view, wait);
+    const receipt = { ...extra, duplicate: kind === 'repeated' || undefined };
+    if (sender === 'creator') sendTransaction(reply, status, view, receipt);
+    else sendJson(reply, status, { gid: view.gid, status: view.status, ...receipt });
   }
+}
+
+function noSuchSaga({ saga, key }: SignalTarget): EngineError {
+  return new EngineError('not_found', `There is no saga ${saga} with the key "${key}".`);
 }

@@ -1,5 +1,6 @@
 /** Delays a response until the transaction is decided or finished, and limits the number of waiting requests. */
-import { hasReached, type TransactionView } from '@assent/protocol';
+import { type BeginExtra, isWaitOver, type TransactionView, type WaitedView } from '@assent/protocol';
+import { endOfWait } from '@assent/transport/api';
 import { Injectable } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../configuration/index.js';
@@ -21,6 +22,12 @@ export const decisionAnswers = [
   answer(200, 'The decision to commit or abort is stored. If the request set `wait`, the transaction has reached the requested state.'),
   answer(202, 'The decision is stored, but the transaction has not yet reached the state requested in `wait`.'),
 ] as const;
+
+/** Responds with 200 if the transaction has reached the milestone, and otherwise with 202 and `timedOut`. */
+export function sendWaited(reply: FastifyReply, view: WaitedView, until: Milestone, more?: BeginExtra): void {
+  const { status, extra } = endOfWait(view, until);
+  sendTransaction(reply, status, view, status === 200 ? more : { ...more, ...extra });
+}
 
 interface RequestedWait {
   readonly wait?: Milestone;
@@ -51,24 +58,25 @@ export class Waiting {
       return;
     }
     const waited = await this.waitFrom(view, requested.wait, this.timeoutOf(requested.timeoutMs), reply);
-    sendTransaction(reply, hasReached(waited.status, requested.wait) ? 200 : 202, waited);
+    sendWaited(reply, waited, requested.wait);
   }
 
   /** Like `waitFor`, for a caller that already has a view of the transaction. */
-  async waitFrom(view: TransactionView, milestone: Milestone, timeoutMs: number, reply: FastifyReply): Promise<TransactionView> {
-    return hasReached(view.status, milestone) || timeoutMs < 1 ? view : this.waitFor(view.gid, milestone, timeoutMs, reply);
+  async waitFrom(view: TransactionView, milestone: Milestone, timeoutMs: number, reply: FastifyReply): Promise<WaitedView> {
+    const isCurrent = view.continuedAs === undefined && milestone !== 'suspended';
+    return isWaitOver(view, milestone) || (timeoutMs < 1 && isCurrent) ? view : this.waitFor(view.gid, milestone, timeoutMs, reply);
   }
 
   /**
    * Returns the transaction when it has reached the milestone, or its state after `timeoutMs` milliseconds. The wait ends when the client
    * disconnects. Throws `ApiError` `too_many_waiters`, and what the engine throws.
    */
-  async waitFor(gid: string, until: Milestone, timeoutMs: number, reply: FastifyReply): Promise<TransactionView> {
+  async waitFor(gid: string, until: Milestone, timeoutMs: number, reply: FastifyReply, signal?: string): Promise<WaitedView> {
     const engine = this.engine.get();
     const leave = this.waiters.take(principalOf(reply).name, 1);
     if (leave === null) throw new ApiError('too_many_waiters', 'Too many requests of this principal are waiting for an outcome.', { gid });
     try {
-      return await engine.wait(gid, { until, timeoutMs, onDisconnect: (giveUp) => onceClosed(reply, giveUp) });
+      return await engine.wait(gid, { until, timeoutMs, signal, onDisconnect: (giveUp) => onceClosed(reply, giveUp) });
     } finally {
       leave();
     }

@@ -177,6 +177,8 @@ export function eventOfCommand(command: Command, atMs: number): ProtocolEvent {
       return { kind: 'signalled', signal: command.signal, atMs };
     case 'poll':
       return { kind: 'pollRequested', branch: command.branch, atMs };
+    case 'chain':
+      return { ...command, kind: 'chainGrew', atMs };
     case 'parent':
       return { kind: 'parentDecided', decision: command.decision, atMs };
   }
@@ -201,6 +203,7 @@ export function rowOfCommand(gid: string, command: Command, nowMs: number, rando
     case 'signal':
       return { ...row, body: JSON.stringify(command), principal: command.signal.by, reason: '' };
     case 'poll':
+    case 'chain':
     case 'parent':
       return { ...row, body: JSON.stringify(command), principal: '', reason: '' };
   }
@@ -230,6 +233,7 @@ export function commandOf({ kind, body, principal: by }: CommandRow): Command | 
       return { kind, signal };
     }
     case 'poll':
+    case 'chain':
     case 'parent':
       return { ...(JSON.parse(body) as Notice), kind } as Notice;
     default:

@@ -1,5 +1,5 @@
 /**
- * Runs the steps that are child sagas (docs/design.md#child-sagas). Their calls are commands to this coordinator, but have the same
+ * Runs child sagas (docs/design.md#child-sagas) and hand-overs. The calls of such steps are commands to this coordinator, but have the same
  * outcomes as ordinary calls, so polling, timeouts and the order of compensations work as for any other step. All of them are idempotent.
  */
 import {
@@ -11,6 +11,7 @@ import {
   isFinal,
   type Outcome,
   parentDecisionOf,
+  successorBeginOf,
   type Transaction,
 } from '@assent/protocol';
 import { type BeginRequest, EngineError, type Notice } from '../api.js';
@@ -50,7 +51,7 @@ export class Children {
     if (!active.isInMemory || (active.flushing !== null && active.flushing.owner !== self)) return;
     const { branch, op, attempt } = invoke;
     if (!this.host.stepOnly(active, { kind: 'sent', branch, op, attempt, atMs: time.nowMs() })) return;
-    void this.outcomeOf(active, invoke)
+    void (invoke.successor === undefined ? this.outcomeOf(active, invoke) : this.handOver(active.current))
       .catch(outcomeOfError)
       .then((ended) => {
         if (!active.isInMemory) return monitor.ignored('late_reply');
@@ -64,7 +65,8 @@ export class Children {
   /** Called after a saga with a journal is stored. Notifies its parent if it has an outcome, and any children that it will never decide. */
   stored(tx: Transaction): void {
     const parent = tx.definition.code?.parent;
-    if (parent !== undefined && (isFinal(tx.status) || awaitsParent(tx))) this.notify(parent.gid, { kind: 'poll', branch: parent.step });
+    if (parent !== undefined && !parent.isDetached && (isFinal(tx.status) || awaitsParent(tx)))
+      this.notify(parent.gid, { kind: 'poll', branch: parent.step });
     for (const child of abandonedChildrenOf(tx)) this.notify(child, { kind: 'parent', decision: 'never' });
   }
 
@@ -97,6 +99,25 @@ export class Children {
           gid,
         });
     });
+  }
+
+  /**
+   * Starts the successor of a saga and makes the first saga of the chain point to it (docs/design.md#continuing). Once the pointer has
+   * reached the successor, that one is never started again, even if it has finished and been deleted since.
+   */
+  private async handOver(tx: Transaction): Promise<Outcome> {
+    const { relatives } = this.ports;
+    const request = { ...successorBeginOf(tx), contentHash: CHILD_HASH };
+    const { gid } = request;
+    const { first, number } = request.definition.code!.chain!;
+    if (((await relatives.read(first))?.definition.code?.latest?.number ?? 1) >= number) return { kind: 'succeeded' };
+    const existing = await relatives.read(gid);
+    if (existing === null) await relatives.begin(request);
+    else if (existing.definition.code?.chain?.previous !== tx.gid)
+      return rejected('gid_conflict', `Another transaction has the gid ${gid} of the successor.`);
+    await relatives.notify(first, { kind: 'chain', gid, number });
+    const isPointedTo = ((await relatives.read(first))?.definition.code?.latest?.number ?? 1) >= number;
+    return { kind: isPointedTo ? 'succeeded' : 'pending' };
   }
 
   private async outcomeOf(active: ActiveTransaction, { branch, op }: Invoke): Promise<Outcome> {

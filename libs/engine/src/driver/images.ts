@@ -69,7 +69,7 @@ export function writeImage(active: ActiveTransaction, batch: Batch, context: Ima
   const isBegin = active.durable === null;
   const isUnchanged = image === null && owner === active.owner;
   if (isUnchanged && (holds.length === 0 || comparableTextOf(attentionOfHeld(tx, holds, () => '')) === active.attention)) return false;
-  const attention = isBegin ? active.attention : writeAttention(active, tx, owner === null, batch, context, holds);
+  const attention = isBegin && tx.paused === null ? active.attention : writeAttention(active, tx, owner === null, batch, context, holds);
   if (holds.length > 0 && owner === null) context.dispatch.noteResting(holds);
   if (isBegin && image !== null) writeBegin(active, image, batch, owner, dueAtMs);
   else writeUpdate(active, image, batch, owner, dueAtMs);

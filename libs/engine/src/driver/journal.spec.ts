@@ -124,7 +124,7 @@ describe('an inline step', () => {
     const sagas = await Sagas.with(sequence({ a: step('a') }, card, { b: step('b') }, 'refuses'));
     sagas.world.branches.script('card', 'run', { kind: 'succeeds', result: '{"id":7}' });
     await sagas.run();
-    const history = { payload: {}, steps: { a: {} }, journal: ['a'] };
+    const history = { payload: {}, steps: { a: {} }, journal: ['a'], maxRules: 2, maxEntries: 200 };
     expect([sagas.sent('card'), sagas.bodiesOf('card', 'undo')]).toEqual([
       ['run', 'undo'],
       [{ ...history, forward: { result: { id: 7 } } }],
@@ -147,7 +147,7 @@ describe('an inline step', () => {
     await expect(sagas.act(byHand(spec))).rejects.toMatchObject({ code: 'force_required' });
     await sagas.act(byHand({ ...spec, force: true }));
     expect((await sagas.ended()).status).toBe('committed');
-    expect(sagas.bodiesOf('card', 'undo')).toEqual([{ payload: {}, steps: {}, journal: [] }]);
+    expect(sagas.bodiesOf('card', 'undo')).toEqual([{ payload: {}, steps: {}, journal: [], maxRules: 2, maxEntries: 200 }]);
   });
 });
 

@@ -3,7 +3,7 @@
  * (docs/design.md#one-row-per-transaction). It also ensures that the snapshot always fits into the row.
  */
 import { type EpochMs, graphOf } from '../model/definition.js';
-import { askStateOf, coordinatorRuns, endOpOf, endsWithDecision, isFinal, isMixed } from '../model/facts.js';
+import { askStateOf, continuedAs, coordinatorRuns, endOpOf, endsWithDecision, isFinal, isMixed } from '../model/facts.js';
 import { freshBranch, freshOpState } from '../model/op-states.js';
 import type { Policy } from '../model/policy.js';
 import {
@@ -319,7 +319,9 @@ function takesAtMost(text: string, max: number): boolean {
  * response from a participant can prevent it from finishing.
  */
 export function hasRoom({ definitionText, definition }: Transaction, rowBytes: number): boolean {
-  const resultBytes = definition.code === undefined ? 0 : Math.min(CODE_RESULT_BYTES, rowBytes / 2);
+  const replayBytes = definition.code === undefined ? 0 : Math.min(CODE_RESULT_BYTES, rowBytes / 2);
+  // A saga that has continued is never replayed, so a full one can use this space for the payload of its successor.
+  const resultBytes = continuedAs({ definition }) === undefined ? replayBytes : 0;
   const journalBytes = definition.code?.journal ? PROGRESS_BYTES + NOTE_BYTES * definition.code.notes.length : 0;
   const maxBytes = rowBytes - bytesOfTexts(textsOfDefinition(definition));
   return takesAtMost(definitionText, maxBytes - REST_BYTES - resultBytes - journalBytes - BRANCH_BYTES * definition.branches.length);

@@ -72,11 +72,11 @@ export interface ProgressJson {
   readonly unchangedSince?: number;
 }
 
-export function writeJournal({ ended, seen, wait, progress, orphanedAtMs }: Journal): JournalJson {
-  return { ended: ended.map((entry) => (entry.atMs === undefined ? entry.id : entry)), seen, wait, progress, orphanedAtMs };
+export function writeJournal({ ended, seen, wait, progress, orphanedAtMs, held }: Journal): JournalJson {
+  return { ended: ended.map((entry) => (entry.atMs === undefined ? entry.id : entry)), seen, wait, progress, orphanedAtMs, held };
 }
 
-export function readJournal({ ended, seen, wait, progress, orphanedAtMs }: JournalJson): Journal {
+export function readJournal({ ended, seen, wait, progress, orphanedAtMs, held }: JournalJson): Journal {
   return {
     ended: ended.map((entry) => (typeof entry === 'string' ? { id: entry } : entry)),
     seen,
@@ -84,6 +84,7 @@ export function readJournal({ ended, seen, wait, progress, orphanedAtMs }: Journ
     wait,
     progress,
     orphanedAtMs,
+    held,
   };
 }
 

@@ -38,6 +38,14 @@ export interface BranchDefinition {
   readonly inline?: true;
   /** Set if the step is a child saga: the child's gid. `endpoint` is then the child's saga function (docs/design.md#child-sagas). */
   readonly child?: Gid;
+  /** The options of a child saga: its business key, who may signal it, and whether it is independent of its parent from the start. */
+  readonly key?: string;
+  readonly signalsFrom?: Code['signalsFrom'];
+  readonly isDetached?: true;
+  /** Replaces the policy's timeout for each call of this step and of its compensation. */
+  readonly callTimeoutMs?: number;
+  /** Set for the last step of a saga that continues: the gid of the saga that it starts with `payload` (docs/design.md#continuing). */
+  readonly successor?: Gid;
 }
 
 /** The saga function that chooses the steps of a saga as code, and the data that is stored for it (docs/design.md#code-sagas). */
@@ -55,6 +63,40 @@ export interface Code {
   /** Maps a signal name to the only principals that may send it. Signals that are not listed may be sent only by the saga's creator. */
   readonly signalsFrom?: Readonly<Record<string, readonly string[]>>;
   readonly parent?: Parent;
+  /** The limit of entries that the function is told. It is set once all nodes support rules 2 (docs/design.md#rules-and-versions). */
+  readonly maxEntries?: number;
+  readonly rules?: 2;
+  /** The highest version of the function that has run this saga. */
+  readonly version?: number;
+  /** Set once the history has entries that a library without rules 2 would misread, even though the saga follows rules 1. */
+  readonly isGuarded?: true;
+  /** Set while the function responds like a library that predates the journal. For such a library, `{}` and `null` are no results. */
+  readonly isLegacy?: true;
+  /** Set if this saga continues another one. */
+  readonly chain?: Chain;
+  /** Only in the first saga of a chain: the newest successor that is known to be stored. */
+  readonly latest?: { readonly gid: Gid; readonly number: number };
+  /** The pause that was in force when this saga continued, and that its successor starts with. */
+  readonly handedPause?: Pause;
+}
+
+export interface Pause {
+  /** The ancestor that the operator has paused. Absent if the operator has paused this transaction itself. */
+  readonly via?: Gid;
+  readonly by: string;
+  readonly atMs: EpochMs;
+}
+
+/** What a saga has taken over from the sagas that it continues (docs/design.md#continuing). */
+export interface Chain {
+  readonly first: Gid;
+  readonly previous: Gid;
+  /** The position of this saga in the chain. The first saga has the number 1. */
+  readonly number: number;
+  /** The latest signals that earlier sagas have read, oldest first, each as its id, a space and the hash of its content. */
+  readonly known: readonly string[];
+  readonly progress?: string | undefined;
+  readonly paused?: Pause | undefined;
 }
 
 /** A message that a service or an operator has sent to a running saga function (docs/design.md#signals). */
@@ -77,6 +119,8 @@ export interface Parent {
   readonly isHeld: boolean;
   /** The nesting depth of the child: 1 if its parent is not itself a child saga. */
   readonly depth: number;
+  /** Set if the parent does not wait for the child. */
+  readonly isDetached?: true;
 }
 
 /** Anything other than a step that the saga function has requested: a recorded value, a wait for a signal, an undo or a sleep. */
@@ -92,6 +136,13 @@ export interface CodeNote {
   readonly signal?: string;
   /** For an undo: the id of the step to compensate. */
   readonly undo?: BranchId;
+  /** Set for the undo of a step that has lost a race. The undos of one response run in reverse order, and do not count as entries. */
+  readonly isLoser?: true;
+  /** The duration that the function has requested for a sleep or wait, and how often it has extended it. */
+  readonly forMs?: number;
+  readonly extended?: number;
+  /** Set if an operator has ended the sleep. */
+  readonly isWoken?: true;
   /** A value that the saga function supplies and gets back on replay, to detect that its code has changed. */
   readonly check?: string;
   /** The length of the journal and the time when the saga function requested this note. Both are absent in a saga without a journal. */
@@ -190,7 +241,7 @@ export interface Graph {
   readonly order: readonly number[];
   /** The index of the pivot, or -1. A saga as code may request a new pivot after one was rejected; this is then the last one. */
   readonly pivot: number;
-  /** For each branch: true for descendants of the pivot. They have no forward op, and are called with `deliver` after the decision. */
+  /** For each branch: true for descendants of the pivot and for a hand-over. They have no forward op, and get `deliver` after the commit. */
   readonly isAfterPivot: readonly boolean[];
 }
 
@@ -214,6 +265,7 @@ function readGraph(branches: Definition['branches']): Graph {
   const pivot = branches.findLastIndex((branch) => branch.pivot);
   const isAfterPivot = branches.map(() => false);
   for (const index of order) isAfterPivot[index] = predecessors[index]!.some((before) => before === pivot || isAfterPivot[before]);
+  if (branches.at(-1)?.successor !== undefined) isAfterPivot[branches.length - 1] = true;
   return { indexOf, predecessors, successors, order, pivot, isAfterPivot };
 }
 

@@ -3,11 +3,24 @@
  * the pattern table (`patterns.ts`), so that no other file checks which pattern a transaction has.
  */
 import { type Op, type Pattern, patterns } from '../patterns.js';
-import { type BranchDefinition, type BranchId, type Endpoint, type EpochMs, momentAfter } from './definition.js';
+import { type BranchDefinition, type BranchId, type Endpoint, type EpochMs, type Gid, momentAfter } from './definition.js';
 import type { BranchState, OpState, Status, Transaction } from './transaction.js';
 
 /** The branch id for calls to the initiator (`check`, `next`). Reserved. */
 export const initiatorBranch: BranchId = '_initiator';
+
+/** The id of the step that starts the successor of a saga. */
+export const handOverBranch: BranchId = '_continue';
+
+/** The gid of the saga that continues this one, if its function has ended with `continueWith`. */
+export function continuedAs({ definition }: Pick<Transaction, 'definition'>): Gid | undefined {
+  return definition.branches.at(-1)?.successor;
+}
+
+/** True if the calls to a saga function have the form that libraries without rules 2 cannot read (docs/design.md#rules-and-versions). */
+export function isGuarded({ definition: { code } }: Pick<Transaction, 'definition'>): boolean {
+  return (code?.rules ?? code?.version ?? code?.isGuarded ?? code?.chain) !== undefined;
+}
 
 /** True if the transaction has been decided and all its branches have finished. */
 export function isFinal(status: Status): boolean {
@@ -15,8 +28,9 @@ export function isFinal(status: Status): boolean {
 }
 
 /** The states of a transaction that a request can wait for. */
-export type Milestone = 'decided' | 'final';
+export type Milestone = 'decided' | 'final' | 'suspended';
 
+/** True if the status alone shows that the milestone is reached. An unfinished transaction can be suspended too (`suspension.ts`). */
 export function hasReached(status: Status, milestone: Milestone): boolean {
   return milestone === 'decided' ? status !== 'active' : isFinal(status);
 }
@@ -97,9 +111,9 @@ export function isGoingForward(tx: Transaction, index: number): boolean {
   return tx.status === 'active' && !tx.branches[index]!.isUndone;
 }
 
-/** False for inline steps and child sagas. No barrier records their calls, so they can be neither sealed nor reconciled. */
-export function hasBarrier({ inline, child }: BranchDefinition): boolean {
-  return inline === undefined && child === undefined;
+/** False for inline steps, child sagas and hand-overs. No barrier records their calls, so they can be neither sealed nor reconciled. */
+export function hasBarrier({ inline, child, successor }: BranchDefinition): boolean {
+  return inline === undefined && child === undefined && successor === undefined;
 }
 
 /** Returns the order in which a dtm transaction calls its commit or rollback ops one at a time, or `null` if only the graph orders them. */
@@ -142,7 +156,7 @@ export function deadlineMsOf({ definition, policy }: Pick<Transaction, 'definiti
 
 /** Returns the deadline under the current policy, even if it has passed or the transaction is decided, or `null` if there is none. */
 export function deadlineAtMs(tx: Transaction): EpochMs | null {
-  const deadlineMs = deadlineMsOf(tx);
+  const deadlineMs = tx.timing?.stoppedAtMs === undefined ? deadlineMsOf(tx) : null;
   return deadlineMs === null || isCommittedAtBegin(tx) ? null : momentAfter(tx.timing?.deadlineFromMs ?? tx.createdAtMs, deadlineMs);
 }
 

@@ -3,7 +3,7 @@
  * waits have finished. `step/journal.ts` appends the entries.
  */
 import type { CodeNote, Definition, EpochMs, Signal } from './definition.js';
-import { hasEnded, hasReturned } from './facts.js';
+import { continuedAs, hasEnded, hasReturned } from './facts.js';
 import type { JournalEntry, Transaction } from './transaction.js';
 
 /** The steps and notes that the saga function has requested but that are not in the journal yet. `steps` holds branch indexes. */
@@ -99,19 +99,37 @@ export function sleepsAfter(tx: Transaction, atMs: EpochMs): readonly (CodeNote 
 
 /**
  * Returns the signals that no wait has consumed, or that the saga function has reported as unread. Once the function has finished, the
- * result also includes signals that a wait consumed too late for the function to see them.
+ * result also includes signals that a wait consumed too late for the function to see them. A saga that has continued has
+ * none, because its successor has them.
  */
 export function unreadSignals(tx: Transaction): readonly Signal[] {
-  if (tx.definition.code?.signals === undefined || tx.journal === null) return [];
+  if (tx.definition.code?.signals === undefined || tx.journal === null || continuedAs(tx) !== undefined) return [];
   const { ended, seen } = tx.journal;
   const read = (isRecording(tx) ? ended : ended.slice(0, seen)).filter(({ isUnread }) => !isUnread);
   return signalsNotIn(tx, read);
+}
+
+/** Returns the signals that the function had not received when it last responded. */
+export function signalsNotRead(tx: Transaction): readonly Signal[] {
+  const { ended, seen } = tx.journal!;
+  return signalsNotIn(
+    tx,
+    ended.slice(0, seen).filter(({ isUnread }) => !isUnread),
+  );
 }
 
 /** Returns the saga's signals that none of these journal entries has consumed. */
 export function signalsNotIn({ definition }: Transaction, entries: readonly JournalEntry[]): readonly Signal[] {
   const signals = definition.code?.signals;
   if (signals === undefined) return [];
-  const taken = new Set(entries.map(({ signal }) => signal));
+  const taken = new Set(entries.map(({ signal, isFreed }) => (isFreed ? undefined : signal)));
   return signals.filter(({ id }) => !taken.has(id));
+}
+
+/** The steps that must be compensated before this one, because they have lost the same race and were requested later. */
+export function laterLosersOf({ definition, graph }: Transaction, index: number): readonly number[] {
+  const losers = definition.code?.notes.filter(({ isLoser }) => isLoser) ?? [];
+  const own = losers.find(({ undo }) => undo === definition.branches[index]!.id);
+  const together = own === undefined ? [] : losers.filter(({ namedAfter }) => namedAfter === own.namedAfter);
+  return together.map(({ undo }) => graph.indexOf.get(undo!)!).filter((other) => other > index);
 }

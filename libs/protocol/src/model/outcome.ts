@@ -31,9 +31,17 @@ export function errorIn({ error }: Pick<Refusal, 'error'>): Pick<Refusal, 'error
 
 export type Outcome =
   /** `result` is the response body as JSON text, if there was one. `isMixed` is set if the step is a child saga that finished as mixed. */
-  | { readonly kind: 'succeeded'; readonly result?: string; readonly isMixed?: true }
+  | { readonly kind: 'succeeded'; readonly result?: string; readonly isMixed?: true; readonly named?: string }
   /** The op did not take effect and never will. For a saga function, `step` identifies the step whose rejection it did not catch. */
-  | { readonly kind: 'rejected'; readonly refusal: Refusal; readonly step?: string; readonly isMixed?: true }
+  | {
+      readonly kind: 'rejected';
+      readonly refusal: Refusal;
+      readonly step?: string;
+      readonly isMixed?: true;
+      readonly named?: string;
+      /** Set if the coordinator has turned down a function's response for a limit, and the saga is parked instead of aborted. */
+      readonly parks?: true;
+    }
   /** Still in progress; poll again after `retryAfterMs`. `named` is the JSON text in which a saga function requests its next steps. */
   | { readonly kind: 'pending'; readonly retryAfterMs?: number; readonly named?: string }
   /** The op may or may not have taken effect. `code` gives the cause, such as `timeout`, `connect_failed` or `http_500`. */
@@ -54,6 +62,12 @@ export function lastAnswerCodeIn(message: string): string | undefined {
 
 /** The code of a rejection that an operator has entered on behalf of the participant. */
 export const RESOLVED_BY_HAND = 'resolved_by_hand';
+
+/** The words in a `saga_changed` error by which a function says that newer code has run the saga. */
+export const OUTDATED_CODE = 'outdated code:';
+
+/** The code with which a function rejects the `run` of an inline step that has taken effect, but whose result cannot be stored. */
+export const RESULT_INVALID = 'assent.result_invalid';
 
 const DEADLINE = 'deadline';
 

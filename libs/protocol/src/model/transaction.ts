@@ -2,7 +2,7 @@
  * The state of a global transaction in the memory of the node that drives it. Immutable: `begin`, `load` and `step` return new states. Code
  * outside the state machine reads `gid`, `definition`, `policy` and `status`, and gets everything else from `view`.
  */
-import type { BranchId, Definition, EpochMs, Gid, Graph } from './definition.js';
+import { type BranchId, type Definition, type EpochMs, type Gid, type Graph, type Pause } from './definition.js';
 import type { Refusal } from './outcome.js';
 import type { Policy } from './policy.js';
 
@@ -109,6 +109,10 @@ export interface JournalEntry {
   readonly signal?: string;
   /** Set if the saga function has reported that its code never received that signal. Any later response can change this flag. */
   readonly isUnread?: true;
+  /** Set if the function has ended this sleep or wait itself, for example because it lost a race. */
+  readonly isClosed?: true;
+  /** Set if the function has given the signal back, so that the next wait receives it too. */
+  readonly isFreed?: true;
 }
 
 /** The outcomes that a saga function replays, and the condition for calling the function again (docs/design.md#journal). */
@@ -124,9 +128,19 @@ export interface Journal {
   readonly progress?: string | undefined;
   /** When this child saga learned that its parent will never commit or abort it. */
   readonly orphanedAtMs?: EpochMs | undefined;
+  /** The steps that the function has reached but not requested yet, each with the reason. */
+  readonly held?: readonly { readonly id: BranchId; readonly reason: string }[] | undefined;
 }
 
-export const emptyJournal: Journal = { ended: [], seen: 0, asked: 0, wait: 'all', progress: undefined, orphanedAtMs: undefined };
+export const emptyJournal: Journal = {
+  ended: [],
+  seen: 0,
+  asked: 0,
+  wait: 'all',
+  progress: undefined,
+  orphanedAtMs: undefined,
+  held: undefined,
+};
 
 /** Why a transaction aborted. `branch` is the rejected branch, and `step` is the step whose rejection a saga function did not catch. */
 export type AbortReason = Refusal & { readonly branch?: BranchId; readonly step?: BranchId };
@@ -150,13 +164,8 @@ export interface Timing {
   readonly delayEnd?: Uptime;
   /** The end of the most recent sleep after which the saga function has continued. */
   readonly wokeAtMs?: EpochMs;
-}
-
-export interface Pause {
-  /** The ancestor that the operator has paused. Absent if the operator has paused this transaction itself. */
-  readonly via?: Gid;
-  readonly by: string;
-  readonly atMs: EpochMs;
+  /** Since when the deadline has been stopped, because the saga needs a deployment (`step/deployments.ts`). */
+  readonly stoppedAtMs?: EpochMs;
 }
 
 /** Change counters. The planner compares them with those of the stored state to find out whether the state must be written. */

@@ -16,6 +16,7 @@ import {
   startCall,
   timeoutMsOf,
   uncounted,
+  unparked,
   withdraw,
   withOpState,
 } from '../model/op-states.js';
@@ -23,6 +24,7 @@ import { errorIn, gaveUpMessage, type Outcome, type Refusal } from '../model/out
 import { type OpState, type OpStatus, type Transaction, withChanges } from '../model/transaction.js';
 import { withAnswer } from './code.js';
 import { afterReturn, decideAbort, decideCommit, settle } from './decide.js';
+import { afterInvalidResult, afterOutdatedCode, withRunningDeadline, withStoppedDeadline } from './deployments.js';
 import { failsAlone } from './journal.js';
 import { type CallRules, judge, type Verdict } from './retry.js';
 import { done, type EventOf, ignored, persistLater, persistNow, repeated, type StepResult } from './step-result.js';
@@ -36,8 +38,8 @@ export function recordSent(tx: Transaction, event: EventOf<'sent'>): StepResult 
   if (event.attempt !== opState.calls + 1) throw sentWrongly(tx, event, `call ${opState.calls + 1} is next`);
   const sent = withOpState(tx, ref, startCall(opState, event.atMs));
   if (ref.kind !== 'next' || tx.journal === null) return done(sent);
-  const { ended, seen, wait, progress, orphanedAtMs } = tx.journal;
-  return done(withChanges(sent, { journal: { ended, seen, asked: ended.length, wait, progress, orphanedAtMs } }));
+  const { ended, seen, wait, progress, orphanedAtMs, held } = tx.journal;
+  return done(withChanges(sent, { journal: { ended, seen, asked: ended.length, wait, progress, orphanedAtMs, held } }));
 }
 
 function sentWrongly({ gid }: Transaction, { branch, op, attempt }: EventOf<'sent'>, why: string): ProtocolBug {
@@ -55,6 +57,16 @@ export function recordWithdrawn(tx: Transaction, event: EventOf<'withdrawn'>): S
 export function recordReply(tx: Transaction, event: EventOf<'replied'>): StepResult {
   const ref = opRefOf(tx, event.branch, event.op);
   if (ref === null || !isAwaited(tx, ref, event.attempt)) return ignored(tx, 'late_reply');
+  const called = opStateAt(tx, ref);
+  const outdated = afterOutdatedCode(tx, called, event);
+  const blocked = outdated ?? afterInvalidResult(event);
+  if (blocked === null) return recordOutcome(withRunningDeadline(tx, called, event), ref, event);
+  const ended = endCall(outdated === null ? called : uncounted(called), blocked, event.atMs);
+  const opState = ref.kind === 'forward' && !isGoingForward(tx, ref.index) ? unparked(ended) : ended;
+  return done(settle(withStoppedDeadline(persistOpState(withOpState(tx, ref, opState), blocked), event.atMs), event.atMs));
+}
+
+function recordOutcome(tx: Transaction, ref: OpRef, event: EventOf<'replied'>): StepResult {
   const opState = event.isUncounted ? uncounted(opStateAt(tx, ref)) : opStateAt(tx, ref);
   if (ref.kind === 'next') return done(recordNext(tx, ref, opState, event));
   const judged = judge(opState, countedOutcome(tx, ref, event.outcome), rulesOf(tx, ref), event.atMs, event.random);
@@ -113,10 +125,13 @@ function recordCheck(tx: Transaction, ref: OpRef, opState: OpState, verdict: Ver
  * Records the outcome of a call to a saga function. The function has requested steps, returned, rejected the saga (which aborts it), or
  * failed to respond. After the pivot, it may no longer reject. It can return only when all its steps have finished.
  */
-function recordNext(tx: Transaction, ref: OpRef, opState: OpState, { outcome, atMs, random }: EventOf<'replied'>): Transaction {
-  const read = withAnswer(tx, outcome, atMs);
-  if (!('kind' in read)) return read.journal === null ? read : settle(read, atMs);
-  const verdict = judge(opState, read, rulesOf(tx, ref), atMs, random);
+function recordNext(before: Transaction, ref: OpRef, opState: OpState, { outcome, atMs, random }: EventOf<'replied'>): Transaction {
+  const { tx, outcome: read } = withAnswer(before, outcome, atMs);
+  if (read === null) return tx.journal === null ? tx : settle(tx, atMs);
+  const verdict: Verdict =
+    read.kind === 'rejected' && read.parks
+      ? { kind: 'parked', problem: read.refusal, sinceMs: atMs }
+      : judge(opState, read, rulesOf(tx, ref), atMs, random);
   if (verdict.kind === 'rejected') {
     const step = read.kind === 'rejected' && read.step !== undefined && tx.graph.indexOf.has(read.step) && { step: read.step };
     const aborted = decideAbort(withAllSeen(tx), { branch: initiatorBranch, ...verdict.refusal, ...step }, atMs);
@@ -190,10 +205,10 @@ function rulesOf(tx: Transaction, ref: OpRef): CallRules {
   const { quickForward } = tx.policy;
   const step = 'index' in ref ? tx.definition.branches[ref.index] : undefined;
   // `maxPendingMs` does not apply to a child saga, which parks its own stuck steps, or to a step that has its own timeout.
-  const mayPend = step?.child !== undefined || (ref.kind === 'forward' && step?.untilMs !== undefined);
+  const mayPend = (step?.child ?? step?.successor) !== undefined || (ref.kind === 'forward' && step?.untilMs !== undefined);
   const own = mayPend ? { ...tx.policy, maxPendingMs: Number.POSITIVE_INFINITY } : tx.policy;
   const policy = quickForward !== undefined && ref.kind === 'forward' ? { ...own, ...quickForward } : own;
-  const timeoutMs = timeoutMsOf(policy, ref, opStateAt(tx, ref).calls);
+  const timeoutMs = step?.callTimeoutMs ?? timeoutMsOf(policy, ref, opStateAt(tx, ref).calls);
   // Before the decision, a saga function may reject a call, just like a forward op.
   if (ref.kind === 'forward' || (ref.kind === 'next' && tx.status === 'active'))
     return { policy, attemptLimit: step?.attempts ?? policy.forwardAttempts, timeoutMs, onRejected: 'ends' };

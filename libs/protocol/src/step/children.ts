@@ -29,22 +29,23 @@ export function childGidOf(parent: Gid, step: BranchId): Gid {
 /** Builds the origin and definition with which the child saga of this step is started. */
 export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 'createdAtMs'> & { readonly definition: Definition } {
   const index = parent.graph.indexOf.get(step)!;
-  const { endpoint, payload, child } = parent.definition.branches[index]!;
+  const { endpoint, payload, child, key = null, signalsFrom, isDetached } = parent.definition.branches[index]!;
   const { policy, trace, code } = parent.definition;
   const isHeld = endOpOf(parent, index, 'abort') !== null;
-  const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1 };
+  const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1, ...(isDetached && { isDetached }) };
+  const senders = (code?.signalsFrom ?? signalsFrom) && { signalsFrom: { ...code?.signalsFrom, ...signalsFrom } };
   const definition: Definition = {
     pattern: 'saga',
     driver: 'coordinator',
     policy,
     stepwise: false,
     deadlineMs: null,
-    code: { endpoint, payload, notes: [], journal: true, parent: origin },
+    code: { endpoint, payload, notes: [], journal: true, parent: origin, ...senders, maxEntries: code?.maxEntries },
     ...(trace !== undefined && { trace }),
     branches: [],
   };
   const name = 'contract' in endpoint ? endpoint.contract : parent.name;
-  return { gid: child!, name, businessKey: null, createdBy: parent.createdBy, definition };
+  return { gid: child!, name, businessKey: key, createdBy: parent.createdBy, definition };
 }
 
 export type ParentDecision = Extract<ProtocolEvent, { kind: 'parentDecided' }>['decision'];
@@ -60,6 +61,7 @@ export function parentDecisionOf(op: Op): ParentDecision | null {
  * is fully compensated, because the parent may then start to compensate the earlier steps.
  */
 export function childOutcomeOf(child: Transaction, op: Op): Outcome {
+  if (child.definition.code?.parent?.isDetached) return { kind: 'succeeded', result: JSON.stringify({ gid: child.gid }) };
   const wanted = parentDecisionOf(op);
   const { decision, next } = child;
   if (wanted !== null && decision !== null && decision.kind !== wanted) {
@@ -79,7 +81,9 @@ export function childOutcomeOf(child: Transaction, op: Op): Outcome {
 
 /** Returns the child sagas that this saga will never commit or abort, because an operator has resolved their commit or rollback op. */
 export function abandonedChildrenOf(tx: Transaction): readonly Gid[] {
-  return tx.definition.branches.flatMap(({ child }, index) => (child !== undefined && isByHand(tx.branches[index]!.end) ? child : []));
+  return tx.definition.branches.flatMap(({ child, isDetached }, index) =>
+    child !== undefined && !isDetached && isByHand(tx.branches[index]!.end) ? child : [],
+  );
 }
 
 /** Applies the parent's decision to an undecided child saga. A commit takes effect only once the child's function has returned. */

@@ -3,30 +3,24 @@
  * rejects the saga. Before new steps are called, they are stored together with the outcomes that the function had seen.
  */
 
-import { checkDefinition, MAX_BRANCHES } from '../check.js';
+import { checkDefinition } from '../check.js';
 import { asStored, hasRoom } from '../image/image.js';
 import { definitionTextOf } from '../image/texts.js';
-import {
-  type BranchDefinition,
-  type Code,
-  type CodeNote,
-  type Definition,
-  type Endpoint,
-  type EpochMs,
-  graphOf,
-  momentAfter,
-} from '../model/definition.js';
-import { endOpOf, tookEffect } from '../model/facts.js';
-import { asleepUntilMs, openAtLastCall } from '../model/journal.js';
+import { type Definition, type Endpoint, type EpochMs, graphOf } from '../model/definition.js';
+import { continuedAs, endOpOf, handOverBranch, hasEnded, tookEffect } from '../model/facts.js';
+import { asleepUntilMs, openAtLastCall, openOf } from '../model/journal.js';
 import { freshBranch, renewed } from '../model/op-states.js';
 import type { Outcome } from '../model/outcome.js';
 import { type Journal, type JournalEntry, type Transaction, withChanges } from '../model/transaction.js';
-import { childGidOf } from './children.js';
+import { isOverfull, successorBeginOf, withHandOver } from './chain.js';
 import { moveHorizon } from './decide.js';
 import { exceedsBytes, isHistoryTooLarge, stepWithoutResult } from './history.js';
 import { undone, withoutDelayEnd } from './journal.js';
+import { atLimit, excessIn } from './limits.js';
+import { codeAfter, stepOf } from './naming.js';
 import { type FunctionResponse, isStep, type Named, readResponse } from './response.js';
-import { persistLater, persistNow } from './step-result.js';
+import { withRevisions } from './revisions.js';
+import { persistLater, persistNow, withCode } from './step-result.js';
 
 /** The maximum nesting depth of child sagas. It stops a saga function that starts itself recursively without end. */
 export const MAX_CHILD_DEPTH = 4;
@@ -48,71 +42,149 @@ export interface AnswerRules {
  * retried, and steps that exceed a limit turn it into a rejection. `atMs` is the time of the `replied` event that follows.
  */
 export function checkedAnswer(tx: Transaction, outcome: Outcome, rules: AnswerRules, atMs: EpochMs): Outcome {
-  const { rowBytes, maxBranches, maxPayloadBytes, problemOf } = rules;
   if (tx.next === null) return outcome;
-  const next = withAnswer(tx, outcome, atMs);
-  if ('kind' in next) return refusalOfLostResult(tx) ?? next;
+  const answer = withAnswer(tx, outcome, atMs);
+  if (answer.outcome === null) return objectionTo(answer.tx, tx, rules) ?? outcome;
+  if (continuedAs(answer.tx) !== undefined) return objectionToSuccessor(answer.tx, rules) ?? answer.outcome;
+  return (answer.tx.definition === tx.definition ? refusalOfLostResult(tx) : objectionTo(answer.tx, tx, rules)) ?? answer.outcome;
+}
+
+function objectionTo(
+  next: Transaction,
+  tx: Transaction,
+  { rowBytes, maxBranches, maxPayloadBytes, problemOf }: AnswerRules,
+): Outcome | null {
   const added = next.definition.branches.slice(tx.branches.length);
   if (added.length > 0 && next.branches.length > maxBranches)
-    return refusal('too_many_branches', `a saga has at most ${maxBranches} steps`);
+    return atLimit(tx, 'too_many_branches', `a saga has at most ${maxBranches} steps`);
   for (const { id, endpoint, payload } of added) {
     const problem = problemOf(endpoint);
     if (problem !== null) return badSteps(`step "${id}": ${problem}`);
     if (exceedsBytes(payload, maxPayloadBytes))
-      return refusal('payload_too_large', `the payload of step "${id}" exceeds the limit of ${maxPayloadBytes} bytes`);
+      return atLimit(tx, 'payload_too_large', `the payload of step "${id}" exceeds the limit of ${maxPayloadBytes} bytes`);
   }
   return hasRoom(next, rowBytes)
-    ? (refusalOfLostResult(asStored(next, rowBytes)) ?? outcome)
-    : refusal('saga_too_large', 'the payloads of the steps exceed the maximum row size of the database');
+    ? refusalOfLostResult(asStored(next, rowBytes))
+    : atLimit(tx, 'saga_too_large', 'the payloads of the steps exceed the maximum row size of the database');
+}
+
+/** The space that the first saga of a chain keeps for the pointer to its latest successor. */
+const POINTER_BYTES = 256;
+
+/** Parks a saga whose successor could not be stored, under any policy. After the commit, nothing could repair that. */
+function objectionToSuccessor(tx: Transaction, { rowBytes, maxPayloadBytes }: AnswerRules): Outcome | null {
+  const { definition } = successorBeginOf(tx);
+  const successor = withChanges(tx, { definition, definitionText: definitionTextOf(definition) });
+  const fits = hasRoom(tx, rowBytes - POINTER_BYTES) && hasRoom(successor, rowBytes) && !isOverfull(definition);
+  if (fits && !exceedsBytes(definition.code!.payload, maxPayloadBytes)) return refusalOfLostResult(tx);
+  const message = 'the payload of continueWith and the unread signals exceed the limits of a saga';
+  return { kind: 'rejected', refusal: { code: 'successor_too_large', message }, parks: true };
 }
 
 /** Rejects the saga if a step's result did not fit into the row, because the saga function could mistake it for an empty result. */
 function refusalOfLostResult(tx: Transaction): Outcome | null {
   const id = stepWithoutResult(tx);
-  return id === undefined ? null : refusal('saga_too_large', `the result of step "${id}" exceeds the maximum row size of the database`);
+  return id === undefined ? null : atLimit(tx, 'saga_too_large', `the result of step "${id}" exceeds the maximum row size of the database`);
+}
+
+/** The saga after a response of its function, and the outcome of the call, which is `null` if the saga goes on with what was requested. */
+interface Answer {
+  readonly tx: Transaction;
+  readonly outcome: Outcome | null;
 }
 
 /** Caches the most recent result of `withAnswer`, because the engine first validates a response and then applies it. */
-let latest: { readonly tx: Transaction; readonly outcome: Outcome; readonly atMs: EpochMs; readonly read: Transaction | Outcome } | null =
-  null;
+let latest: { readonly tx: Transaction; readonly text: string; readonly atMs: EpochMs; readonly answer: Answer } | null = null;
 
-/** Applies a saga function's response. Returns the updated saga, or the call's effective outcome if there is nothing valid to add. */
-export function withAnswer(tx: Transaction, outcome: Outcome, atMs: EpochMs): Transaction | Outcome {
-  if (outcome.kind === 'pending' && outcome.named !== undefined) {
-    if (latest?.tx !== tx || latest.outcome !== outcome || latest.atMs !== atMs)
-      latest = { tx, outcome, atMs, read: withResponse(tx, readResponse(outcome.named, atMs), atMs) };
-    return latest.read;
-  }
-  const [running] = outcome.kind === 'succeeded' ? openAtLastCall(tx).steps : [];
-  return running === undefined ? outcome : badSteps(`the function has returned while the step "${tx.branches[running]!.id}" was running`);
+/** Applies a saga function's response. An invalid response leaves the saga as it is. */
+export function withAnswer(tx: Transaction, outcome: Outcome, atMs: EpochMs): Answer {
+  const text = outcome.kind === 'unknown' ? undefined : outcome.named;
+  if (text === undefined) return { tx, outcome: prematureReturn(tx, outcome) ?? outcome };
+  if (latest?.tx !== tx || latest.text !== text || latest.atMs !== atMs) latest = { tx, text, atMs, answer: answerTo(tx, text, atMs) };
+  return latest.answer;
 }
 
-function withResponse(tx: Transaction, response: FunctionResponse | string, atMs: EpochMs): Transaction | Outcome {
-  const { code, branches } = tx.definition;
+function prematureReturn(tx: Transaction, outcome: Outcome): Outcome | null {
+  const [running] = outcome.kind === 'succeeded' ? openAtLastCall(tx).steps : [];
+  return running === undefined ? null : badSteps(`the function has returned while the step "${tx.branches[running]!.id}" was running`);
+}
+
+function answerTo(tx: Transaction, text: string, atMs: EpochMs): Answer {
+  const response = readResponse(text, atMs);
+  if (typeof response === 'string') return { tx, outcome: badSteps(response) };
+  const { end } = response;
+  if (end === undefined) {
+    const next = withResponse(tx, response, atMs);
+    return 'kind' in next ? { tx, outcome: next } : { tx: next, outcome: null };
+  }
+  // A rejection after the pivot is retried, so the function must stay due. Values are not recorded, because nothing replays them.
+  const named = response.named.filter(({ json }) => json.value === undefined);
+  const next = prematureReturn(tx, end.outcome) ?? withResponse(tx, { ...response, named, wait: 'none' }, atMs);
+  if ('kind' in next) return { tx, outcome: next };
+  const outcome = { ...end.outcome, named: text };
+  if (end.continueWith === undefined) return { tx: next, outcome };
+  const obstacle = obstacleToContinuing(tx);
+  return obstacle === null ? { tx: withHandOver(next, end.continueWith, atMs), outcome } : { tx, outcome: obstacle };
+}
+
+function obstacleToContinuing({ definition, graph, paused, branches }: Transaction): Outcome | null {
+  const parent = definition.code?.parent;
+  if (parent !== undefined && !parent.isDetached)
+    return refusal('handler_invalid', `only a detached child saga can use continueWith, and the parent ${parent.gid} waits for this one`);
+  if (graph.indexOf.has(handOverBranch)) return badSteps(`a saga that continues cannot have a step "${handOverBranch}"`);
+  // The pause would move on to the successor, and no longer hold back these compensations. The function is asked again after it.
+  return paused !== null && branches.some(({ isUndone, end }) => isUndone && !hasEnded(end)) ? { kind: 'pending' } : null;
+}
+
+function withResponse(tx: Transaction, response: FunctionResponse, atMs: EpochMs): Transaction | Outcome {
+  const { code } = tx.definition;
   if (code === undefined || tx.next === null) return badSteps('the saga has no function');
-  if (typeof response === 'string') return badSteps(response);
-  const { named } = response;
+  const { named, version = 0 } = response;
   const problem = problemIn(tx, response);
   if (problem !== null) return badSteps(problem);
-  const misuse = misuseIn(tx, named);
+  const versioned = withChanges(version > (code.version ?? 0) ? withCode(tx, { ...code, version }) : tx, { next: renewed(tx.next) });
+  const revised = withRevisions(versioned, response, atMs);
+  if (typeof revised === 'string') return badSteps(revised);
+  if (revised === versioned && isEndless(tx, response)) return badSteps('"wait": "none" needs a new value or a change of "unread"');
+  const misuse = misuseIn(
+    revised,
+    named.filter(({ id }) => !response.close.includes(id)),
+  );
   if (misuse !== null) return refusal('handler_invalid', misuse);
-  const next = renewed(tx.next);
-  if (named.length === 0)
-    return isWaiting(tx) || response.wait === 'none'
-      ? persistLater(tx, { next, journal: journalAfter(tx, response) })
-      : { kind: 'pending' };
+  if (named.length === 0) {
+    if (!isWaiting(tx) && response.wait !== 'none' && revised === versioned) return { kind: 'pending' };
+    // Without a running step, the saga is now suspended, which a request may be waiting to read.
+    const persist = code.maxEntries !== undefined && openOf(revised).steps.length === 0 ? persistNow : persistLater;
+    return persist(revised, { journal: journalAfter(revised, response) });
+  }
   // Something finished during the call, such as a wait for a cancellation. Drop the pivot, so that the function sees that first.
-  if (named.some(isPivot) && tx.journal !== null && tx.journal.ended.length > tx.journal.asked) return withChanges(tx, { next });
-  if (branches.length + code.notes.length + named.length > MAX_BRANCHES)
-    return refusal('too_many_branches', `a saga has at most ${MAX_BRANCHES} steps, values, sleeps and waits`);
+  if (named.some(isPivot) && tx.journal !== null && tx.journal.ended.length > tx.journal.asked) return versioned;
+  return withEntries(revised, response, atMs);
+}
+
+/** True if the response asks for another call at once although it adds nothing, so that the next response would be the same. */
+function isEndless({ journal, definition }: Transaction, { named, wait, unread, progress, end }: FunctionResponse): boolean {
+  if (wait !== 'none' || end !== undefined) return false;
+  if (definition.code?.maxEntries !== undefined && (named.length > 0 || (progress ?? journal?.progress) !== journal?.progress))
+    return false;
+  const ended = journal?.ended ?? [];
+  return !named.some(({ json }) => json.value !== undefined) && withUnread(ended, unread) === ended;
+}
+
+function withEntries(tx: Transaction, response: FunctionResponse, atMs: EpochMs): Transaction | Outcome {
+  const { named } = response;
   const journal = journalAfter(tx, response);
-  const naming = { tx, code, atMs, after: lastSteps(tx), namedAfter: journal?.seen };
-  const steps = named.filter(isStep).map((one) => stepOf(one, naming));
-  const definition: Definition = { ...tx.definition, code: codeAfter(response, naming), branches: [...branches, ...steps] };
+  const naming = { tx, code: tx.definition.code!, atMs, after: lastSteps(tx), namedAfter: journal?.seen };
+  const branches = [...tx.definition.branches, ...named.filter(isStep).map((one) => stepOf(one, naming))];
+  const definition: Definition = { ...tx.definition, code: codeAfter(response, naming), branches };
+  const excess = excessIn(definition);
+  if (excess !== null) return atLimit(tx, 'too_many_branches', excess);
   const [wrong] = checkDefinition(definition, tx.policy);
   if (wrong !== undefined) return badSteps(wrong.detail);
-  const extended = withUndos(withDefinition(withChanges(tx, { next, journal }), definition), named);
-  return 'kind' in extended || !isHistoryTooLarge(extended) ? extended : refusal('history_too_large', 'the steps and values exceed 1 MiB');
+  const extended = withUndos(withDefinition(withChanges(tx, { journal }), definition), named);
+  return 'kind' in extended || !isHistoryTooLarge(extended)
+    ? extended
+    : atLimit(tx, 'history_too_large', 'the steps and values exceed 1 MiB');
 }
 
 /** True if a step, sleep or wait was still unfinished when the saga function was last called. */
@@ -126,13 +198,18 @@ function isPivot(named: Named): boolean {
 }
 
 /** Updates the journal for a response. New values go directly after the entries of the call, where the saga function computed them. */
-function journalAfter({ journal }: Transaction, { named, wait = 'all', progress, unread }: FunctionResponse): Journal | null {
+function journalAfter(
+  { journal }: Transaction,
+  { named, wait = 'all', progress, unread, held, extend, close, end }: FunctionResponse,
+): Journal | null {
   if (journal === null) return null;
   const values = named.filter(({ json }) => json.value !== undefined).map(({ id }) => ({ id }));
   const marked = withUnread(journal.ended, unread);
   const ended = values.length === 0 ? marked : marked.toSpliced(journal.asked, 0, ...values);
-  const seen = journal.asked + values.length;
-  return { ended, seen, asked: seen, wait, progress: progress ?? journal.progress, orphanedAtMs: journal.orphanedAtMs };
+  // A response that only extends timers has not got past them, so the next one may extend others.
+  const isRepeated = wait === 'none' && end === undefined && extend.size > 0 && named.length + close.length === 0;
+  const seen = isRepeated ? journal.seen : journal.asked + values.length;
+  return { ended, seen, asked: seen, wait, progress: progress ?? journal.progress, orphanedAtMs: journal.orphanedAtMs, held };
 }
 
 /** Marks exactly the waits listed in `unread` as unread. Returns the same list if nothing changes. */
@@ -178,78 +255,15 @@ function lastSteps(tx: Transaction): readonly string[] {
   return branches.filter((_, index) => stands(index) && !graph.successors[index]!.some(stands)).map(({ id }) => id);
 }
 
-/** The context that all steps and notes of one response share. `namedAfter` is `undefined` in a saga without a journal. */
-interface Naming {
-  readonly tx: Transaction;
-  readonly code: Code;
-  readonly atMs: EpochMs;
-  readonly after: readonly string[];
-  readonly namedAfter: number | undefined;
-}
-
-type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
-
-function stepOf({ id, json, content }: Named, { tx, code, atMs, after, namedAfter }: Naming): BranchDefinition {
-  const contract = json.contract ?? json.child;
-  const endpoint = contract !== undefined ? { contract } : json.urls === undefined ? code.endpoint : { urls: json.urls };
-  const compensate = json.compensate ?? 'default';
-  // Optional fields are assigned afterwards, because spreading them is many times slower.
-  const step: Writable<BranchDefinition> = {
-    id,
-    endpoint,
-    payload: content,
-    after,
-    compensate,
-    pivot: json.pivot === true,
-    run: 'coordinator',
-  };
-  if (json.check !== undefined) step.hash = json.check;
-  if (namedAfter !== undefined) step.namedAfter = namedAfter;
-  if (namedAfter !== undefined) step.atMs = atMs;
-  if (json.inline) step.inline = true;
-  if (json.child !== undefined) step.child = childGidOf(tx.gid, id);
-  if (json.timeoutMs !== undefined) step.untilMs = momentAfter(atMs, Math.ceil(json.timeoutMs));
-  if (json.attempts !== undefined) step.attempts = json.attempts;
-  return step;
-}
-
-function noteOf({ id, json, content }: Named, { atMs, namedAfter }: Naming): CodeNote {
-  const note: Writable<CodeNote> = namedAfter === undefined ? { id } : { id, namedAfter, atMs };
-  if (json.value !== undefined) return { ...note, value: content };
-  const delayMs = json.signal === undefined ? json.sleepMs : json.timeoutMs;
-  if (delayMs !== undefined) note.untilMs = momentAfter(atMs, Math.ceil(delayMs));
-  if (json.sleepUntil !== undefined) Object.assign(note, { untilMs: Math.max(atMs, Math.ceil(json.sleepUntil)), isDated: true });
-  if (json.signal !== undefined) note.signal = json.signal;
-  if (json.undo !== undefined) note.undo = json.undo;
-  if (json.check !== undefined && namedAfter !== undefined) note.check = json.check;
-  return note;
-}
-
-/**
- * Returns the saga's `code` with the notes of a response added. Only the first response can record `input`. A response without `wait` comes
- * from an older library version, which replays in a different order. `input` is then dropped, which makes newer instances replay in the
- * older order too.
- */
-function codeAfter({ named, wait, input }: FunctionResponse, naming: Naming): Code {
-  const { tx, code } = naming;
-  // Without a journal all earlier sleeps have ended, or the function would not have been called.
-  const earlier = tx.journal === null ? code.notes.map(({ untilMs: _ended, ...note }) => note) : code.notes;
-  const notes = [...earlier, ...named.filter((one) => !isStep(one)).map((one) => noteOf(one, naming))];
-  const isFirst = tx.journal !== null && tx.branches.length + code.notes.length === 0;
-  if (isFirst && input !== undefined) return { ...code, notes, input };
-  if (wait !== undefined || code.input === undefined) return { ...code, notes };
-  const { input: _dropped, ...rest } = code;
-  return { ...rest, notes };
-}
-
 /** Returns why a response is invalid, or `null`. Such a call is retried, because another instance of the service may respond correctly. */
-function problemIn(tx: Transaction, { named, wait, unread }: FunctionResponse): string | null {
+function problemIn(tx: Transaction, response: FunctionResponse): string | null {
+  const { named, wait, end } = response;
   const notes = tx.definition.code?.notes ?? [];
   if (wait === undefined && isWaiting(tx))
     return 'the response has no "wait" although a step, sleep or wait is open; the service may be running an older version of its library';
-  const ended = tx.journal?.ended ?? [];
-  if (wait === 'none' && !named.some(({ json }) => json.value !== undefined) && withUnread(ended, unread) === ended)
-    return '"wait": "none" needs a new value or a change of "unread"';
+  if (tx.definition.code?.maxEntries === undefined && needsOffer(response))
+    return 'the response needs "maxRules", which the call did not offer';
+  if (end !== undefined && named.length > 0) return 'a response with "end" cannot request steps, sleeps or waits';
   for (const one of named) {
     if (tx.graph.indexOf.has(one.id) || notes.some(({ id }) => id === one.id)) return `the step "${one.id}" was named before`;
     if (tx.journal === null && needsJournal(one))
@@ -261,6 +275,11 @@ function problemIn(tx: Transaction, { named, wait, unread }: FunctionResponse): 
   const beside = named.filter((one) => (tx.journal === null ? one.json.value === undefined : isStep(one)));
   if (beside.length + openAtLastCall(tx).steps.length > 1) return `the pivot "${pivot.id}" must be the only step of its answer`;
   return tx.decision === null ? null : `the saga has passed its pivot, so "${pivot.id}" cannot be another`;
+}
+
+function needsOffer({ named, rules, version, close, free, extend, end }: FunctionResponse): boolean {
+  const isNew = ({ json }: Named) => (json.callTimeoutMs ?? json.key ?? json.signalsFrom ?? json.detached ?? json.loser) !== undefined;
+  return rules === 2 || (version ?? end) !== undefined || close.length + free.length + extend.size > 0 || named.some(isNew);
 }
 
 function needsJournal({ json }: Named): boolean {

@@ -5,9 +5,9 @@
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import { deadlineAtMs, hasSlidingDeadline, isPastPivot, patternOf } from '../model/facts.js';
 import { hasStepEnded, openOf } from '../model/journal.js';
-import { freshOpState, isWaiting, renewed } from '../model/op-states.js';
+import { failureOf, freshOpState, isWaiting, renewed } from '../model/op-states.js';
 import { missedDeadline } from '../model/outcome.js';
-import { type Transaction, withChanges } from '../model/transaction.js';
+import { type BranchState, type Transaction, withChanges } from '../model/transaction.js';
 import { decideAbort } from './decide.js';
 import { done, persistNow, repeated, type StepResult } from './step-result.js';
 
@@ -61,9 +61,14 @@ function openInCode(tx: Transaction): string {
   const { steps, notes } = openOf(tx);
   const names = [
     ...notes.map(({ id, signal, undo }) => (signal ? `the signal "${signal}"` : undo ? `the undo of "${undo}"` : `the sleep "${id}"`)),
-    ...steps.filter((index) => !hasStepEnded(tx, index)).map((index) => `the step "${tx.branches[index]!.id}"`),
+    ...steps.filter((index) => !hasStepEnded(tx, index)).map((index) => runningStep(tx.branches[index]!)),
   ];
   return names.length === 0 ? '' : `; it was waiting for ${names.join(', ')}`;
+}
+
+function runningStep({ id, forward }: BranchState): string {
+  const problem = failureOf(forward)?.problem;
+  return `the step "${id}"${problem === undefined ? '' : `, whose last call ended with ${problem.code}`}`;
 }
 
 /** True for an undecided transactional message, which may be aborted only on the basis of a check-back. */

@@ -127,15 +127,16 @@ export function settle(tx: Transaction, atMs: EpochMs): Transaction {
 /**
  * The variant of `settle` for a saga as code. Rejections are passed to the saga function instead of aborting the saga, and only a
  * successful pivot commits before the function returns. If the history grows beyond the size that participants accept, the saga is aborted,
- * or is parked if it has passed its pivot.
+ * or is parked if its policy parks or it has passed its pivot.
  */
 function settleCode(tx: Transaction, atMs: EpochMs): Transaction {
   if (tx.status === 'active' && tx.graph.pivot >= 0 && allForwardDone(tx)) return settleCode(decideCommit(tx, atMs), atMs);
-  const goesOn =
-    tx.status === 'active' ? !isPastPivot(tx) : tx.status === 'committing' && tx.next?.state.kind === 'open' && tx.next.inFlight === null;
+  const aborts = tx.status === 'active' && tx.policy.onExhausted === 'abort';
+  const isCalledNext = tx.next?.state.kind === 'open' && tx.next.inFlight === null;
+  const goesOn = (aborts || isCalledNext) && (tx.status === 'active' ? !isPastPivot(tx) : tx.status === 'committing');
   if (!goesOn || !isHistoryTooLarge(tx)) return tx.status === 'active' ? abortIfOversleeping(tx, atMs) : finishIfDone(tx);
   const problem = { code: 'history_too_large', message: 'the input and the results of the steps exceed 1 MiB' };
-  if (tx.status === 'active') return decideAbort(tx, problem, atMs);
+  if (aborts) return decideAbort(tx, problem, atMs);
   return persistNow(tx, { next: { ...(tx.next ?? freshOpState()), state: { kind: 'parked', problem, sinceMs: atMs } } });
 }
 

@@ -2,7 +2,8 @@
  * Builds the history that a saga function receives with each call (docs/design.md#code-sagas): its input, the outcomes of the steps that it
  * has requested, and the values that it has recorded.
  */
-import type { CodeNote } from '../model/definition.js';
+import { type CodeNote, type Signal } from '../model/definition.js';
+import { isGuarded } from '../model/facts.js';
 import { openOf } from '../model/journal.js';
 import { RESOLVED_BY_HAND } from '../model/outcome.js';
 import type { JournalEntry, OpStatus, Transaction } from '../model/transaction.js';
@@ -21,10 +22,27 @@ export function historyOf(tx: Transaction): string {
     )}}`;
   const { steps, notes } = openOf(tx);
   const open = [
-    ...notes.map(({ id, check }) => member(id, check, [])),
-    ...steps.map((at) => member(branches[at]!.id, branches[at]!.hash, [])),
+    ...notes.map((note) => member(note.id, note.check, detailsOf(tx, note))),
+    ...steps.map((at) => member(branches[at]!.id, branches[at]!.hash, detailsOf(tx, { namedAfter: branches[at]!.namedAfter }))),
   ];
-  return `{${journalOf(tx, tx.journal.ended)},"open":{${open.join(',')}}}`;
+  const seen = isGuarded(tx) ? `,"seen":${tx.journal.seen}` : '';
+  return bodyOf(tx, `${journalOf(tx, tx.journal.ended)},"open":{${open.join(',')}}${seen}`);
+}
+
+/** Completes a body. In its guarded form, `"steps": null` makes older libraries fail before they run the function. */
+function bodyOf(tx: Transaction, members: string): string {
+  const { maxEntries, rules, version } = tx.definition.code!;
+  if (maxEntries === undefined) return `{${members}}`;
+  const history = `{${members},${JSON.stringify({ maxRules: 2, maxEntries, rules, version }).slice(1)}`;
+  return isGuarded(tx) ? `{"journal":[],"steps":null,"history":${history}}` : history;
+}
+
+/** The members that only the guarded form has: when an entry was requested, and the timer of a sleep or wait. */
+function detailsOf(tx: Transaction, note: Omit<CodeNote, 'id'>, entry?: JournalEntry): readonly string[] {
+  if (!isGuarded(tx)) return [];
+  const { namedAfter = 0, atMs, untilMs, forMs, isDated, isWoken, extended } = note;
+  const timer = untilMs !== undefined && { atMs, endsAtMs: untilMs, forMs, untilMs: isDated && untilMs, woken: isWoken };
+  return [JSON.stringify({ namedAfter, ...timer, extended, closed: entry?.isClosed, freed: entry?.isFreed }).slice(1, -1)];
 }
 
 /**
@@ -37,7 +55,7 @@ export function inlineBodyOf(tx: Transaction, index: number): string {
   const hasResult = state.kind === 'succeeded' && (state.by === 'answer' || state.result !== undefined) && !state.resultLeftOut;
   const isKnown = state.kind === 'rejected' ? state.refusal.code !== RESOLVED_BY_HAND : hasResult;
   const entries = tx.journal!.ended.slice(0, tx.definition.branches[index]!.namedAfter);
-  return `{${journalOf(tx, entries)}${isKnown ? `,"forward":{${outcomeOf(state).join(',')}}` : ''}}`;
+  return bodyOf(tx, `${journalOf(tx, entries)}${isKnown ? `,"forward":{${outcomeOf(state).join(',')}}` : ''}`);
 }
 
 function journalOf(tx: Transaction, entries: readonly JournalEntry[]): string {
@@ -54,15 +72,18 @@ function outcomesOf(tx: Transaction, entries: readonly JournalEntry[]): string {
   return `"payload":${payload},"steps":{${members.join(',')}}`;
 }
 
-function noteMember(tx: Transaction, { id, check, value }: CodeNote, entry: JournalEntry): string {
-  if (value !== undefined) return member(id, check, [`"value":${value}`]);
+function noteMember(tx: Transaction, note: CodeNote, entry: JournalEntry): string {
+  const { id, check, value } = note;
+  const details = detailsOf(tx, note, entry);
+  if (value !== undefined) return member(id, check, [`"value":${value}`, ...details]);
   const taken = entry.signal === undefined ? undefined : tx.definition.code?.signals?.find((signal) => signal.id === entry.signal);
-  if (taken === undefined) return member(id, check, failureOf(entry) ?? []);
-  return member(id, check, [`"result":${taken.payload}`, ...(entry.isUnread ? ['"unread":true'] : [])]);
+  if (taken === undefined) return member(id, check, [...(failureOf(entry) ?? []), ...details]);
+  return member(id, check, [`"result":${taken.payload}`, ...(entry.isUnread ? ['"unread":true'] : []), ...details]);
 }
 
 function stepMember(tx: Transaction, index: number, entry: JournalEntry): string {
-  return member(entry.id, tx.definition.branches[index]!.hash, failureOf(entry) ?? outcomeOf(stateOf(tx, index)));
+  const { hash, namedAfter } = tx.definition.branches[index]!;
+  return member(entry.id, hash, [...(failureOf(entry) ?? outcomeOf(stateOf(tx, index))), ...detailsOf(tx, { namedAfter })]);
 }
 
 function stateOf(tx: Transaction, index: number): OpStatus {
@@ -95,11 +116,19 @@ function outcomeOf(state: OpStatus): readonly string[] {
 /** An upper bound for the bytes of a member of `steps`, counting its id and an escaped rejection but not its result, value or check. */
 const MEMBER_BYTES = 4_096;
 
-/** True if the history exceeds its limit. Signals count from their arrival. `input` and the ids in `journal` do not count. */
-export function isHistoryTooLarge(tx: Transaction): boolean {
+/** The signals that count towards the size of the history: one for each wait that took it, or all of them if an older node may drive it. */
+export function countedSignalsOf({ definition, journal }: Transaction): readonly Pick<Signal, 'payload'>[] {
+  const { signals = [], maxEntries } = definition.code ?? {};
+  if (signals.length === 0 || maxEntries === undefined) return signals;
+  const byId = new Map<string | undefined, Signal>(signals.map((signal) => [signal.id, signal]));
+  return journal!.ended.flatMap(({ signal }) => byId.get(signal) ?? []);
+}
+
+/** True if the history, with these signals, exceeds its limit. `input` and the ids in `journal` do not count. */
+export function isHistoryTooLarge(tx: Transaction, signals = countedSignalsOf(tx)): boolean {
   const { code, branches } = tx.definition;
   if (code === undefined) return false;
-  const { payload, notes, signals = [] } = code;
+  const { payload, notes } = code;
   // This runs after every event, so the history is serialized only if an upper bound for its size exceeds the limit.
   let chars = payload.length;
   for (const { value = '', check = '' } of notes) chars += value.length + check.length * 2;

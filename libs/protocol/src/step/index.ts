@@ -4,13 +4,14 @@
  * expires or whether a transaction is ready to finish.
  */
 
+export { successorBeginOf } from './chain.js';
 export { abandonedChildrenOf, childBeginOf, childGidOf, childOutcomeOf, type ParentDecision, parentDecisionOf } from './children.js';
 export { type AnswerRules, checkedAnswer } from './code.js';
 export { abortsAtMs, pendingDeadlineMs } from './deadline.js';
 export { isReadyToEnd, withCommitTime } from './decide.js';
 export { historyOf, inlineBodyOf } from './history.js';
-export { MAX_PROGRESS_BYTES, MAX_SLEEP_MS } from './response.js';
-export { MAX_SIGNALS } from './signals.js';
+export { MAX_SIGNALS } from './limits.js';
+export { MAX_CALL_TIMEOUT_MS, MAX_PROGRESS_BYTES, MAX_SAGA_VERSION, MAX_SLEEP_MS } from './response.js';
 export { begin, step } from './transitions.js';
 export { withDelayEnd, withTrueTimes } from './true-times.js';
 export { hasOnlyRepeatedCalls, withUnchangedSince } from './unchanged-since.js';

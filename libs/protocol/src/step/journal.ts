@@ -28,8 +28,8 @@ export function withEnds(tx: Transaction, atMs: EpochMs): Transaction {
     .sort((a, b) => a.sinceMs - b.sinceMs)
     .map(({ entry }) => entry);
   if (entries.length === 0) return tx;
-  const { ended, seen, asked, wait, progress, orphanedAtMs } = tx.journal!;
-  const journal = { ended: [...ended, ...entries], seen, asked, wait, progress, orphanedAtMs };
+  const { ended, seen, asked, wait, progress, orphanedAtMs, held } = tx.journal!;
+  const journal = { ended: [...ended, ...entries], seen, asked, wait, progress, orphanedAtMs, held };
   let next = persistLater(tx, { journal, timing: withoutDelayEnd(tx.timing) });
   for (const { id, failed } of entries) {
     const index = failed === undefined ? undefined : tx.graph.indexOf.get(id);
@@ -57,13 +57,16 @@ function stepEnd(tx: Transaction, index: number, atMs: EpochMs): End | null {
   if (untilMs !== undefined && untilMs <= atMs)
     return failure(tx, index, { code: 'timed_out', message: `"${id}" did not end within its "timeoutMs"` }, untilMs);
   const { state } = forward;
+  if (state.kind === 'parked' && state.problem.code === 'result_invalid' && endOpOf(tx, index, 'abort') !== null)
+    return failure(tx, index, state.problem, atMs);
   const isExhausted = state.kind === 'parked' && state.problem.code === 'attempts_exhausted' && failsAlone(tx, index);
   return isExhausted ? failure(tx, index, { ...state.problem, message: `"${id}" ${state.problem.message}` }, atMs) : null;
 }
 
-/** True if a step requested in the same response is still running. Rejections wait for such steps, as with `Promise.allSettled`. */
+/** True if a step requested in the same response is still running. Under rules 1, rejections wait for such steps. */
 function hasRunningSibling(tx: Transaction, index: number): boolean {
-  const { branches } = tx.definition;
+  const { branches, code } = tx.definition;
+  if (code?.rules === 2) return false;
   return openOf(tx).steps.some((other) => branches[other]!.namedAfter === branches[index]!.namedAfter && !hasStepEnded(tx, other));
 }
 

@@ -3,15 +3,25 @@
  * structure. `code.ts` checks whether the response is consistent with the state of the saga.
  */
 import { depthOf, harmfulContentIn, MAX_RESULT_DEPTH, memberTexts } from '../json/json-text.js';
-import { type EpochMs, isLegalId } from '../model/definition.js';
+import { type Code, type EpochMs, isLegalId } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
+import { type Outcome } from '../model/outcome.js';
 import type { Journal } from '../model/transaction.js';
+import { isLine, lineOf } from '../text.js';
 import { exceedsBytes } from './history.js';
 
 /** The maximum length of sleeps and timeouts. It is a leap year, so that a saga can sleep until the same date of the next year. */
 export const MAX_SLEEP_MS = 366 * 86_400_000;
 export const MAX_PROGRESS_BYTES = 4_096;
 const MAX_ATTEMPTS = 1_000_000;
+export const MAX_CALL_TIMEOUT_MS = 600_000;
+export const MAX_SAGA_VERSION = 2 ** 31 - 1;
+/** The limit of a function's result, which is the same as in a response with status 200. */
+const MAX_RESULT_BYTES = 65_536;
+/** The limits of the same fields in a start request. */
+const [MAX_NAME_LENGTH, MAX_SENDERS] = [128, 50];
+/** Held steps are only displayed, so a longer list is cut. */
+const [MAX_HELD, MAX_REASON_LENGTH] = [10, 200];
 
 /** One entry of `steps` in a saga function's response. It has exactly one of the fields that `KINDS` lists. */
 export interface NamedJson {
@@ -29,6 +39,11 @@ export interface NamedJson {
   readonly check?: string;
   readonly timeoutMs?: number;
   readonly attempts?: number;
+  readonly callTimeoutMs?: number;
+  readonly key?: string;
+  readonly signalsFrom?: Code['signalsFrom'];
+  readonly detached?: boolean;
+  readonly loser?: boolean;
 }
 
 const STEP_KINDS = ['contract', 'urls', 'inline', 'child'] as const;
@@ -42,13 +57,25 @@ export interface Named {
 }
 
 /** A parsed response from a saga function. `input` and `progress` are JSON text. Libraries that predate the journal send no `wait`. */
-export interface FunctionResponse {
+export interface FunctionResponse extends Extras {
   readonly named: readonly Named[];
   readonly wait: Journal['wait'] | undefined;
   readonly input: string | undefined;
   readonly progress: string | undefined;
   /** The ids of the waits whose signals the code of the saga function has not received. */
   readonly unread: readonly unknown[];
+}
+
+/** The members of a response that need the offer of rules 2. */
+interface Extras {
+  readonly rules?: 1 | 2 | undefined;
+  readonly version?: number | undefined;
+  readonly close: readonly unknown[];
+  readonly free: readonly unknown[];
+  readonly extend: ReadonlyMap<string, { readonly forMs?: number; readonly untilMs?: EpochMs }>;
+  readonly held: Journal['held'];
+  /** Set in a final response. `continueWith` is the payload of the successor, as JSON text. */
+  readonly end?: { readonly outcome: Outcome & { kind: 'succeeded' | 'rejected' }; readonly continueWith?: string } | undefined;
 }
 
 export function isStep({ json }: Named): boolean {
@@ -72,7 +99,7 @@ export function readResponse(text: string, atMs: EpochMs): FunctionResponse | st
   for (const [id, member] of memberTexts(members.get('steps') ?? '{}')) {
     if (!isLegalId(id) || id === initiatorBranch) return `"${id.slice(0, 80)}" is not a valid id of a step`;
     const json = Object(steps[id]) as NamedJson;
-    const problem = shapeProblem(json, atMs);
+    const problem = shapeProblem(json, atMs) ?? optionProblem(json);
     if (problem !== null) return `"${id}" ${problem}`;
     const content = memberTexts(member).get(json.value === undefined ? 'payload' : 'value') ?? '{}';
     if (json.value === undefined && !content.startsWith('{')) return `"${id}" must have an object as "payload"`;
@@ -81,7 +108,71 @@ export function readResponse(text: string, atMs: EpochMs): FunctionResponse | st
     named.push({ id, json, content });
   }
   const [input, progress] = [members.get('input'), members.get('progress')];
-  return inputProblem(input) ?? progressProblem(progress) ?? { named, wait, input, progress, unread };
+  const extras = readExtras(body, members.get('end'), atMs);
+  if (typeof extras === 'string') return extras;
+  return inputProblem(input) ?? progressProblem(progress) ?? { named, wait, input, progress, unread, ...extras };
+}
+
+function readExtras(body: Readonly<Record<string, unknown>>, endText: string | undefined, atMs: EpochMs): Extras | string {
+  const { rules, version, close = [], free = [], extend = {}, held = [] } = body;
+  if (rules !== undefined && rules !== 1 && rules !== 2) return '"rules" must be 1 or 2';
+  if (!isWithin(version, 1, MAX_SAGA_VERSION) || !Number.isInteger(version ?? 1))
+    return `"version" must be a whole number from 1 to ${MAX_SAGA_VERSION}`;
+  if (!Array.isArray(close) || !Array.isArray(free) || !Array.isArray(held)) return '"close", "free" and "held" must be lists';
+  const isTime = (time: unknown) =>
+    isObject(time) && isWithin(time.forMs, 0, MAX_SLEEP_MS) && isWithin(time.untilMs, 0, atMs + MAX_SLEEP_MS);
+  if (!isObject(extend) || !Object.values(extend).every(isTime)) return '"extend" must map ids to a "forMs" or "untilMs" within 366 days';
+  const end = endText === undefined ? undefined : readEnd(body.end, endText);
+  if (typeof end === 'string') return `"end" ${end}`;
+  const shown = held
+    .slice(0, MAX_HELD)
+    .filter(isObject)
+    .map(({ id, reason }) => ({ id: cut(id, 64), reason: cut(reason, MAX_REASON_LENGTH) }));
+  const times = new Map(Object.entries(extend)) as Extras['extend'];
+  return { rules, version: version as number | undefined, close, free, extend: times, held: shown.length > 0 ? shown : undefined, end };
+}
+
+function readEnd(end: unknown, text: string): NonNullable<Extras['end']> | string {
+  if (!isObject(end) || Object.keys(end).length > 1) return 'must be an object with at most one member';
+  const [kind, content] = [...memberTexts(text)][0] ?? [];
+  if (content === undefined) return { outcome: { kind: 'succeeded' } };
+  if (kind === 'rejected') {
+    const { code, message, step } = Object(end.rejected) as Readonly<Record<string, unknown>>;
+    const refusal = { code: cut(code, 64), message: cut(message, 500) };
+    return refusal.code === ''
+      ? 'has a rejection without a "code"'
+      : { outcome: { kind, refusal, ...(typeof step === 'string' && { step }) } };
+  }
+  if (kind === 'continueWith' && isObject(end.continueWith))
+    return contentProblem(content) ?? { outcome: { kind: 'succeeded' }, continueWith: content };
+  if (kind !== 'result') return 'must have "result", "rejected", or an object as "continueWith"';
+  if (exceedsBytes(content, MAX_RESULT_BYTES)) return `has a result of more than ${MAX_RESULT_BYTES} bytes`;
+  return contentProblem(content, MAX_RESULT_DEPTH + 1) ?? { outcome: { kind: 'succeeded', result: content } };
+}
+
+/** Makes a text from a service safe to store and to display. */
+function cut(text: unknown, maxLength: number): string {
+  return typeof text === 'string'
+    ? lineOf(text)
+        .slice(0, maxLength)
+        .replace(/\p{Cs}/gu, '\uFFFD')
+    : '';
+}
+
+function optionProblem(json: Readonly<Partial<Record<keyof NamedJson, unknown>>>): string | null {
+  const { key, signalsFrom = {}, detached = false, loser = false } = json;
+  const isName = (name: unknown) =>
+    typeof name === 'string' && isLine(name) && [...name].length <= MAX_NAME_LENGTH && !/\p{Cs}/u.test(name);
+  const areSenders = ([signal, names]: [string, unknown]) =>
+    isLegalId(signal) && Array.isArray(names) && names.length <= MAX_SENDERS && names.every(isName);
+  if (!isWithin(json.callTimeoutMs, 1, MAX_CALL_TIMEOUT_MS)) return `must have a "callTimeoutMs" from 1 to ${MAX_CALL_TIMEOUT_MS}`;
+  if (typeof detached !== 'boolean' || typeof loser !== 'boolean') return 'must have true or false as "detached" and "loser"';
+  if (json.child === undefined) return null;
+  if (detached && (json.pivot === true || (json.timeoutMs ?? json.attempts) !== undefined))
+    return 'is detached, so it accepts none of "pivot", "timeoutMs" and "attempts"';
+  if (key !== undefined && !isName(key)) return `must have one line of at most ${MAX_NAME_LENGTH} characters as "key"`;
+  const isValid = isObject(signalsFrom) && Object.keys(signalsFrom).length <= MAX_SENDERS && Object.entries(signalsFrom).every(areSenders);
+  return isValid ? null : `must map at most ${MAX_SENDERS} signal names to at most ${MAX_SENDERS} principals each in "signalsFrom"`;
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -111,9 +202,9 @@ function isWithin(value: unknown, min: number, max: number): boolean {
   return value === undefined || (typeof value === 'number' && value >= min && value <= max);
 }
 
-function contentProblem(text: string): string | null {
+function contentProblem(text: string, depthLimit = MAX_RESULT_DEPTH): string | null {
   // The enclosing entry of `steps` counts as one level.
-  if (depthOf(text) >= MAX_RESULT_DEPTH) return `is nested deeper than ${MAX_RESULT_DEPTH} levels`;
+  if (depthOf(text) >= depthLimit) return `is nested deeper than ${MAX_RESULT_DEPTH} levels`;
   const harm = harmfulContentIn(text);
   return harm === null ? null : `has ${harm}`;
 }

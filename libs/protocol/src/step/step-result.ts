@@ -3,6 +3,8 @@
  * state must be written.
  */
 import type { CommandRefusal, ProtocolEvent, StepAnswer } from '../events.js';
+import { definitionTextOf } from '../image/texts.js';
+import { type Code } from '../model/definition.js';
 import { type Change, type Transaction, withChanges } from '../model/transaction.js';
 
 /** The result of applying one event: the new state, and the effect from which the engine derives its response to a command. */
@@ -58,4 +60,10 @@ export function persistLater(tx: Transaction, change: Change = {}): Transaction 
 /** Like `persistLater`, but the change is written immediately, because calls or the response to a command are waiting for it. */
 export function persistNow(tx: Transaction, change: Change = {}): Transaction {
   return withChanges(tx, change, { changes: tx.revision.changes + 1, urgentChanges: tx.revision.urgentChanges + 1 });
+}
+
+/** Replaces what is stored for the function of a saga. */
+export function withCode(tx: Transaction, code: Code): Transaction {
+  const definition = { ...tx.definition, code };
+  return persistNow(tx, { definition, definitionText: definitionTextOf(definition) });
 }

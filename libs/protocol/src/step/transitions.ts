@@ -13,10 +13,12 @@ import { allOpStatesOf, freshBranch, freshOpState } from '../model/op-states.js'
 import type { Policy } from '../model/policy.js';
 import { emptyJournal, type OpState, type Origin, type Status, type Transaction } from '../model/transaction.js';
 import { expedite, pollNow, recordReply, recordSent, recordWithdrawn } from './calls.js';
+import { pointToLatest, refusalAfterContinuing } from './chain.js';
 import { followParent } from './children.js';
 import { abort, coordinatorDriven, register, registerAgain, submit } from './commands.js';
 import { applyDeadline, pendingDeadlineMs } from './deadline.js';
 import { decideCommit, finishIfDone, isReadyToEnd, moveHorizon, settle } from './decide.js';
+import { lowerVersion, offerRules } from './deployments.js';
 import { changePolicy, editPayload, pause, resolve, resume, retryNow, settleMixed } from './operators.js';
 import { endSleep, receive } from './signals.js';
 import { done, type EventOf, ignored, refused, repeated, run, type StepResult, type Transitions } from './step-result.js';
@@ -56,6 +58,9 @@ const active: Transitions = {
   signalled: receive,
   wakeRequested: endSleep,
   parentDecided: followParent,
+  upgraded: offerRules,
+  versionLowered: lowerVersion,
+  chainGrew: pointToLatest,
   resolvedByHand: resolve,
   settledByHand: settleMixed,
   policyChanged: changePolicy,
@@ -108,7 +113,7 @@ const transitions: Readonly<Record<Status, Transitions>> = {
  * for the `sent` event of a call that was not planned.
  */
 export function step(tx: Transaction, event: ProtocolEvent): StepResult {
-  return run(transitions[tx.status], tx, event.kind, event);
+  return refusalAfterContinuing(tx, event) ?? run(transitions[tx.status], tx, event.kind, event);
 }
 
 /**
@@ -121,6 +126,7 @@ export function begin(origin: Origin, definition: Definition, policy: Policy): T
   if (problems.length > 0) throw new ProtocolBug(`${origin.gid} was begun unchecked: ${problems.map(({ code }) => code).join(', ')}`);
   const graph = graphOf(definition);
   const branches = definition.branches.map((_, index) => freshBranch({ definition, graph }, index));
+  const chain = definition.code?.chain;
   // Written out field by field, because spreading is ten times slower here, and every transaction is created here.
   const accepted: Transaction = {
     gid: origin.gid,
@@ -134,12 +140,12 @@ export function begin(origin: Origin, definition: Definition, policy: Policy): T
     policy,
     status: 'active',
     revision: { changes: 0, urgentChanges: 0 },
-    paused: null,
+    paused: chain?.paused ?? null,
     decision: null,
     branches,
     check: null,
     next: definition.code === undefined ? null : freshOpState(),
-    journal: definition.code?.journal ? emptyJournal : null,
+    journal: definition.code?.journal ? { ...emptyJournal, progress: chain?.progress } : null,
     timing: null,
     unchangedSince: null,
   };

@@ -58,6 +58,7 @@ function namingInWords({ createdAtMs }: TransactionView, { id, kind, signal, ste
 
 function endInWords({ id, kind, state, signal, namedAtMs = 0, endedAtMs = 0 }: NoteView): string | null {
   const after = `after ${durationInWords(endedAtMs - namedAtMs)}`;
+  if (state === 'dropped') return `the function dropped the ${kind === 'sleep' ? `sleep "${id}"` : `wait for "${signal}"`} ${after}`;
   if (kind === 'sleep') return `the sleep "${id}" ended ${after}`;
   return kind === 'signal' ? `the wait for "${signal}" ${state === 'timed_out' ? 'timed out' : 'ended'} ${after}` : null;
 }

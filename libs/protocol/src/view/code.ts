@@ -1,7 +1,7 @@
 /** The parts of a transaction's view that only a saga as code has: its values, sleeps, waits, signals, progress and current waits. */
 import { readExactly } from '../json/exact-json.js';
 import type { BranchId, CodeNote, EpochMs, Gid, Signal } from '../model/definition.js';
-import { awaitsParent, hasReturned } from '../model/facts.js';
+import { awaitsParent, continuedAs, hasReturned } from '../model/facts.js';
 import { hasStepEnded, isRecording, openOf, unreadSignals } from '../model/journal.js';
 import type { Refusal } from '../model/outcome.js';
 import type { JournalEntry, Transaction } from '../model/transaction.js';
@@ -10,7 +10,7 @@ import type { JournalEntry, Transaction } from '../model/transaction.js';
 export interface NoteView {
   readonly id: BranchId;
   readonly kind: 'value' | 'sleep' | 'signal' | 'undo';
-  /** `timed_out`: the wait ended without a signal. `dropped`: it was still open when the function returned or the saga was aborted. */
+  /** `timed_out`: the wait ended without a signal. `dropped`: it lost a race, or was open when the function returned or the saga aborted. */
   readonly state: 'open' | 'ended' | 'timed_out' | 'dropped';
   /** The length of the journal when this note was requested. Like `namedAtMs` and `endedAtMs`, it is absent in a saga without a journal. */
   readonly namedAfter?: number;
@@ -39,7 +39,9 @@ export interface SignalView {
 
 /** Something that has to end before the saga can continue. */
 export interface WaitView {
-  readonly kind: 'step' | 'child' | 'sleep' | 'signal' | 'undo' | 'parent';
+  readonly kind: 'step' | 'child' | 'sleep' | 'signal' | 'undo' | 'parent' | 'held';
+  /** Why the function holds back a step of the kind `held`, which it has reached but not requested yet. */
+  readonly reason?: string;
   /** The id of the step, sleep or wait. For `parent`, the id of this saga among the steps of its parent. */
   readonly id: BranchId;
   /** The name of the signal. */
@@ -52,6 +54,9 @@ export interface WaitView {
 
 /** The fields of `TransactionView.code` that record the history of the saga. Empty lists are omitted. */
 export interface CodeRecord {
+  /** The rules by which the function is replayed, if they are not rules 1, and the highest version of it that has run the saga. */
+  readonly rules?: 2;
+  readonly version?: number;
   /** The ids of steps and notes in the order in which they ended. Absent in a saga without a journal. */
   readonly journal?: readonly BranchId[];
   readonly notes?: readonly NoteView[];
@@ -63,6 +68,10 @@ export interface CodeRecord {
 
 /** The members of `TransactionView` that only sagas as code have. */
 export interface CodeStatus {
+  /** The saga that continues this one, whose function has ended with `saga.continueWith`. */
+  readonly continuedAs?: Gid;
+  /** Only in a successor. `first` is the gid that stays valid for the whole chain, in which the first saga has the number 1. */
+  readonly chain?: { readonly first: Gid; readonly previous: Gid; readonly number: number };
   /** What the function last reported with `saga.progress`. */
   readonly progress?: unknown;
   /** What the saga function is waiting for. It is empty while the function itself is running, and after it has finished. */
@@ -73,8 +82,10 @@ export interface CodeStatus {
 
 /** The members of `BranchView` that only the steps of a saga with a journal have. */
 export interface CodeStepView {
-  /** It is `inline` for a step that the saga function runs itself, and `child` for a child saga, whose gid is in `childGid`. */
-  readonly kind?: 'inline' | 'child';
+  /** `inline`: the function runs the step itself. `child`: it is the saga `childGid`. `successor`: it starts the saga `continuedAs`. */
+  readonly kind?: 'inline' | 'child' | 'successor';
+  /** Set for a child saga that the step only starts. */
+  readonly detached?: true;
   readonly childGid?: Gid;
   /** The length of the journal when the function requested this step. The step ran in parallel with all steps that were unfinished then. */
   readonly namedAfter?: number;
@@ -91,9 +102,11 @@ export interface CodeStepView {
 type Includes = (id: string, text: string) => boolean;
 
 export function codeRecordOf(tx: Transaction, includes: Includes): CodeRecord {
-  const { notes = [], signals = [], parent } = tx.definition.code ?? {};
+  const { notes = [], signals = [], parent, rules, version } = tx.definition.code ?? {};
   const entries = new Map(notes.length === 0 ? [] : tx.journal?.ended.map((entry) => [entry.id, entry]));
   return {
+    ...(rules !== undefined && { rules }),
+    ...(version !== undefined && { version }),
     ...(tx.journal !== null && { journal: tx.journal.ended.map(({ id }) => id) }),
     ...(notes.length > 0 && { notes: notes.map((note) => noteView(tx, note, entries.get(note.id), includes)) }),
     ...(signals.length > 0 && { signals: signals.map((signal) => signalView(signal, includes)) }),
@@ -111,11 +124,12 @@ function noteView(tx: Transaction, note: CodeNote, entry: JournalEntry | undefin
   const { id, namedAfter, atMs: namedAtMs, untilMs, signal, undo: step, value } = note;
   const shown = value !== undefined && includes(id, value) ? readExactly(value) : undefined;
   const state = stateOf(tx, note, entry);
-  const [endedAtMs, signalId] = [entry?.atMs, entry?.signal];
+  const [endedAtMs, signalId] = [entry?.atMs, entry?.isFreed ? undefined : entry?.signal];
   return { id, kind: kindOf(note), state, namedAfter, namedAtMs, endedAtMs, untilMs, signal, signalId, step, value: shown };
 }
 
 function stateOf(tx: Transaction, { untilMs, signal }: CodeNote, entry: JournalEntry | undefined): NoteView['state'] {
+  if (entry?.isClosed || entry?.isFreed) return 'dropped';
   if (entry !== undefined) return signal !== undefined && entry.signal === undefined ? 'timed_out' : 'ended';
   if (tx.journal !== null) return isRecording(tx) ? 'open' : 'dropped';
   // Without a journal, a sleep keeps its `untilMs` only until the saga function requests something after it.
@@ -129,7 +143,10 @@ function signalView({ payload, ...signal }: Signal, includes: Includes): SignalV
 
 export function codeStatusOf(tx: Transaction): CodeStatus {
   const progress = tx.journal?.progress;
+  const [successor, chain] = [continuedAs(tx), tx.definition.code?.chain];
   return {
+    ...(successor !== undefined && { continuedAs: successor }),
+    ...(chain !== undefined && { chain: { first: chain.first, previous: chain.previous, number: chain.number } }),
     ...(progress !== undefined && { progress: readExactly(progress) }),
     waitsFor: waitsOf(tx),
     unreadSignals: unreadSignals(tx).map(({ id, name, by, atMs }) => ({ id, name, by, atMs })),
@@ -147,15 +164,16 @@ export function waitsOf(tx: Transaction): readonly WaitView[] {
   return [
     ...running.map(({ id, child, untilMs }): WaitView => ({ kind: child === undefined ? 'step' : 'child', id, gid: child, untilMs })),
     ...waits.map((note): WaitView => ({ kind: kindOf(note) as WaitView['kind'], id: note.id, name: note.signal, untilMs: note.untilMs })),
+    ...(tx.journal?.held ?? []).map((held): WaitView => ({ kind: 'held', ...held })),
   ];
 }
 
 export function codeStepOf(tx: Transaction, index: number): CodeStepView {
-  const { id, inline, child, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
+  const { id, inline, child, successor, isDetached, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
   const undone = tx.branches[index]!.isUndone;
   const failure = undone && tx.journal?.ended.find((entry) => entry.id === id)?.failed;
-  const kind = inline ? 'inline' : child === undefined ? undefined : 'child';
-  return { kind, childGid: child, namedAfter, namedAtMs, undone, failure, timeoutAtMs: untilMs };
+  const kind = inline ? 'inline' : child !== undefined ? 'child' : successor === undefined ? undefined : 'successor';
+  return { kind, childGid: child, detached: isDetached, namedAfter, namedAtMs, undone, failure, timeoutAtMs: untilMs };
 }
 
 /** Returns the ids of the steps that ran in parallel with this one, meaning that each was requested before the other had finished. */

@@ -3,7 +3,7 @@
  * or unparked. `docs/events.md` describes it for consumers.
  */
 import type { BranchId, Endpoint, EpochMs, Gid } from '../model/definition.js';
-import { isFinal, isMixed } from '../model/facts.js';
+import { continuedAs, isFinal, isMixed } from '../model/facts.js';
 import { unreadSignals } from '../model/journal.js';
 import type { Status, Transaction } from '../model/transaction.js';
 import type { PatternName } from '../patterns.js';
@@ -37,6 +37,8 @@ export interface TransactionEvent {
   readonly name: string;
   readonly pattern: PatternName;
   readonly key: string | null;
+  /** Only for a saga that continues another: the gid with which its chain was started. */
+  readonly firstGid?: Gid;
   readonly status: Status;
   readonly mixed: boolean;
   readonly paused: boolean;
@@ -93,7 +95,9 @@ export function eventOf(
 ): TransactionEvent | null {
   const parked = parkedIn(attentionOf(after, 'in memory', participantOf));
   const changes = changesBetween(before, after, parked);
-  if (changes.length === 0) return null;
+  // A chain has one outcome, that of its last saga. An earlier one only reports that it is parked on the way to its hand-over.
+  const isSilent = continuedAs(after) !== undefined && (isFinal(after.status) || !changes.some((change) => 'branch' in change));
+  if (changes.length === 0 || isSilent) return null;
   const unread = isFinal(after.status) ? unreadSignals(after).map(({ id, name }) => ({ id, name })) : [];
   return {
     gid: after.gid,
@@ -101,6 +105,7 @@ export function eventOf(
     name: after.name,
     pattern: after.definition.pattern,
     key: after.businessKey,
+    ...(after.definition.code?.chain && { firstGid: after.definition.code.chain.first }),
     status: after.status,
     mixed: isMixed(after),
     paused: after.paused !== null,

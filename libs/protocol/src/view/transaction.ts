@@ -273,8 +273,12 @@ function endedAtMs(times: CallTimes | undefined): number | null {
   return times === undefined || times.durationMs === null ? null : times.startedAtMs + times.durationMs;
 }
 
-/** The fields that appear only in the response to a start request. */
+/** The fields that appear only in the response to a start request, a signal or a wait. */
 export interface BeginExtra {
+  readonly timedOut?: true | undefined;
+  /** Whether the signal had been stored before, and whether the function has received it. */
+  readonly duplicate?: true | undefined;
+  readonly read?: boolean | undefined;
   /** The token that lets another service join the transaction. It is present only if a service started the transaction. */
   readonly joinToken?: string | undefined;
   /** Set to `false` if the request had no gid. If the response is lost, a retry then starts a second transaction. */
@@ -295,6 +299,9 @@ export function transactionBodyOf(view: TransactionView, isoTime: IsoTime, extra
     gid: view.gid,
     joinToken: extra.joinToken,
     resumed: extra.resumed,
+    timedOut: extra.timedOut,
+    duplicate: extra.duplicate,
+    read: extra.read,
     safeToRepeat: extra.safeToRepeat,
     safeToRepeatUntil: extra.safeToRepeatUntil,
     name: view.name,
@@ -342,7 +349,8 @@ function decisionBody(decision: DecisionView | null, isoTime: IsoTime): object |
   return { kind, at: atMs === null ? null : isoTime(atMs), ...notBefore, ...(reason === undefined ? {} : { reason }) };
 }
 
-function codeBody({ progress, waitsFor, unreadSignals }: CodeStatus, code: NonNullable<TransactionView['code']>, isoTime: IsoTime) {
+function codeBody(status: CodeStatus, code: NonNullable<TransactionView['code']>, isoTime: IsoTime) {
+  const { continuedAs, chain, progress, waitsFor, unreadSignals } = status;
   const time = (ms: EpochMs | undefined) => (ms === undefined ? undefined : isoTime(ms));
   const signalBody = <Shown extends { readonly atMs: EpochMs }>({ atMs, ...signal }: Shown) => ({ ...signal, at: isoTime(atMs) });
   const notes = code.notes?.map(({ namedAtMs, endedAtMs, untilMs, ...note }) => {
@@ -350,6 +358,8 @@ function codeBody({ progress, waitsFor, unreadSignals }: CodeStatus, code: NonNu
   });
   return {
     code: { ...code, call: opBody(code.call, isoTime), notes, signals: code.signals?.map(signalBody) },
+    continuedAs,
+    chain,
     progress,
     waitsFor: waitsFor?.map(({ untilMs, ...wait }) => ({ ...wait, until: time(untilMs) })),
     unreadSignals: unreadSignals?.map(signalBody),

@@ -1,16 +1,7 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/testing.md). */
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
-import type { StoredTransaction, WaitRequest } from '@assent/engine';
-import {
-  checkOptions,
-  hasReached,
-  MAX_BRANCHES,
-  MAX_TIMER_MS,
-  optionGroup,
-  type Policy,
-  shippedPolicies,
-  wholeNumberFrom,
-} from '@assent/protocol';
+import { type StoredTransaction } from '@assent/engine';
+import { checkOptions, MAX_BRANCHES, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
 import type { FakeBranch, FakeBranches, FakeCall } from '../fake/fake-branch.js';
 import { MemoryDatabase } from '../memory/index.js';
 import { TestNode } from '../node/index.js';
@@ -254,7 +245,13 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
       limits: { branches: MAX_BRANCHES, payloadBytes: maxPayloadBytes ?? DEFAULT_PAYLOAD_BYTES },
       invokerOn: (clock) => this.services.invokerOn(clock),
       problemOf: (contract) => this.services.problemOf(contract),
-      waitFor: (gid, request) => this.waitFor(gid, request, node),
+      // The engine's own wait polls the store, which would keep the clock from jumping.
+      watch: (gid, isOver, timeoutMs) =>
+        this.clock
+          .until(() => !node.isAlive || isOver(this.database.transactions.get(gid)!), timeoutMs)
+          .then(() => {
+            if (!node.isAlive) throw new Error('The coordinator has crashed.');
+          }),
       keyOf: (name) => this.services.named(name)?.key ?? KEY,
       alarm: (code, detail) => void (FATAL.has(code) && this.alarms.push(`The engine has reported ${code}: ${detail}`)),
     });
@@ -273,11 +270,6 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
       database.policies.push({ ...(shipped ?? shippedPolicies[0]!), version: (shipped?.version ?? 0) + 1, ...fields, name });
     }
     return database;
-  }
-
-  /** Waits for a transaction's status in virtual time. The engine's own wait polls the store, which would keep the clock from jumping. */
-  private waitFor(gid: string, { until, timeoutMs }: WaitRequest, node: TestNode): Promise<void> {
-    return this.clock.until(() => !node.isAlive || hasReached(this.database.transactions.get(gid)?.status ?? 'active', until), timeoutMs);
   }
 
   /** Waits for running handlers and ignores errors: a stuck handler has already failed its test, and must not fail the cleanup too. */

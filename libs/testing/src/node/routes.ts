@@ -5,14 +5,12 @@
 import { randomUUID } from 'node:crypto';
 import { readSigningKey, signatureOf } from '@assent/context';
 import type { LocalRequest, LocalResponse } from '@assent/embedded';
-import { type Engine, EngineError, type WaitRequest } from '@assent/engine';
+import { type Engine, EngineError } from '@assent/engine';
 import {
   type BeginExtra,
   branchDecisionOf,
   type DecisionsRequest,
-  hasReached,
   header,
-  isFinal,
   type Policy,
   type PolicyRef,
   registrationBodyOf,
@@ -28,6 +26,7 @@ import {
   DEFAULT_POLICIES,
   DEFAULT_WAIT_MS,
   definitionOf,
+  endOfWait,
   isoTime,
   NOT_REPEATABLE,
   parseBody,
@@ -39,10 +38,12 @@ import {
   readRegister,
   readSignal,
   readSubmit,
+  readTarget,
   readTargeted,
   readTimeout,
   reasonOf,
   registeredBranch,
+  requireOneOpen,
   type SignalBody,
   type SignalTarget,
   transactionBody,
@@ -61,14 +62,12 @@ export interface RouteParts {
   readonly problemOf: (contract: string) => string | null;
   /** Supplies a policy that is not in the database. Without this hook, a request that names an unknown policy is rejected. */
   readonly inventPolicy?: (ref: PolicyRef) => Policy;
-  /** Replaces the engine's own way of waiting for a transaction, which polls the store. */
-  readonly waitFor?: (gid: string, request: WaitRequest) => Promise<void>;
   /** Returns a participant's signing key. */
   readonly keyOf?: (participant: string) => string | undefined;
 }
 
 type Request = Omit<LocalRequest, 'timeoutMs'>;
-type Waiting = Pick<SignalBody, 'wait' | 'timeoutMs'>;
+type Waiting = Pick<SignalBody, 'wait' | 'timeoutMs' | 'id'>;
 type Answer = readonly [status: number, body: object];
 
 /** The principal of all requests, as in a coordinator without access control. */
@@ -124,6 +123,8 @@ export class Routes {
         const { target, ...signal } = readTargeted(body());
         return this.signal(await this.find(target), signal);
       }
+      case 'GET /v1/sagas':
+        return [200, transactionBody(await this.engine.getCurrent(await this.find(readTarget(Object.fromEntries(searchParams)))))];
       case 'POST /v1/polls':
         return this.poll(body() as { readonly gid: string; readonly branch: string });
       case 'POST /v1/decisions':
@@ -185,8 +186,8 @@ export class Routes {
 
   private async signal(gid: string, body: SignalBody): Promise<Answer> {
     const { name, id = name } = body;
-    const { view } = await this.engine.signal(gid, { id, name, payload: payloadOf(body, '', this.allowed), by: BY });
-    return this.answerAfter(view, body);
+    const { kind, view } = await this.engine.signal(gid, { id, name, payload: payloadOf(body, '', this.allowed), by: BY });
+    return this.answerAfter(view, { ...body, id }, { duplicate: kind === 'repeated' || undefined });
   }
 
   /** Returns the gid of the newest saga with this function and key. */
@@ -195,8 +196,7 @@ export class Routes {
     const sagas = (await Promise.all(rows.map(({ gid }) => this.engine.get(gid, [])))).filter(({ code }) => code?.contract === saga);
     const newest = sagas.at(-1);
     if (newest === undefined) throw new ApiError('not_found', `There is no saga ${saga} with the key "${key}".`);
-    if (sagas.filter(({ status }) => !isFinal(status)).length > 1)
-      throw new ApiError('key_ambiguous', `Several unfinished sagas ${saga} have the key "${key}".`);
+    requireOneOpen({ saga, key }, sagas);
     return newest.gid;
   }
 
@@ -219,12 +219,11 @@ export class Routes {
   }
 
   /** Responds after the requested wait, with the status 202 if the transaction has not reached the awaited state by then. */
-  private async answerAfter(view: TransactionView, { wait, timeoutMs = DEFAULT_WAIT_MS }: Waiting, extra?: BeginExtra): Promise<Answer> {
-    if (wait === undefined || hasReached(view.status, wait)) return [200, transactionBody(view, extra)];
-    const request = { until: wait, timeoutMs };
-    const { waitFor } = this.parts;
-    const waited = await (waitFor?.(view.gid, request).then(() => this.engine.get(view.gid)) ?? this.engine.wait(view.gid, request));
-    return [hasReached(waited.status, wait) ? 200 : 202, transactionBody(waited, extra)];
+  private async answerAfter(view: TransactionView, waiting: Waiting, more?: BeginExtra): Promise<Answer> {
+    const { wait: until, timeoutMs = DEFAULT_WAIT_MS, id: signal } = waiting;
+    const waited = until === undefined ? view : await this.engine.wait(view.gid, { until, timeoutMs, signal });
+    const { status, extra } = endOfWait(waited, until);
+    return [status, transactionBody(waited, { ...more, ...extra })];
   }
 }
 

@@ -1,10 +1,10 @@
 /** One node of a test coordinator: an engine's lifetime from its start to its crash. The database outlives the node. */
 import type { LocalRequest, LocalResponse } from '@assent/embedded';
-import { type BranchInvoker, type Clock, Engine, type EngineOptions, type Monitor } from '@assent/engine';
+import { type BranchInvoker, type Clock, Engine, type EngineOptions, type EnginePorts, type Monitor } from '@assent/engine';
 import { MemoryTransactionStore } from '../memory/index.js';
 import { type RouteParts, Routes } from './routes.js';
 
-export interface NodeParts extends Omit<RouteParts, 'engine'> {
+export interface NodeParts extends Omit<RouteParts, 'engine'>, Pick<EnginePorts, 'watch'> {
   readonly clock: Clock;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
@@ -37,7 +37,7 @@ export class TestNode {
     const random = { fraction: parts.random, bits63: () => String(++lastId) };
     const monitor = monitorWith((code, detail) => void (this.isAlive && parts.alarm?.(code, detail)));
     this.store = new MemoryTransactionStore(parts.database);
-    const ports = { store: this.store, invoker: parts.invokerOn(clock), clock, random, monitor };
+    const ports = { store: this.store, invoker: parts.invokerOn(clock), clock, random, monitor, watch: parts.watch };
     // All nodes share one name, so that each takes over from its predecessor immediately.
     this.engine = new Engine(ports, { nodeName: 'test', retentionMs: RETENTION_MS, ...parts.options });
     this.routes = new Routes({ ...parts, engine: this.engine });

@@ -152,7 +152,8 @@ function policyNamed(name: string): Policy {
 }
 
 function requireEnd(tx: Transaction, all: readonly Transaction[], cause: Error | undefined): void {
-  if (tx.decision?.reason?.code === 'too_many_branches') throw new Error(`the saga has more than ${MAX_BRANCHES} steps`);
+  const problem = tx.next?.state.kind === 'parked' ? tx.next.state.problem : tx.decision?.reason;
+  if (problem?.code === 'too_many_branches') throw new Error(`the saga has more than ${MAX_BRANCHES} steps`);
   if (isFinal(tx.status)) return;
   for (const { next, branches } of all) {
     const ops = [{ id: 'the function', op: next }, ...branches.flatMap(({ id, forward, end }) => [forward, end].map((op) => ({ id, op })))];

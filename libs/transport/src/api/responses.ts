@@ -1,7 +1,15 @@
 /** Writes the JSON of transactions and of the engine's errors. */
 import { randomUUID } from 'node:crypto';
 import type { EngineError, EngineErrorCode } from '@assent/engine';
-import { type BeginExtra, type TransactionView, transactionBodyOf, writeJson } from '@assent/protocol';
+import {
+  type BeginExtra,
+  isWaitOver,
+  type Milestone,
+  type TransactionView,
+  transactionBodyOf,
+  type WaitedView,
+  writeJson,
+} from '@assent/protocol';
 import { ApiError, type ErrorCode, isErrorCode } from './errors.js';
 
 /** The prefix of the placeholders for `ExactJson` values during serialization. It is random, so that no other value can contain it. */
@@ -14,6 +22,12 @@ export function writeBody(body: object): string {
 /** The JSON of a transaction, which `transactionSchema` describes. */
 export function transactionBody(view: TransactionView, extra?: BeginExtra) {
   return transactionBodyOf(view, isoTime, extra);
+}
+
+/** The status and the additional fields of the response to a request that may have waited. */
+export function endOfWait(view: WaitedView, until: Milestone | undefined): { readonly status: 200 | 202; readonly extra: BeginExtra } {
+  const isOver = until === undefined || isWaitOver(view, until);
+  return { status: isOver ? 200 : 202, extra: { timedOut: isOver ? undefined : true, read: view.isSignalRead } };
 }
 
 /** Formats a timestamp as ISO 8601 in UTC, and passes `null` through. */

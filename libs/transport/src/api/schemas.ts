@@ -76,8 +76,10 @@ export const policySchema = {
 
 export const waitSchema = {
   type: 'string',
-  enum: ['decided', 'final'],
-  description: 'State to wait for. `decided`: the decision to commit or abort is stored. `final`: in addition, all branches have finished.',
+  enum: ['decided', 'final', 'suspended'],
+  description:
+    'State to wait for. `decided`: the decision to commit or abort is stored. `final`: in addition, all branches have finished. ' +
+    '`suspended`: the transaction is final or parked, or waits only for signals, sleeps, pending steps and suspended child sagas.',
 } as const;
 
 export type Milestone = BodyOf<typeof waitSchema>;

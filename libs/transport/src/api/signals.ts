@@ -1,4 +1,7 @@
 /** The requests that send a signal to a saga as code. They identify the saga by its gid or by its business key. */
+
+import { isFinal, type TransactionView } from '@assent/protocol';
+import { ApiError } from './errors.js';
 import { type BodyOf, branchProperties, idSchema, LEGAL_ID, nameSchema, requestOf, timeoutSchema, waitSchema } from './schemas.js';
 import { validator } from './validation.js';
 
@@ -35,3 +38,12 @@ export type SignalTarget = BodyOf<typeof targetedSchema>['target'];
 
 export const readSignal = validator<SignalBody>(signalSchema);
 export const readTargeted = validator<BodyOf<typeof targetedSchema>>(targetedSchema);
+export const readTarget = validator<SignalTarget>(targetedSchema.properties.target);
+
+/** Throws `key_ambiguous` if several of the sagas that match a target are unfinished. The sagas of one chain count as one. */
+export function requireOneOpen({ saga, key }: SignalTarget, sagas: readonly MatchingSaga[]): void {
+  const open = new Set(sagas.filter(({ status }) => !isFinal(status)).map(({ gid, chain }) => chain?.first ?? gid));
+  if (open.size > 1) throw new ApiError('key_ambiguous', `Several unfinished sagas ${saga} have the key "${key}".`);
+}
+
+export type MatchingSaga = Pick<TransactionView, 'gid' | 'status' | 'chain'>;

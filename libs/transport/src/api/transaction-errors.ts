@@ -177,6 +177,16 @@ export const commandErrors = {
       '`detail` says why: the saga function has ended, the saga has reached its limit for signals, or the transaction is not a saga as ' +
       'code. A saga that started while an older coordinator was running has no journal (replay log), and cannot receive signals either.',
   },
+  handing_over: {
+    status: 503,
+    title: 'The saga is handing over to its successor',
+    help: 'Retry the request with the same gid. If the error persists, look for an operation of the saga that is parked.',
+  },
+  version_not_lower: {
+    status: 409,
+    title: 'The saga does not require a higher version',
+    help: 'The field `code.version` of the transaction shows the version that it requires. Choose a lower one, or 0 for none.',
+  },
   not_sleeping: {
     status: 409,
     title: 'The saga is not in this sleep',

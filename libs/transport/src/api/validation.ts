@@ -125,7 +125,7 @@ export function readGid(text: string): string {
 
 export function readMilestone(text = 'final'): Milestone {
   const found = waitSchema.enum.find((one) => one === text);
-  if (found === undefined) throw new ApiError('invalid_query', '"until" must be decided or final.');
+  if (found === undefined) throw new ApiError('invalid_query', '"until" must be decided, final or suspended.');
   return found;
 }
 

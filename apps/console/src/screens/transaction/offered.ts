@@ -34,8 +34,8 @@ function withForceTargets(choice: ActionChoice, { branches }: Transaction): Offe
   const forced = forceTargets.toSorted((a, b) => Number(stepOf(b)?.attention === 'parked') - Number(stepOf(a)?.attention === 'parked'));
   const all = { ...choice, legal: true, targets: [...targets, ...forced] };
   if (legal) return all;
-  const kind = stepOf(forced[0])?.kind ?? 'other';
-  if (kind !== 'inline') return { ...all, ...FORCED[kind] };
+  const kind = stepOf(forced[0])?.kind;
+  if (kind !== 'inline') return { ...all, ...FORCED[kind === 'child' ? kind : 'other'] };
   const description = 'I have checked what the step has done. A call that is still in flight cannot be blocked.';
   const properties = { ...propertiesOf(choice), force: { type: 'boolean', description } };
   return { ...all, ...FORCED.inline, parameters: { ...choice.parameters, properties } };

@@ -155,7 +155,15 @@ function intendedWait({
     return pending === undefined ? null : { words: `${pending.id}, still working` };
   }
   const { kind, id, name = id, until } = wait;
-  const words = { step: id, child: `child saga ${id}`, sleep: `sleep ${id}`, signal: `signal ${name}`, undo: id, parent: 'its parent' };
+  const words = {
+    step: id,
+    child: `child saga ${id}`,
+    sleep: `sleep ${id}`,
+    signal: `signal ${name}`,
+    undo: id,
+    held: 'a step that is held back',
+    parent: 'its parent',
+  };
   return { words: words[kind], until };
 }
 

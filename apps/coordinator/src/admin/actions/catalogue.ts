@@ -301,5 +301,7 @@ export const actionRefusals: readonly ErrorCode[] = [
   'signal_refused',
   'content_differs',
   'not_sleeping',
+  'version_not_lower',
+  'handing_over',
   'version_differs',
 ];

@@ -16,7 +16,8 @@ const note = {
     state: {
       type: 'string',
       enum: ['open', 'ended', 'timed_out', 'dropped'],
-      description: '`timed_out`: no signal arrived in time. `dropped`: the function returned, or the saga aborted, while it was open.',
+      description:
+        '`timed_out`: no signal arrived in time. `dropped`: it lost a race, or the function returned, or the saga aborted, while it was open.',
     },
     namedAfter,
     namedAt: time,
@@ -42,8 +43,9 @@ const signal = {
 
 const wait = {
   title: 'Wait',
-  ...partialObject(['name', 'gid', 'until'], {
-    kind: { type: 'string', enum: ['step', 'child', 'sleep', 'signal', 'undo', 'parent'] },
+  ...partialObject(['reason', 'name', 'gid', 'until'], {
+    kind: { type: 'string', enum: ['step', 'child', 'sleep', 'signal', 'undo', 'parent', 'held'] },
+    reason: { ...text, description: 'Why the saga function holds back a step of the kind `held`.' },
     id: text,
     name: { ...text, description: 'Name of the signal.' },
     gid: { ...text, description: 'Gid of the child saga or of the parent.' },
@@ -52,6 +54,8 @@ const wait = {
 } as const;
 
 export const codeRecordProperties = {
+  rules: { type: 'integer', description: 'The rules by which the saga function is replayed. Absent for rules 1.' },
+  version: { type: 'integer', description: 'The highest version of the saga function that has run the saga.' },
   journal: {
     type: 'array',
     items: text,
@@ -78,6 +82,13 @@ export const codeRecordProperties = {
 } as const;
 
 export const codeStatusProperties = {
+  continuedAs: { ...text, description: 'Gid of the saga that continues this one, whose function has ended with `saga.continueWith`.' },
+  chain: {
+    ...partialObject([], { first: text, previous: text, number: { type: 'integer' } }),
+    description: 'Only for a saga that continues another. The gid `first` stays valid for the whole chain, and its saga has the number 1.',
+  },
+  duplicate: { type: 'boolean', enum: [true], description: 'Only in the response to a signal: one with this id was already stored.' },
+  read: { type: 'boolean', description: 'Only in the response to a signal with `wait: suspended`: the saga function has received it.' },
   progress: { description: 'Only for sagas as code: the value that the saga function last reported with `saga.progress`.' },
   waitsFor: {
     type: 'array',
@@ -94,10 +105,11 @@ export const codeStatusProperties = {
 export const codeStepProperties = {
   kind: {
     type: 'string',
-    enum: ['inline', 'child'],
+    enum: ['inline', 'child', 'successor'],
     description:
-      'Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `child`: the step is a child saga.',
+      'Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `child`: the step is a child saga. `successor`: the step starts the saga `continuedAs`.',
   },
+  detached: { type: 'boolean', enum: [true], description: 'The step only starts its child saga, and does not wait for it.' },
   childGid: { ...text, description: 'Gid of the child saga.' },
   namedAfter,
   undone: {

@@ -152,6 +152,11 @@ export const transactionSchema = {
     [
       'joinToken',
       'resumed',
+      'timedOut',
+      'duplicate',
+      'read',
+      'continuedAs',
+      'chain',
       'safeToRepeat',
       'safeToRepeatUntil',
       'deadlineAt',
@@ -175,6 +180,7 @@ export const transactionSchema = {
         enum: [true],
         description: 'Only in the response to a retried start request: the transaction already existed, and nothing new was started.',
       },
+      timedOut: { type: 'boolean', enum: [true], description: 'Only after a wait: the requested state was not reached in time.' },
       safeToRepeat: {
         type: 'boolean',
         enum: [false],
@@ -224,7 +230,7 @@ export const transactionSchema = {
           'whether its local transaction has committed. `call` is `null` if the coordinator has not asked.',
       },
       code: {
-        ...partialObject(['contract', 'journal', 'notes', 'signals', 'parent'], {
+        ...partialObject(['contract', 'journal', 'notes', 'signals', 'parent', 'rules', 'version'], {
           contract: text,
           call: orNull(op),
           ...codeRecordProperties,

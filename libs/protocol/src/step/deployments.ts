@@ -1,0 +1,79 @@
+/**
+ * Protects a saga as code from the deployments of its function (docs/design.md#rules-and-versions). A call that only other code can answer
+ * uses no attempt and stops the deadline, because otherwise rolling back a deployment would compensate every saga that it had touched.
+ */
+import { type EpochMs, momentAfter } from '../model/definition.js';
+import { deadlineAtMs, isFinal, isGoingForward, isGuarded } from '../model/facts.js';
+import { renewed } from '../model/op-states.js';
+import { OUTDATED_CODE, type Outcome, RESULT_INVALID } from '../model/outcome.js';
+import { type OpState, type OpStatus, type Transaction, withChanges } from '../model/transaction.js';
+import { done, type EventOf, persistNow, refused, repeated, type StepResult, withCode } from './step-result.js';
+
+const OUTDATED = 'outdated_code';
+/** How long every instance may refuse a call before it is parked. A rolling deployment has a new instance long before that. */
+const MAX_OUTDATED_MS = 300_000;
+/** Refused calls are retried quickly at first, because the next one may reach another instance. */
+const [MIN_RETRY_MS, MAX_RETRY_MS] = [100, 10_000];
+
+/** Returns the state of an op whose call was refused by code that is too old for this saga, or `null` for any other reply. */
+export function afterOutdatedCode(tx: Transaction, { state }: OpState, reply: EventOf<'replied'>): OpStatus | null {
+  const { op, outcome, atMs, random } = reply;
+  if (outcome.kind !== 'unknown' || (op !== 'next' && op !== 'run' && op !== 'undo')) return null;
+  const message = whyOutdated(tx, outcome);
+  if (message === null) return null;
+  const problem = { code: OUTDATED, message, error: { code: 'saga_changed' } };
+  const sinceMs = state.kind === 'retrying' && state.problem.code === OUTDATED ? state.sinceMs : atMs;
+  if (atMs - sinceMs >= MAX_OUTDATED_MS) return { kind: 'parked', problem, sinceMs: atMs };
+  const delayMs = MIN_RETRY_MS + Math.round(Math.min(MAX_RETRY_MS, (atMs - sinceMs) / 4) * (1 - random / 2));
+  return { kind: 'retrying', problem, sinceMs, failedAtMs: atMs, notBeforeMs: momentAfter(atMs, delayMs) };
+}
+
+function whyOutdated(tx: Transaction, { message, error }: Outcome & { kind: 'unknown' }): string | null {
+  if (error?.code === 'saga_changed' && message.includes(OUTDATED_CODE)) return message;
+  if (!isGuarded(tx) || error?.code !== 'body_not_json') return null;
+  return 'the service runs an older version of the library than the one that has run this saga; deploy the newer one';
+}
+
+/** Returns the state of an inline step that has taken effect but whose result cannot be stored, or `null` for any other reply. */
+export function afterInvalidResult({ op, outcome, atMs }: EventOf<'replied'>): OpStatus | null {
+  if (op !== 'run') return null;
+  const parked = (message: string): OpStatus => ({ kind: 'parked', problem: { code: 'result_invalid', message }, sinceMs: atMs });
+  if (outcome.kind === 'rejected' && outcome.refusal.code === RESULT_INVALID) return parked(outcome.refusal.message);
+  return outcome.kind === 'unknown' && outcome.code === 'result_not_kept' ? parked(outcome.message) : null;
+}
+
+export function withStoppedDeadline(tx: Transaction, atMs: EpochMs): Transaction {
+  const isRunning = tx.status === 'active' && deadlineAtMs(tx) !== null && tx.definition.code?.maxEntries !== undefined;
+  return isRunning ? persistNow(tx, { timing: { ...tx.timing, stoppedAtMs: atMs } }) : tx;
+}
+
+/** Lets a stopped deadline run again, with the time that it had left, once the function has answered and no other op needs a deployment. */
+export function withRunningDeadline(tx: Transaction, answered: OpState, { op, outcome, atMs }: EventOf<'replied'>): Transaction {
+  if (tx.timing?.stoppedAtMs === undefined || outcome.kind === 'unknown' || (op !== 'next' && op !== 'run')) return tx;
+  const ops = [tx.next, ...tx.branches.map(({ forward, end }, index) => (isGoingForward(tx, index) ? forward : end))];
+  if (ops.some((one) => one !== null && one !== answered && (failsWith(one, OUTDATED) || failsWith(one, 'result_invalid')))) return tx;
+  const { stoppedAtMs, deadlineFromMs = tx.createdAtMs, ...timing } = tx.timing;
+  return withChanges(tx, { timing: { ...timing, deadlineFromMs: deadlineFromMs + Math.max(0, atMs - stoppedAtMs) } });
+}
+
+function failsWith({ state }: OpState, code: string): boolean {
+  return (state.kind === 'retrying' || state.kind === 'parked') && state.problem.code === code;
+}
+
+/** Offers rules 2 to the function of a saga that started while an older node was running. */
+export function offerRules(tx: Transaction, { maxEntries }: EventOf<'upgraded'>): StepResult {
+  const { code } = tx.definition;
+  return code?.journal && code.maxEntries === undefined ? done(withCode(tx, { ...code, maxEntries })) : repeated(tx);
+}
+
+/** Lowers the version that a saga requires, and retries the calls that were refused for it. */
+export function lowerVersion(tx: Transaction, { version }: EventOf<'versionLowered'>): StepResult {
+  const { code } = tx.definition;
+  if (isFinal(tx.status)) return refused(tx, 'already_final', `Transaction ${tx.gid} is ${tx.status}.`);
+  if (code?.version === undefined) return refused(tx, 'version_not_lower', `Transaction ${tx.gid} requires no version of a saga function.`);
+  if (version >= code.version) return refused(tx, 'version_not_lower', `Transaction ${tx.gid} requires only version ${code.version}.`);
+  const retried = (opState: OpState) => (opState.inFlight === null && failsWith(opState, OUTDATED) ? renewed(opState) : opState);
+  const branches = tx.branches.map((branch) => ({ ...branch, forward: retried(branch.forward), end: retried(branch.end) }));
+  const lowered = withCode(tx, { ...code, version: version === 0 ? undefined : version });
+  return done(withChanges(lowered, { branches, next: tx.next && retried(tx.next) }));
+}
