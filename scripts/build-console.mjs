@@ -17,13 +17,15 @@ export function buildConsole() {
   mkdirSync(join(target, 'assets'), { recursive: true });
   const { metafile } = bundle({ write: true });
   const files = Object.keys(metafile.outputs).filter((path) => /\.(?:js|css)$/.test(path));
-  const bytes = files.reduce((sum, path) => sum + compress(join(root, path)), 0);
+  const sizes = files.map((path) => [basename(path), compress(join(root, path))]);
+  const bytes = sizes.reduce((sum, [name, size]) => (name.startsWith('on-demand-') ? sum : sum + size), 0);
   if (bytes > MAX_BYTES) throw new Error(`The console has ${bytes} bytes compressed, more than ${MAX_BYTES}`);
-  const nameOf = (ending) => basename(files.find((path) => path.endsWith(ending)));
+  const nameOf = (start) => sizes.find(([name]) => name.startsWith(start))[0];
   cpSync(join(source, 'icon.svg'), join(target, 'assets/icon.svg'));
   const page = readFileSync(join(source, 'index.html'), 'utf8')
-    .replace('%SCRIPT%', () => nameOf('.js'))
-    .replace('%STYLE%', () => nameOf('.css'));
+    .replace('%SCRIPT%', () => nameOf('main-'))
+    .replace('%SHARED%', () => nameOf('chunk-'))
+    .replace('%STYLE%', () => nameOf('console-'));
   writeFileSync(join(target, 'index.html'), page);
 }
 
@@ -38,6 +40,7 @@ function bundle({ write }) {
   return buildSync({
     entryPoints: [join(source, 'src/main.tsx'), join(source, 'src/design/console.css')],
     outdir: join(target, 'assets'),
+    splitting: true,
     entryNames: '[name]-[hash]',
     ...{ bundle: true, minify: true, metafile: true, format: 'esm', target: 'es2023', jsx: 'automatic', legalComments: 'linked' },
     define: { 'process.env.NODE_ENV': '"production"' },

@@ -1,4 +1,5 @@
 /** The root component of the operator console: the layout shared by all screens, and the routes that map URLs to screens. */
+import { type ComponentType, lazy, Suspense } from 'react';
 import { Link, Route, Router, Switch } from 'wouter';
 import { useOutage } from './data/live.js';
 import { consoleUrl, session } from './data/server.js';
@@ -12,10 +13,16 @@ import { ConfirmDialogHost } from './parts/open-dialog.js';
 import { ActivityScreen } from './screens/activity/activity.js';
 import { NowScreen } from './screens/now/now.js';
 import { ParticipantsScreen } from './screens/participants/participants.js';
-import { PlaygroundScreen } from './screens/playground/playground.js';
-import { SettingsScreen } from './screens/settings/settings.js';
 import { TransactionScreen } from './screens/transaction/transaction.js';
 import { TransactionsScreen } from './screens/transactions/transactions.js';
+
+/** The script can be missing because the coordinator is down, or has been upgraded since the page was loaded. */
+const NotLoaded = () => <p className="panel note">This screen could not be loaded. Reload the page.</p>;
+
+const onDemand = (name: 'SettingsScreen' | 'PlaygroundScreen') =>
+  lazy<ComponentType<object>>(async () => ({ default: (await import('./on-demand.js').catch(() => null))?.[name] ?? NotLoaded }));
+
+const [SettingsScreen, PlaygroundScreen] = [onDemand('SettingsScreen'), onDemand('PlaygroundScreen')];
 
 export function App() {
   const isRefused = useShared(session) === 'refused';
@@ -39,21 +46,23 @@ function Screens() {
   usePageTop();
   return (
     <main id="main" tabIndex={-1} className={isLost ? 'stale' : undefined}>
-      <Switch>
-        <Route path="/" component={NowScreen} />
-        <Route path="/transactions" component={TransactionsScreen} />
-        <Route path="/transactions/:gid">{({ gid }) => <TransactionScreen key={gid} gid={gid} />}</Route>
-        <Route path="/participants/:name?">{({ name }) => <ParticipantsScreen name={name} />}</Route>
-        <Route path="/activity" component={ActivityScreen} />
-        <Route path="/settings" component={SettingsScreen} />
-        <Route path="/playground" component={PlaygroundScreen} />
-        <Route>
-          <h1>Page not found</h1>
-          <p>
-            <Link href="/">Go to Now</Link>
-          </p>
-        </Route>
-      </Switch>
+      <Suspense>
+        <Switch>
+          <Route path="/" component={NowScreen} />
+          <Route path="/transactions" component={TransactionsScreen} />
+          <Route path="/transactions/:gid">{({ gid }) => <TransactionScreen key={gid} gid={gid} />}</Route>
+          <Route path="/participants/:name?">{({ name }) => <ParticipantsScreen name={name} />}</Route>
+          <Route path="/activity" component={ActivityScreen} />
+          <Route path="/settings" component={SettingsScreen} />
+          <Route path="/playground" component={PlaygroundScreen} />
+          <Route>
+            <h1>Page not found</h1>
+            <p>
+              <Link href="/">Go to Now</Link>
+            </p>
+          </Route>
+        </Switch>
+      </Suspense>
     </main>
   );
 }
