@@ -23,8 +23,8 @@ const KILLS = 3;
 const STOCK = ORDERS;
 const WALLET = 1_000_000_000;
 const PRICE = 100;
-/** Twenty minutes for the long run. */
-const WITHIN_MS = 600_000 + ORDERS * 60;
+/** Fifteen minutes for the long run. */
+const WITHIN_MS = 300_000 + ORDERS * 60;
 
 const suite = natsIsInstalled() ? describeOnMariadb : describe.skip;
 const root = new URL('../../', import.meta.url);
@@ -164,8 +164,7 @@ suite('Orders over NATS', () => {
 
   /** Against what the coordinator's database says: nothing is missing, nothing is there twice, nothing is there that was not durable. */
   async function expectEachEventOnce(by: EventCounter): Promise<void> {
-    // An event that was on its way to the consumer when the broker was killed is redelivered only after 90 seconds.
-    await until('every event has been counted', () => by.isAtRest(), 180_000 + ORDERS * 10);
+    await until('every event has been counted', () => by.isAtRest(), 60_000 + ORDERS * 10);
     const announced = await by.announced();
     expect(new Set(announced).size).toBe(announced.length);
     const known = new Set(announced);

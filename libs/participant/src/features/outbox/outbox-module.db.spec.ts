@@ -40,9 +40,8 @@ class LastRequest implements BeforeApplicationShutdown {
 @Module({ providers: [Warehouse, LastRequest] })
 class WarehouseModule {}
 
-/** The limit exceeds the 90 seconds after which NATS redelivers an event that was on its way when the server was killed. */
 async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 180_000;
+  const deadline = performance.now() + 60_000;
   while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`in vain: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));

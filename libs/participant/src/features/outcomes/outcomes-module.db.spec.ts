@@ -39,8 +39,8 @@ class Ledger {
 @Module({ providers: [Ledger], exports: [Ledger] })
 class LedgerModule {}
 
-/** Longer than NATS waits before it delivers an event again whose delivery was lost (90 s). */
-async function until(what: string, condition: () => boolean | Promise<boolean>, withinMs = 180_000): Promise<void> {
+/** Longer than NATS waits before it delivers an event again whose delivery was lost (10 s). */
+async function until(what: string, condition: () => boolean | Promise<boolean>, withinMs = 80_000): Promise<void> {
   const deadline = performance.now() + withinMs;
   while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`after ${withinMs} ms still not so: ${what}`);
@@ -133,6 +133,18 @@ describeOnNats('consumers of events in an application', () => {
     await until('it has arrived', async () => (await effects(app)).has('while-it-was-away'));
   });
 
+  it('tell NATS that a slow handler is still working, so that its event is not redelivered', async () => {
+    const connection = await connect({ servers: [`127.0.0.1:${server.port}`] });
+    const replies: string[] = [];
+    connection.subscribe('$JS.ACK.>', { callback: (_, message) => void replies.push(message.string()) });
+    const app = await start();
+    app.get(Ledger).hold = until('progress is reported', () => replies.includes('+WPI'));
+    await publish('slow');
+    await until('it is acknowledged', () => replies.includes('+ACK'));
+    expect(app.get(Ledger).attempts).toEqual(['slow 1']);
+    await connection.close();
+  });
+
   it('get the settings of this version if an earlier one has created them', async () => {
     const connection = await connect({ servers: [`127.0.0.1:${server.port}`] });
     const manager = await jetstreamManager(connection);
@@ -142,7 +154,7 @@ describeOnNats('consumers of events in an application', () => {
     await start();
     const settings = async () => (await manager.consumers.info(stream, 'shop=ledger')).config;
     await until('it has the new settings', async () => (await settings()).max_ack_pending === 1_000);
-    expect(await settings()).toMatchObject({ ack_wait: nanos(90_000), max_deliver: -1, filter_subject: 'assent.tx.checkout.*' });
+    expect(await settings()).toMatchObject({ ack_wait: nanos(10_000), max_deliver: -1, filter_subject: 'assent.tx.checkout.*' });
     await connection.close();
   });
 

@@ -20,8 +20,8 @@ import {
 import { nanos } from '@nats-io/transport-node';
 import { type AnyEvent, type ConsumerRecords, idOf, type OutcomeHandler, readEvent } from '../../features/outcomes/index.js';
 
-/** The server redelivers an event that is unacknowledged for this long. It exceeds a local transaction's time limit (60 s). */
-const ACKNOWLEDGE_MS = 90_000;
+/** The server redelivers an event if its consumer has neither acknowledged it nor reported progress for this long. */
+export const ACKNOWLEDGE_MS = 10_000;
 /** The limit on unacknowledged events across instances. It is high because failed events count against it until they are redelivered. */
 const MAX_PENDING = 1_000;
 /** The maximum number of attempts to reposition a consumer that other instances keep recreating. */

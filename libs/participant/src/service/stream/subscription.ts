@@ -7,7 +7,7 @@ import { eventSubjectPrefix } from '@assent/protocol';
 import { type Consumer, type JetStreamManager, type JsMsg, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { EVENT_KEY_HEADER } from '../../features/outbox/index.js';
 import { causeOf, type DeliveryVerdict, type EventDelivery, type OutcomeHandler } from '../../features/outcomes/index.js';
-import { ensureConsumer, filterOf, moveConsumer, PositionWatch, type PositionWatchParts } from './durable-consumer.js';
+import { ACKNOWLEDGE_MS, ensureConsumer, filterOf, moveConsumer, PositionWatch, type PositionWatchParts } from './durable-consumer.js';
 
 /** Re-exported for `OutcomesModule`, which imports this file only if the `nats` option is set. */
 export { NatsClient };
@@ -33,6 +33,10 @@ const PAUSE_MS = 500;
 const CHECK_MS = 60_000;
 /** The timeout for JetStream API requests about streams and consumers. */
 const API_MS = 5_000;
+/** The interval at which an event that is queued or being handled is reported as in progress. Several reports may be late or lost. */
+const PROGRESS_MS = ACKNOWLEDGE_MS / 5;
+/** Reports end after this time, so that a hanging instance gives up its events. It exceeds a local transaction's time limit (60 s). */
+const MAX_PROGRESS_MS = 80_000;
 
 export class OutcomeSubscription {
   private readonly queue: KeyedQueue;
@@ -135,7 +139,8 @@ export class OutcomeSubscription {
         continue;
       }
       this.trouble = null;
-      this.queue.run(keyOf(message), () => this.work(message));
+      const reports = setInterval(reportProgress, PROGRESS_MS, message, performance.now() + MAX_PROGRESS_MS).unref();
+      this.queue.run(keyOf(message), () => this.work(message).finally(() => clearInterval(reports)));
     }
     if (foreign.length > 0) this.giveBack(foreign, (await consumer.info()).config.filter_subject === filter);
     if (taken === 0 && !this.isStopped && performance.now() - startedAtMs < SOON_MS) throw new Error('stream or consumer not found');
@@ -185,6 +190,14 @@ export class OutcomeSubscription {
         resolve();
       };
     });
+  }
+}
+
+function reportProgress(message: JsMsg, untilMs: number): void {
+  try {
+    if (performance.now() < untilMs) message.working();
+  } catch {
+    // The connection is closed. The server redelivers the event, and the inbox drops it if this delivery commits.
   }
 }
 
