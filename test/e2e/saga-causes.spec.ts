@@ -22,6 +22,7 @@ beforeAll(async () => {
   services = [flows, quiet];
   assent = await startCoordinator(folder, {
     ASSENT_AUTH: 'on',
+    ASSENT_MAX_WAITERS: '10',
     ASSENT_API_KEYS: `eve:viewer=${keys.eve},root:admin=${keys.root}`,
     ASSENT_PARTICIPANTS: `flows=${flows.url},quiet=${quiet.url}`,
     ASSENT_PARTICIPANT_KEYS: `flows=${flows.key},quiet=${quiet.key}`,
@@ -84,4 +85,19 @@ it('tells the history in the order in which it happened', async () => {
 it('refuses a number on the command line that would be rounded', async () => {
   const { complaint } = await cli('signal', 'flows.checkout', 'approved', '{"by":9007199254740993}', '--reason', 'by phone');
   expect(complaint).toContain('9007199254740993 would be rounded');
+});
+
+it('finds a key whether its accents are composed or decomposed', async () => {
+  const spellings = ['NFC', 'NFD'].map((gid) => ({ gid, key: 'José-7'.normalize(gid) }));
+  for (const one of spellings) await post('/v1/transactions', { ...one, pattern: 'tcc', driver: 'initiator', branches: [] });
+  for (const text of spellings.flatMap(({ key }) => [key, key.toUpperCase().slice(0, -1)]))
+    expect((await found(`find=${encodeURIComponent(text)}`)).toSorted()).toEqual(['NFC', 'NFD']);
+});
+
+it('reports requests that were rejected because too many are waiting', async () => {
+  const waits = Array.from({ length: 11 }, () => read('transactions/flows.buggy/wait?until=decided&timeoutMs=30000'));
+  expect(await Promise.race(waits)).toMatchObject({ code: 'too_many_waiters' });
+  await until('it is a problem', async () => (await read<Overview>('now')).problems.some(({ title }) => title.startsWith('Too many')));
+  await post('/v1/transactions/flows.buggy/actions/abort', { reason: 'ends the waits' });
+  await Promise.all(waits);
 });

@@ -1,4 +1,5 @@
 /** A coordinator on a machine whose clock is wrong, such as a virtual machine that was restored: it works by the clock of the database. */
+import { SynchronizedClock } from '../../apps/coordinator/src/rest/handles.js';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
 
@@ -58,9 +59,20 @@ describe.each([
     expect((await assent.post('/v1/approval-rules', { action: 'force', role: 'operator' })).status).toBe(200);
     const items = (await assent.get('/v1/audit')).body.items as unknown as readonly { id: string; at: string; action: string }[];
     const actions = items.map(({ action }) => action);
-    // The log is sorted by the time in its ids. Entries that are milliseconds apart, as these two are, may be listed in either order.
-    expect(actions).toEqual(expect.arrayContaining(['approval_demanded', 'participant_resume']));
+    expect(actions.at(0)).toBe('approval_demanded');
+    expect(actions).toContain('participant_resume');
     expect(items.filter(({ id, at }) => !isNow(timeIn(id)) || !isNow(at))).toEqual([]);
     expect(actions.at(-1)).toBe('participant_pause');
+  });
+
+  it('keeps the order of audit entries if the engine and the admin API estimate the clock differently', async () => {
+    const estimate = jest.spyOn(SynchronizedClock.prototype, 'nowMs').mockImplementation(() => rightNow() - 30_000);
+    await assent.post('/v1/participants/payment/pause', { reason: 'third' });
+    await assent.post('/v1/approval-rules', { action: 'settle', role: 'operator' });
+    await assent.post('/v1/participants/payment/resume', { reason: 'fourth' });
+    estimate.mockRestore();
+    const items = (await assent.get('/v1/audit?limit=3')).body.items as unknown as readonly { at: string; action: string }[];
+    expect(items.map(({ action }) => action)).toEqual(['participant_resume', 'approval_demanded', 'participant_pause']);
+    expect(items.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at))).toEqual(items);
   });
 });

@@ -9,7 +9,7 @@ import { features, routesOf } from './features.js';
 import { Permissions } from './rest/access/index.js';
 import { egressPolicy } from './rest/egress-log.js';
 import { EngineHandle, Log, Observers, StoreHandle, WallClock } from './rest/handles.js';
-import { ProblemFilter } from './rest/http/problems.js';
+import { ProblemFilter, RefusedWaits } from './rest/http/problems.js';
 import { ClockWatch } from './runtime/clock-watch.js';
 import { Runtime } from './runtime/runtime.js';
 
@@ -30,6 +30,7 @@ export function coordinatorModule(configuration: Configuration, observers: Obser
       { provide: Metrics, useValue: observers.metrics.registry },
       { provide: EgressPolicy, useValue: egressPolicy(configuration, observers.logger, 'Branch call', branchOrigins) },
       { provide: APP_FILTER, useClass: ProblemFilter },
+      RefusedWaits,
       StoreHandle,
       EngineHandle,
       CallingHandle,

@@ -146,6 +146,9 @@ export class Engine {
     );
   }
 
+  /** The database time as this node estimates it, or `null` while no incarnation is alive. */
+  nowMs = (): number | null => this.session?.nowMs() ?? null;
+
   /** The admission control for new transactions, or `null` while no incarnation is alive. */
   get admission(): Pick<Admission, 'isOverloaded' | 'refusalOfNew' | 'recentRefusals'> | null {
     return this.session?.admission ?? null;
@@ -273,10 +276,7 @@ export class Engine {
     return this.session?.dispatch.states() ?? [];
   }
 
-  /**
-   * Stores an operator's control command for a participant, such as a pause. Resolves once it is durable and in force at this node; other
-   * nodes follow within `ordersEveryMs`.
-   */
+  /** Stores an operator's command for a participant. Resolves once it is in force here; other nodes follow within `ordersEveryMs`. */
   controlParticipant(order: Omit<ControlOrder, 'atMs'>): Promise<ParticipantControl> {
     return withEngineErrors(this.storeOrder(order));
   }

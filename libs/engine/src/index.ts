@@ -19,6 +19,7 @@ export {
   type FamilyEffect,
   type OperatorAction,
   type PayloadRead,
+  RefusalWindow,
   type RefusedByCaller,
   readActionAudit,
   type SealOutcome,

@@ -71,6 +71,11 @@ export function casesOf(character: string): readonly string[] {
   return [...new Set([character, character.toLowerCase(), character.toUpperCase()])].filter((one) => [...one].length === 1);
 }
 
+/** A text as it was given, with composed accents, and with decomposed ones. All three look the same. */
+export function formsOf(text: string): readonly string[] {
+  return [...new Set([text, text.normalize('NFC'), text.normalize('NFD')])];
+}
+
 /** The minimum length of a gid prefix. A shorter term must equal the whole gid, because as a prefix it would match too many rows. */
 export const SHORTEST_GID_PREFIX = 8;
 

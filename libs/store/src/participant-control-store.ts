@@ -8,7 +8,7 @@ import type { DataSource, EntityManager } from 'typeorm';
 import { v7 as uuidv7 } from 'uuid';
 import { guarded, inTransaction } from './data-source.js';
 import { columnLimits, cutText } from './rows.js';
-import { ParticipantControlEntity } from './schema/index.js';
+import { AuditLogEntity, ParticipantControlEntity } from './schema/index.js';
 
 /** The maximum number of rows to read, which is far above the number of participants. */
 const MAX_CONTROLS = 10_000;
@@ -67,10 +67,12 @@ function parametersOf({ kind, by, reason, atMs }: ControlOrder): readonly (strin
 let written = 0;
 
 /** Writes the audit row for a command. Its gid is empty, because the command does not concern a transaction. */
-async function writeAudit(manager: EntityManager, { kind, participant, by, reason, atMs }: ControlOrder): Promise<void> {
+async function writeAudit(manager: EntityManager, { kind, participant, by, reason, atMs, auditId }: ControlOrder): Promise<void> {
   // Audit ids are UUIDv7, because the log is read in id order. `atMs` comes from the database's clock, which all nodes share.
   written += 1;
-  const id = uuidv7({ msecs: Math.round(atMs), seq: written });
+  const id = auditId ?? uuidv7({ msecs: Math.round(atMs), seq: written });
+  // A retry after a lost COMMIT finds its own row.
+  if (await manager.existsBy(AuditLogEntity, { id })) return;
   const detail = JSON.stringify({ participant });
   const row = [id, '', Math.round(atMs), by, `participant_${kind}`, cutText(reason, columnLimits.reason), detail];
   await manager.query('INSERT INTO audit_log (id, gid, at, principal, action, reason, detail) VALUES (?, ?, ?, ?, ?, ?, ?)', row);

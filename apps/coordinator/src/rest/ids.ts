@@ -13,7 +13,7 @@ let used = POOL_BYTES;
 
 /** The timestamp of the latest id, and its sequence number within that millisecond. */
 let [latestMs, sequence] = [0, 0];
-let clock = { nowMs: () => Date.now() };
+let clock: { readonly nowMs: () => number } | null = null;
 
 /**
  * Makes new ids take their timestamp from the database clock. All nodes must use the same clock, because lists are ordered by id and a
@@ -23,10 +23,15 @@ export function takeTimeOfIdsFrom(databaseClock: { readonly nowMs: () => number 
   clock = databaseClock;
 }
 
+/** The time that a new id would contain, or `null` if ids do not follow the database clock. */
+export function timeOfIdsMs(): number | null {
+  return clock?.nowMs() ?? null;
+}
+
 /** A new UUIDv7 (RFC 9562), which is greater than those that this process has made before in the same millisecond. */
 export function newGid(): string {
   const random = nextBytes();
-  const msecs = clock.nowMs();
+  const msecs = timeOfIdsMs() ?? Date.now();
   // The sequence starts at a random value in the lower half of its range, which leaves room to increment it.
   sequence = msecs === latestMs ? sequence + 1 : new DataView(random.buffer).getUint32(0) >>> 1;
   latestMs = msecs;

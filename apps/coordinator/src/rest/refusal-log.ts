@@ -13,6 +13,7 @@ import { auditEntry, recordAudit } from './audit-log.js';
 import type { ApiError } from './errors.js';
 import { Log, StoreHandle, WallClock } from './handles.js';
 import type { RejectedRequests } from './http/problems.js';
+import { newGid, timeOfIdsMs } from './ids.js';
 import { PeriodicTask } from './periodic-task.js';
 
 /** Maximum audit rows per write. If more principals than this were rejected, each still gets one row. */
@@ -37,6 +38,8 @@ const REFUSAL_STATUSES: ReadonlySet<number> = new Set([403, 404, 409, 412, 422])
 const ASKS_FOR_CALLER = '/v1/me';
 
 interface RecordedRefusal extends Refusal {
+  /** The id is made at once, because it determines the position in the audit log. */
+  readonly id: string;
   readonly atMs: number;
 }
 
@@ -92,7 +95,8 @@ export class RefusalLog implements Refusals, RejectedRequests, OnApplicationBoot
       ...refusal,
       principal: isKnown ? principal : null,
       gid: gid !== null && isLegalId(gid) ? gid : '',
-      atMs: this.clock.nowMs(),
+      id: newGid(),
+      atMs: timeOfIdsMs() ?? this.clock.nowMs(),
     });
   }
 
@@ -149,9 +153,9 @@ function rowsOf({ first, count }: Group, max: number): readonly AuditRow[] {
   return described.map((refusal, place) => rowOf(refusal, place === described.length - 1 ? count - described.length : 0));
 }
 
-function rowOf({ principal, method, route, code, gid, atMs }: RecordedRefusal, more: number): AuditRow {
+function rowOf({ principal, method, route, code, gid, id, atMs }: RecordedRefusal, more: number): AuditRow {
   const detail = { outcome: 'refused', method, route, code, role: principal?.role ?? null, ...(more > 0 && { andMore: more }) };
-  return { ...auditEntry(principal?.name ?? UNKNOWN_CALLER, 'refused', gid ?? '', code, detail), atMs };
+  return { ...auditEntry(principal?.name ?? UNKNOWN_CALLER, 'refused', gid ?? '', code, detail), id, atMs };
 }
 
 /** Describes a rejected administrative change, or returns `null` for any other failure. An invalid body does not count as an attempt. */

@@ -20,4 +20,5 @@ export {
 export { type ActionResult, type BranchContent, OperatorActions, type PayloadRead } from './operator-actions.js';
 export type { ActionPreview, Choice, Choices } from './previews.js';
 export { CommandRecorder } from './recorder.js';
+export { RefusalWindow } from './refusal-window.js';
 export { type SealOutcome, type SealReport, seal, verdictOf } from './seal-branch.js';

@@ -71,10 +71,17 @@ describe('a variable that nothing reads', () => {
     ['SHOP_KEYS', 'SHOP_KEY'],
     ['shop_mode', 'SHOP_MODE'],
     ['SHOP-MODE', 'SHOP_MODE'],
-    ['SHOP_MODE ', 'SHOP_MODE'],
-    ['\ufeffSHOP_MODE', 'SHOP_MODE'],
   ])('is named with the nearest one: %j', (name, nearest) => {
     const misspelled = [`${name} is unknown. The nearest name is ${nearest}`];
+    expect(unknownVariables({ [name]: 'SECRET' }, { prefix: 'SHOP', read })).toEqual({ misspelled, unrelated: [] });
+  });
+
+  it.each([
+    ['SHOP_MODE ', '"SHOP_MODE "'],
+    ['\ufeffSHOP_MODE', '"\\ufeffSHOP_MODE"'],
+    ['  \nSHOP_MODE', '"  \\nSHOP_MODE"'],
+  ])('shows the invisible characters of %j', (name, shown) => {
+    const misspelled = [expect.stringContaining(`${shown} is unknown, because it has invisible characters`)];
     expect(unknownVariables({ [name]: 'SECRET' }, { prefix: 'SHOP', read })).toEqual({ misspelled, unrelated: [] });
   });
 

@@ -90,10 +90,19 @@ export function unknownVariables(env: Environment, { prefix, read, isOfOthers = 
     // Windows ignores the case of names.
     if (isKnown(upper) && env[upper] === value) continue;
     const found = nearest(upper, read);
-    if (found !== null && found.similarity >= MISSPELLED) misspelled.push(`${name} is unknown. The nearest name is ${found.name}`);
+    if (INVISIBLE.test(name) && read.includes(name.split(INVISIBLE).join(''))) misspelled.push(withInvisible(name));
+    else if (found !== null && found.similarity >= MISSPELLED) misspelled.push(`${name} is unknown. The nearest name is ${found.name}`);
     else unrelated.push(`${name} is unknown, and is ignored`);
   }
   return { misspelled, unrelated };
+}
+
+const INVISIBLE = /[\s\p{Cc}\p{Cf}]/u;
+
+/** Describes a name that looks right. Node's `--env-file` adds a preceding line of blanks to a name, and editors add a byte order mark. */
+function withInvisible(name: string): string {
+  const escaped = JSON.stringify(name).replace(/[^ -~]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return `${escaped} is unknown, because it has invisible characters. In the env file, remove blanks or a byte order mark before the name, and blanks in the line above`;
 }
 
 /** An unknown name that is at least this similar to a known one counts as misspelled. Unrelated names are less similar. */

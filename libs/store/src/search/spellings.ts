@@ -3,17 +3,26 @@
  * a second index would slow down every write. So this does a skip scan of the existing index: each lookup either finds a spelling, or finds
  * another key and thereby rules out all spellings that sort before it. If the keys follow one convention, a few lookups suffice.
  */
-import { casesOf } from '@assent/engine';
+import { casesOf, formsOf } from '@assent/engine';
 
 /** Limits the work if keys have hundreds of spellings. Each spelling becomes a part of a UNION, of which SQLite allows 500. */
 const MAX_LOOKUPS = 400;
 
 /** Returns `text` and its other spellings that are a prefix of a key. `firstKeyFrom` returns the first key at or after its argument. */
-export async function storedSpellingsOf(text: string, firstKeyFrom: (from: string) => Promise<string | null>): Promise<readonly string[]> {
+export async function storedSpellingsOf(text: string, firstKeyFrom: FirstKeyFrom): Promise<readonly string[]> {
+  const forms = formsOf(text);
+  const found: string[] = [];
+  for (const form of forms) found.push(...(await casesIn(form, MAX_LOOKUPS / forms.length, firstKeyFrom)));
+  return [...new Set(found)];
+}
+
+type FirstKeyFrom = (from: string) => Promise<string | null>;
+
+async function casesIn(text: string, maxLookups: number, firstKeyFrom: FirstKeyFrom): Promise<readonly string[]> {
   const choices = [...text].map((character) => casesOf(character).toSorted((a, b) => codeOf(a) - codeOf(b)));
   const found = new Set([text]);
   let from = choices.some((cases) => cases.length > 1) ? smallest(choices) : null;
-  for (let lookups = 0; from !== null && lookups < MAX_LOOKUPS; lookups += 1) {
+  for (let lookups = 0; from !== null && lookups < maxLookups; lookups += 1) {
     const key = await firstKeyFrom(from);
     if (key === null) break;
     const characters = [...key];

@@ -1,6 +1,7 @@
 import type { Engine } from '@assent/engine';
 import type { ActivityTotals } from '@assent/observability';
 import type { EngineHandle, Observers, StoreHandle } from '../../rest/handles.js';
+import { RefusedWaits } from '../../rest/http/problems.js';
 import { MINUTE_MS, reportIn, type StoredMinute } from '../participants/node-reports.js';
 import type { ParticipantService } from '../participants/participant.service.js';
 import { MinuteRecorder } from './minute-recorder.js';
@@ -10,7 +11,7 @@ it('counts each transaction once if a node gets a new incarnation within a minut
   const rows = new Map<string, StoredMinute>();
   const table = { write: async (row: StoredMinute) => void rows.set(`${row.node} ${row.atMs}`, row) };
   const store = {
-    clock: { differenceMs: 0 },
+    clock: { differenceMs: 0, nowMs: () => 0 },
     get: () => ({ outbox: { backlog: async () => ({ oldestAtMs: null }) } }),
     table: () => table,
   };
@@ -29,6 +30,7 @@ it('counts each transaction once if a node gets a new incarnation within a minut
     { reportsOf: () => [] } as unknown as ParticipantService,
     { metrics: { totals } } as unknown as Observers,
     { info: () => undefined, warn: () => undefined, error: () => undefined },
+    new RefusedWaits(),
   );
   await recorder.round();
   committed = 8;

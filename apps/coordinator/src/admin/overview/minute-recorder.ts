@@ -3,6 +3,7 @@ import type { Engine } from '@assent/engine';
 import { type Activity, type ActivityTotals, activityBetween } from '@assent/observability';
 import { Injectable } from '@nestjs/common';
 import { EngineHandle, Log, Observers, StoreHandle } from '../../rest/handles.js';
+import { RefusedWaits } from '../../rest/http/problems.js';
 import { PeriodicService } from '../../rest/periodic-task.js';
 import { MINUTE_MS, Minutes, type NodeReport, type ParticipantReport } from '../participants/node-reports.js';
 import { ParticipantService } from '../participants/participant.service.js';
@@ -28,6 +29,7 @@ export class MinuteRecorder extends PeriodicService {
     private readonly participants: ParticipantService,
     private readonly observers: Observers,
     log: Log,
+    private readonly waits: RefusedWaits,
   ) {
     super({ everyMs: EVERY_MS, log, failureMessage: 'Recording the activity failed' });
   }
@@ -59,6 +61,7 @@ export class MinuteRecorder extends PeriodicService {
       eventsSinceMs: oldestAtMs,
       clockAheadMs: this.store.clock.differenceMs,
       refusals: engine.admission?.recentRefusals().slice(0, MAX_PARTICIPANTS) ?? [],
+      refusedWaits: this.waits.at(this.store.clock.nowMs()),
       participants: this.participants.reportsOf(engine.participants().states).filter(isNotable).slice(0, MAX_PARTICIPANTS),
     };
     const row = { atMs, node, body: JSON.stringify(report) };

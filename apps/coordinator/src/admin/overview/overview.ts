@@ -9,6 +9,7 @@ import { Injectable } from '@nestjs/common';
 import { Configuration } from '../../configuration/index.js';
 import { isoTime, writeBody } from '../../rest/api/responses.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
+import { RefusedWaits } from '../../rest/http/problems.js';
 import { AlertTables } from '../alerts/alert-tables.js';
 import {
   type DrivingNode,
@@ -59,6 +60,7 @@ export class OverviewService {
     private readonly engine: EngineHandle,
     private readonly participants: ParticipantService,
     private readonly reports: NodeReports,
+    private readonly waits: RefusedWaits,
   ) {}
 
   /** Throws what the engine and the store throw. */
@@ -83,6 +85,7 @@ export class OverviewService {
       nowMs: asOfMs,
       causes,
       refusals,
+      refusedWaits: [...this.waits.at(nowMs), ...others.flatMap(({ report }) => report.refusedWaits ?? [])],
       participants: statuses,
       nodes,
       oldest,

@@ -7,6 +7,7 @@ const calm: Situation = {
   ...{ nowMs: NOW_MS, causes: [], participants: [], nodes: [], oldest: null, eventsSinceMs: null, probeEveryMs: 2_000 },
   wrongClocks: [],
   refusals: [],
+  refusedWaits: [],
   clockJump: null,
   hour: { fromMs: NOW_MS - 3_600_000, flushP99Ms: none.map(() => null), integrityAlarms: none },
 };

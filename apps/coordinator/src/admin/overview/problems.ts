@@ -51,6 +51,8 @@ export interface Situation {
   readonly causes: readonly AttentionCount[];
   /** New transactions that were refused within the last minute, by cause. */
   readonly refusals: readonly RecentRefusals[];
+  /** For each node that has any, the requests that it rejected with `too_many_waiters` within the last minute. */
+  readonly refusedWaits: readonly RecentRefusals[];
   readonly participants: readonly Pick<ParticipantStatus, 'name' | 'pause' | 'state'>[];
   readonly nodes: readonly DrivingNode[];
   /** Nodes whose clock differs from the database clock. */
@@ -80,6 +82,7 @@ export function problemsOf(situation: Situation): readonly Problem[] {
     ...infrastructureProblems(situation),
     ...silentParticipants(situation),
     ...overloads(situation),
+    ...tooManyWaiters(situation),
     ...stuckCauses(situation, 'parked'),
     ...stuckCauses(situation, 'mixed'),
     ...stuckCauses(situation, 'failing'),
@@ -153,6 +156,27 @@ function overloads({ nowMs, refusals }: Situation): readonly Problem[] {
       query: null,
     };
   });
+}
+
+function tooManyWaiters({ nowMs, refusedWaits }: Situation): readonly Problem[] {
+  const count = refusedWaits.reduce((sum, one) => sum + one.count, 0);
+  if (count === 0) return [];
+  const isOver = refusedWaits.every(({ lastMs }) => nowMs - lastMs >= REFUSING_MS);
+  const requests = count === 1 ? '1 request was' : `${count.toLocaleString('en')} requests were`;
+  return [
+    {
+      kind: 'overloaded',
+      severity: isOver ? 'warning' : 'critical',
+      participant: null,
+      sinceMs: Math.min(...refusedWaits.map(({ sinceMs }) => sinceMs)),
+      count,
+      title: `Too many requests ${isOver ? 'were' : 'are'} waiting for an outcome`,
+      message: `${requests} rejected with 429 too_many_waiters in the last minute. Raise ASSENT_MAX_WAITERS, or let the services wait less long.`,
+      withoutAction: 'The transactions continue, but their callers have to ask again for the outcome.',
+      firstDeadlineMs: null,
+      query: null,
+    },
+  ];
 }
 
 /** For transactions that need an operator: what happens without one, and the filter that finds them. */

@@ -24,6 +24,8 @@ export interface NodeReport extends Activity {
   readonly clockAheadMs?: number;
   /** New transactions that the node rejected in the last minute. Absent in reports from older builds. */
   readonly refusals?: readonly RecentRefusals[];
+  /** The same for requests that it rejected because too many were waiting for an outcome. */
+  readonly refusedWaits?: readonly RecentRefusals[];
   /** Participants with calls in flight, held or queued, a throttled contract, or a circuit breaker that is not closed. */
   readonly participants: readonly ParticipantReport[];
 }

@@ -1,30 +1,36 @@
 /** Responds to failed requests with problem details (RFC 9457). For an unexpected error, the client gets only the id of its log entry. */
 import { randomUUID } from 'node:crypto';
-import { EngineError, StoreUnavailableError } from '@assent/engine';
+import { EngineError, RefusalWindow, StoreUnavailableError } from '@assent/engine';
 import { isDatabaseUnavailable } from '@assent/store';
 import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { GuardedRoute } from '../access/index.js';
 import { apiErrorOf, writeBody } from '../api/responses.js';
 import { ApiError } from '../errors.js';
-import { Log } from '../handles.js';
+import { Log, WallClock } from '../handles.js';
 
 /** Receives requests that failed after the access guard had admitted them, for the audit log. Abstract, so that Nest can inject it. */
 export abstract class RejectedRequests {
   abstract rejected(request: FastifyRequest, answer: ApiError): void;
 }
 
+/** Counts the requests that this node has recently rejected with `too_many_waiters`, for the overview. */
+export class RefusedWaits extends RefusalWindow {}
+
 @Catch()
 export class ProblemFilter implements ExceptionFilter {
   constructor(
     private readonly log: Log,
     private readonly requests: RejectedRequests,
+    private readonly waits: RefusedWaits,
+    private readonly clock: WallClock,
   ) {}
 
   catch(error: unknown, host: ArgumentsHost): void {
     const http = host.switchToHttp();
     const request = http.getRequest<FastifyRequest>();
     const answer = sendFailure(error, request, http.getResponse<FastifyReply>(), this.log);
+    if (answer?.code === 'too_many_waiters') this.waits.add(null, this.clock.nowMs());
     if (answer !== null) this.requests.rejected(request, answer);
   }
 }
