@@ -104,7 +104,7 @@ describeShop('a service with typeorm-transactional', postgres, (shop) => {
     driver.master = pool;
     database = { pool, transaction: (work) => runInTransaction(() => work(dataSource.manager)) };
   });
-  afterAll(() => dataSource.destroy());
+  afterAll(() => dataSource.destroy().then(() => transactional.deleteDataSourceByName('default')));
 
   const add = (sku: string, propagation = transactional.Propagation.REQUIRED) =>
     runInTransaction(() => dataSource.query('INSERT INTO stock VALUES ($1, 0, 0, 0)', [sku]), { propagation });

@@ -33,7 +33,6 @@ async function openCls(server: TestServer, url: string) {
 async function openTypeorm({ type }: TestServer, url: string) {
   const { runInTransaction } = transactional;
   transactional.initializeTransactionalContext({ storageDriver: transactional.StorageDriver.ASYNC_LOCAL_STORAGE });
-  transactional.deleteDataSourceByName('default');
   const dataSource = transactional.addTransactionalDataSource(await new DataSource({ type, url, poolSize: POOL_SIZE }).initialize());
   const member = type === 'postgres' ? 'master' : 'pool';
   const pool = guardPool(Reflect.get(dataSource.driver, member) as object);
@@ -46,7 +45,7 @@ async function openTypeorm({ type }: TestServer, url: string) {
       return runner.query(sql).finally(() => runner.release());
     },
   };
-  return { database, client, close: () => dataSource.destroy() };
+  return { database, client, close: () => dataSource.destroy().then(() => transactional.deleteDataSourceByName('default')) };
 }
 
 const execute = (service: Service, sql: string) => service.run(sql);
