@@ -89,7 +89,24 @@ describeEveryDatabase('retention of sagas as code', (opened) => {
     },
   );
 
-  it('flags no saga that has a timer ahead, or that waits for an unfinished parent or child', async () => {
+  it('keeps the first saga of a chain until its last one is gone, and empties none that has continued', async () => {
+    const handOver = (successor: string) => [
+      { id: '_continue', endpoint: { contract: 'order.checkout' }, payload: '{}', after: [], successor },
+    ];
+    await begin('first', { latest: { gid: 'next-3', number: 3 } }, handOver('next-2'));
+    await begin('next-2', { chain: { first: 'first', previous: 'first' } }, handOver('next-3'));
+    await begin('next-3', { chain: { first: 'first', previous: 'next-2' } });
+    for (const gid of ['first', 'next-2']) await finish(gid);
+    expect(await purge('empty')).toMatchObject({ emptied: 0 });
+    await purge('delete');
+    expect(await gidsIn('global_transaction')).toEqual(['first', 'next-3']);
+    await finish('next-3');
+    await purge('delete');
+    await purge('delete');
+    expect(await gidsIn('global_transaction')).toEqual([]);
+  });
+
+  it('flags no saga that has a timer ahead, or that waits for a signal or an unfinished parent or child', async () => {
     const step = {
       id: 'kid',
       endpoint: { contract: 'order.part' },
@@ -101,11 +118,11 @@ describeEveryDatabase('retention of sagas as code', (opened) => {
     };
     await begin('asleep', { notes: [{ id: 'nap', untilMs: Date.now() + DAY_MS }] });
     await begin('overslept', { notes: [{ id: 'nap', untilMs: Date.now() - DAY_MS }] });
-    await begin('forgotten', { notes: [{ id: 'go', signal: 'go' }] });
+    await begin('listening', { notes: [{ id: 'go', signal: 'go' }] });
     await begin('parent', {}, [step]);
     await begin(child, { parent: { gid: 'parent', step: 'kid', isHeld: true, depth: 1 } }, [], 'succeeded');
     await begin('child-orphan', { parent: { gid: 'lost', step: 'kid', isHeld: true, depth: 1 } }, [], 'succeeded');
     await purge('delete');
-    expect(await gidsIn('attention')).toEqual(['child-orphan', 'forgotten', 'overslept']);
+    expect(await gidsIn('attention')).toEqual(['child-orphan', 'overslept']);
   });
 });

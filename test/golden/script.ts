@@ -2,7 +2,15 @@
  * Parses golden transcripts. The first line names the behaviour, unindented lines are events, and indented lines are what the state machine
  * and its driver did.
  */
-import { type BranchDefinition, type Definition, type Outcome, type PatternName, type Policy, shippedPolicies } from '@assent/protocol';
+import {
+  type BranchDefinition,
+  type Definition,
+  OUTDATED_CODE,
+  type Outcome,
+  type PatternName,
+  type Policy,
+  shippedPolicies,
+} from '@assent/protocol';
 
 export interface Opening {
   readonly definition: Definition;
@@ -34,6 +42,7 @@ export function parseBegin(line: string): Opening {
     ...(pattern === 'message' && words.includes('initiator') ? { checkBack: { contract: 'order.check' } } : {}),
     ...(words.includes('code') ? { code } : {}),
     ...(words.includes('journal') ? { code: { ...code, journal: true } } : {}),
+    ...(words.includes('rules') ? { code: { ...code, journal: true, maxEntries: 200, rules: 2 } } : {}),
     ...(delayColumn === undefined ? {} : { delayMs: parseDuration(delayColumn.slice('delay '.length)) }),
     branches,
   };
@@ -94,6 +103,7 @@ export function parseDuration(text: string): number {
 /**
  * `succeeded`, `succeeded with {"id":7}`, `rejected CODE`, `pending, again after 5s`, `timed out`, `failed http_500`, `failed http_503,
  * again after 5s`, `names inventory, payment pivot`. `races` is like `names`, but the function is called when anything has ended.
+ * `responds` is followed by the JSON of a 202, and `outdated` is the refusal of code that is too old.
  */
 export function parseOutcome(text: string): Outcome {
   const [what = '', again] = text.split(', again after ');
@@ -113,6 +123,10 @@ export function parseOutcome(text: string): Outcome {
       const steps = Object.fromEntries(tail === '' ? [] : tail.split(', ').map(parseNamed));
       return { kind: 'pending', named: JSON.stringify({ steps, wait: 'any' }) };
     }
+    case 'responds':
+      return { kind: 'pending', named: JSON.stringify({ steps: {}, wait: 'any', ...(JSON.parse(tail) as object) }) };
+    case 'outdated':
+      return { kind: 'unknown', code: 'http_500', message: `${OUTDATED_CODE} version 1`, error: { code: 'saga_changed' } };
     case 'timed':
       return { kind: 'unknown', code: 'timeout', message: 'no answer in time' };
     case 'failed':

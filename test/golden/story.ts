@@ -60,6 +60,10 @@ function parseEvent(verb: string, tail: string, atMs: number): ProtocolEvent {
       return { kind: 'expedited', branch: words[0]!, atMs };
     case 'signal':
       return { kind: 'signalled', signal: { id: tail, name: tail, payload: '{}', by }, atMs };
+    case 'lower-version':
+      return { kind: 'versionLowered', version: Number(tail), atMs };
+    case 'wake':
+      return { kind: 'wakeRequested', sleep: null, atMs };
     case 'settle':
       return { kind: 'settledByHand', atMs };
     case 'resolve': {

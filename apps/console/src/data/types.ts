@@ -7,7 +7,7 @@
 export type Page<Item> = { readonly items: readonly Item[]; readonly next?: string | null };
 
 export type ActionAnswer = {
-  readonly action: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake';
+  readonly action: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake' | 'lower-version';
   readonly outcome: 'done' | 'repeated' | 'recorded' | 'dry_run' | 'approval_requested';
   /** Id of the audit record. */
   readonly id?: string;
@@ -50,7 +50,7 @@ export type ActionAnswer = {
 };
 
 export type ActionChoice = {
-  readonly name: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake';
+  readonly name: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake' | 'lower-version';
   readonly title: string;
   readonly legal: boolean;
   /** Why the action is not possible now. */
@@ -992,6 +992,8 @@ export type SignalledTransaction = {
   readonly code?: {
     readonly contract?: string;
     readonly call: Call | null;
+    /** Only for the first saga of a chain: the gid of its newest successor. */
+    readonly latest?: string;
     /** The rules by which the saga function is replayed. Absent for rules 1. */
     readonly rules?: number;
     /** The highest version of the saga function that has run the saga. */
@@ -1174,6 +1176,8 @@ export type Transaction = {
   readonly code?: {
     readonly contract?: string;
     readonly call: Call | null;
+    /** Only for the first saga of a chain: the gid of its newest successor. */
+    readonly latest?: string;
     /** The rules by which the saga function is replayed. Absent for rules 1. */
     readonly rules?: number;
     /** The highest version of the saga function that has run the saga. */

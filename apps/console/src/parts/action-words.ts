@@ -13,6 +13,7 @@ export const APPROVABLE_ACTIONS = {
   'edit-payload': 'edit a payload',
   signal: 'send a signal',
   wake: 'wake a saga',
+  'lower-version': 'lower the version of a saga',
   force: 'every action with force',
   repair: 'repair findings',
 } as const;

@@ -15,6 +15,7 @@ const VERBS: Readonly<Record<string, string>> = {
   reset: 'reset the circuit breaker of',
   participant_wake: 'retried the waiting calls of',
   wake: 'woke',
+  'lower-version': 'lowered the version of',
   signal: 'sent a signal to',
   repair: 'repaired findings',
   reconcile: 'started a reconciliation',

@@ -132,7 +132,7 @@ async function setAside(manager: EntityManager, gids: readonly string[]): Promis
 function isUnrepeatable({ code, branches }: Definition): boolean {
   if (code === undefined) return false;
   return (
-    code.parent !== undefined ||
+    (code.parent ?? code.chain) !== undefined ||
     code.signals !== undefined ||
     branches.some(({ child, inline, untilMs, attempts }) => (child ?? inline ?? untilMs ?? attempts) !== undefined) ||
     code.notes.some(({ signal, untilMs = 0, atMs = 0 }) => signal !== undefined || untilMs - atMs > MAX_REPEATED_SLEEP_MS)

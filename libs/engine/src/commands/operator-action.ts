@@ -29,6 +29,8 @@ export type ActionSpec =
   | { readonly kind: 'settle' }
   | { readonly kind: 'edit-payload'; readonly branch: string; readonly payload: string }
   | { readonly kind: 'signal'; readonly name: string; readonly id: string; readonly payload: string }
+  /** Lets the version `to` of a saga function continue the saga. 0 admits a function without a version. */
+  | { readonly kind: 'lower-version'; readonly to: number }
   /** Ends a sleep early. With `sleep: null`, it ends the sleep that the saga is currently waiting for. */
   | { readonly kind: 'wake'; readonly sleep: string | null; readonly children?: true };
 
@@ -96,6 +98,8 @@ export function actionEvent({ spec, by }: OperatorAction, atMs: number): Protoco
       return { kind: 'payloadEdited', branch: spec.branch, payload: spec.payload, atMs };
     case 'signal':
       return { kind: 'signalled', signal: { id: spec.id, name: spec.name, payload: spec.payload, by }, atMs };
+    case 'lower-version':
+      return { kind: 'versionLowered', version: spec.to, atMs };
     case 'wake':
       return { kind: 'wakeRequested', sleep: spec.sleep, atMs };
   }
@@ -162,6 +166,8 @@ function targetOf(spec: ActionSpec): object {
       return spec.force ? { forced: true } : {};
     case 'signal':
       return { signal: spec.name, signalId: spec.id };
+    case 'lower-version':
+      return { to: spec.to };
     case 'wake':
       return spec.sleep === null ? {} : { sleep: spec.sleep };
     default:

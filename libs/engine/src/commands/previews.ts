@@ -82,6 +82,7 @@ function whyUnchanged({ gid, status }: Transaction, { kind }: ActionSpec): strin
     settle: 'is already settled',
     'edit-payload': 'already has this payload',
     signal: 'has already received this signal. To send it once more, give it another id',
+    'lower-version': 'already accepts this version',
     wake: 'is not sleeping',
   };
   return `Transaction ${gid} ${reasons[kind]}.`;
@@ -164,6 +165,9 @@ export function choicesOf(tx: Transaction, nowMs: number): readonly Choice[] {
     // No stored signal has the empty id, so this one is never mistaken for a duplicate.
     { kind: 'signal', ...choiceFrom([attempt({ kind: 'signal', name: '', id: '', payload: '{}' })]) },
     withEffect({ kind: 'wake', sleep: null }),
+    ...(tx.definition.code?.version === undefined
+      ? []
+      : [{ kind: 'lower-version' as const, ...choiceFrom([attempt({ kind: 'lower-version', to: 0 })]) }]),
   ];
 }
 

@@ -143,8 +143,8 @@ export type Command =
 const ACTION_KIND = 'deed';
 /** The stored kind of `signal` and `wake`. Nodes that do not know these actions leave such a row for a newer node. */
 const SAGA_ACTION_KIND = 'saga-action';
-/** The stored kind of a `resolve` with a result, which older nodes would apply without the result. */
-const RESULT_ACTION_KIND = 'resolve-result';
+/** The stored kind of `lower-version`, and of a `resolve` with a result, which older nodes would apply without the result. */
+const FORMAT_5_ACTION_KIND = 'action-5';
 
 /** The body of an operator action's row. It has `recordedAtMs` because the time in the id can be much older: jobs create ids in advance. */
 type RecordedAction = OperatorAction & { readonly recordedAtMs?: number };
@@ -153,13 +153,13 @@ type RecordedAction = OperatorAction & { readonly recordedAtMs?: number };
 export function rowOfAction(gid: string, action: OperatorAction, nowMs: number): CommandRow {
   const recorded: RecordedAction = { ...action, recordedAtMs: nowMs };
   const plainKind = action.spec.kind === 'signal' || action.spec.kind === 'wake' ? SAGA_ACTION_KIND : ACTION_KIND;
-  const kind = 'result' in action.spec ? RESULT_ACTION_KIND : plainKind;
+  const kind = 'result' in action.spec || action.spec.kind === 'lower-version' ? FORMAT_5_ACTION_KIND : plainKind;
   return { id: action.id, gid, kind, body: JSON.stringify(recorded), principal: action.by, reason: action.reason };
 }
 
 /** Parses the operator action in a row, or returns `null` if the row is of another kind. Throws if the body is invalid. */
 export function actionOf({ id, kind, body }: CommandRow): RecordedAction | null {
-  if (kind !== ACTION_KIND && kind !== SAGA_ACTION_KIND && kind !== RESULT_ACTION_KIND) return null;
+  if (kind !== ACTION_KIND && kind !== SAGA_ACTION_KIND && kind !== FORMAT_5_ACTION_KIND) return null;
   const action = JSON.parse(body) as RecordedAction;
   if (typeof action.spec?.kind !== 'string' || action.id !== id) throw new Error('no action');
   return action;

@@ -92,9 +92,26 @@ function subjectOf({ saga, step, op, participant }: Cause): string | null {
   return `${op === 'compensate' || op === 'undo' ? 'The compensation of the step' : 'The step'} ${step} in ${saga}`;
 }
 
+const LIMITS: ReadonlySet<string> = new Set(['too_many_branches', 'history_too_large', 'saga_too_large', 'successor_too_large']);
+
 function sagaWords(subject: string, answer: string, group: Cause): Words {
   const { kind, code, saga, step, errorCode, participant: who } = group;
   const then = kind === 'parked' ? ', then retry' : '';
+  if (code === 'outdated_code')
+    return {
+      title: `The deployed code of ${saga ?? who} is older than the code that has run its sagas`,
+      advice: `Deploy the newer code${then}. If it was rolled back for good, lower the version of the sagas.`,
+    };
+  if (step === undefined && LIMITS.has(code))
+    return {
+      title: `${subject} has reached a limit: ${code}`,
+      advice: `Deploy a function that calls saga.continueWith earlier, or with less data${then}.`,
+    };
+  if (code === 'result_invalid')
+    return {
+      title: `${subject} has taken effect, but its result cannot be stored`,
+      advice: `Deploy a fix${then}; or resolve the step with a result.`,
+    };
   if (errorCode === 'saga_changed')
     return {
       title: `The code of ${saga ?? who} no longer matches its running sagas: saga_changed`,

@@ -170,6 +170,7 @@ function withoutAction(view: TransactionView, waits: readonly Wait[], nowMs: Epo
   const first = waits.find(({ kind }) => kind !== 'mixed');
   const { decision, deadlineAtMs, finishedAtMs, mixed, branches } = view;
   const stays = (message: string) => ({ message, atMs: null });
+  if (finishedAtMs !== null && !mixed && view.continuedAs !== undefined) return stays('Its successor has taken over.');
   if (finishedAtMs !== null) return stays(mixed ? 'It stays mixed.' : 'Nothing remains to be done.');
   if (first?.kind === 'paused') return stays('It stays paused until an operator resumes it.');
   if (first?.kind === 'delayed' && view.code === undefined) return { message: 'It is delivered when it is due.', atMs: first.nextAtMs };
@@ -242,6 +243,7 @@ type Holds = ReadonlyMap<string, Attention>;
 export function headlineOf(view: TransactionView, nowMs: EpochMs, attention: readonly Attention[] = []): string {
   const holds = new Map(attention.filter(({ kind }) => kind === 'waiting').map((row) => [row.branch, row]));
   const parts = [statusInWords(view), countOf(view), ...waitsInWords(view, nowMs, holds)];
+  if (view.continuedAs !== undefined) parts.push(`CONTINUED as ${view.code?.latest ?? view.continuedAs}`);
   if (view.paused) parts.push('PAUSED by an operator');
   if (view.mixed) parts.push('ended MIXED: a branch does not match the decision');
   return parts.filter((part) => part !== '').join('; ');

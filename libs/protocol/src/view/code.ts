@@ -57,6 +57,8 @@ export interface CodeRecord {
   /** The rules by which the function is replayed, if they are not rules 1, and the highest version of it that has run the saga. */
   readonly rules?: 2;
   readonly version?: number;
+  /** Only in the first saga of a chain: its newest successor. */
+  readonly latest?: Gid;
   /** The ids of steps and notes in the order in which they ended. Absent in a saga without a journal. */
   readonly journal?: readonly BranchId[];
   readonly notes?: readonly NoteView[];
@@ -102,9 +104,10 @@ export interface CodeStepView {
 type Includes = (id: string, text: string) => boolean;
 
 export function codeRecordOf(tx: Transaction, includes: Includes): CodeRecord {
-  const { notes = [], signals = [], parent, rules, version } = tx.definition.code ?? {};
+  const { notes = [], signals = [], parent, rules, version, latest } = tx.definition.code ?? {};
   const entries = new Map(notes.length === 0 ? [] : tx.journal?.ended.map((entry) => [entry.id, entry]));
   return {
+    ...(latest !== undefined && { latest: latest.gid }),
     ...(rules !== undefined && { rules }),
     ...(version !== undefined && { version }),
     ...(tx.journal !== null && { journal: tx.journal.ended.map(({ id }) => id) }),

@@ -15,9 +15,13 @@ export interface EndedTransaction {
   readonly parent?: string;
 }
 
-/** Describes finished transactions in the order in which they started, with child sagas last. */
+/** Describes finished transactions in the order in which they started, with child sagas last. A chain has the outcome of its last saga. */
 export function endedTransactionsOf(views: readonly TransactionView[]): EndedTransaction[] {
-  const ended = views.map(({ gid, name, key, status, code, decision }): EndedTransaction => {
+  const firsts = views.filter(({ chain }) => chain === undefined);
+  const ended = firsts.map((first): EndedTransaction => {
+    const { gid, name, key } = first;
+    const latest = first.code?.latest;
+    const { status, code, decision } = views.find((view) => view.gid === latest) ?? first;
     const result = code?.call?.result;
     return {
       gid,

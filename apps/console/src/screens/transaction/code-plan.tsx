@@ -77,13 +77,15 @@ function StageRow({ stage, place, tx, asOf }: PlanProps & { readonly stage: Stag
   );
 }
 
+const KINDS = { inline: 'inline step', child: 'child saga', successor: 'start of the successor' } as const;
+
 function StepCards({ step, tx, place }: { readonly step: Branch; readonly tx: Transaction; readonly place: number | undefined }) {
   const { id, kind, contract, childGid, pivot, forward, end, attention } = step;
   const childSign = useChildSign(id);
   // A step after the pivot has only one call.
   const call = forward ?? end;
   if (call === null) return null;
-  const what = kind === 'inline' ? 'inline step' : kind === 'child' ? 'child saga' : contract === id ? 'step' : (contract ?? 'step');
+  const what = kind !== undefined ? `${step.detached ? 'detached ' : ''}${KINDS[kind]}` : contract === id ? 'step' : (contract ?? 'step');
   const isEnding = forward !== null && ['pending', 'in_flight'].includes(end?.outcome ?? '');
   const sign =
     (isEnding ? null : childSign) ?? stepSign(step, tx) ?? signOf(call, attention === 'parked' && (forward === null || end === null));

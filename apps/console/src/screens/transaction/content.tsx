@@ -32,6 +32,7 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
             <Link href={`/transactions/${code.parent.gid}`}>{code.parent.gid}</Link>, as its step {code.parent.step}
           </Fact>
         )}
+        <CodeFacts tx={tx} />
         {tx.progress !== undefined && (
           <Fact term="Progress">
             <code>
@@ -43,5 +44,31 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
       </dl>
       {hasValues && <PayloadsButton tx={tx} />}
     </Panel>
+  );
+}
+
+function CodeFacts({ tx: { code, chain, continuedAs, waitsFor = [] } }: { readonly tx: Transaction }) {
+  const successor = code?.latest ?? continuedAs;
+  return (
+    <>
+      {chain !== undefined && (
+        <Fact term="Chain">
+          Saga {chain.number} of <Link href={`/transactions/${chain.first}`}>{chain.first}</Link>
+        </Fact>
+      )}
+      {successor !== undefined && (
+        <Fact term="Continued as">
+          <Link href={`/transactions/${successor}`}>{successor}</Link>
+        </Fact>
+      )}
+      {code?.version !== undefined && <Fact term="Function">Version {code.version} or later</Fact>}
+      {waitsFor
+        .filter(({ kind }) => kind === 'held')
+        .map(({ id, reason }) => (
+          <Fact key={id} term="Held back">
+            <IsolatedText>{`${id}: ${reason}`}</IsolatedText>
+          </Fact>
+        ))}
+    </>
   );
 }

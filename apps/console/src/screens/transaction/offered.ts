@@ -14,6 +14,9 @@ const FOR_CHILDREN: Readonly<Record<string, string>> = {
 
 export function offered(choice: ActionChoice, tx: Transaction): Offer {
   const { name, title, why, withChildren } = choice;
+  // The coordinator would forward the action to a saga that this page does not show.
+  if (tx.continuedAs !== undefined && tx.status === 'committed' && name !== 'settle')
+    return { ...choice, legal: false, why: { code: 'handing_over', detail: 'The saga has continued. Open its successor.' } };
   if (withChildren !== undefined) {
     const texts = { title: FOR_CHILDREN[name] ?? title, consequence: withChildren };
     return { ...without(choice, 'children', 'force'), ...texts, legal: true, fixed: { children: true } };

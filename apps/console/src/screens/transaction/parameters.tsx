@@ -73,6 +73,7 @@ function Field({ name, schema, isRequired, targets = [], waits }: FieldProps) {
       {title}
       <input
         name={name}
+        type={type === 'integer' ? 'number' : 'text'}
         required={isRequired}
         pattern={pattern?.replaceAll('-]', String.raw`\-]`)}
         defaultValue={offered.length === 1 ? offered[0] : undefined}
@@ -159,6 +160,7 @@ export function parametersOf(choice: ActionChoice, values: FormData): object {
     if (name === 'branch') return targetOf(text, 'op' in properties && choice.targets !== undefined);
     if (name === 'policy') return [[name, policyOf(text)]];
     if (type === 'boolean') return [[name, true]];
+    if (type === 'integer') return [[name, Number(text)]];
     return [[name, type === 'object' || name === 'result' ? parsed(text) : text]];
   });
   return Object.fromEntries(given);

@@ -149,7 +149,7 @@ function intendedWait({
   waitsFor = [],
   branches,
 }: ListedTransaction): { readonly words: string; readonly until?: string | undefined } | null {
-  const wait = waitsFor.find(({ kind }) => kind !== 'step') ?? waitsFor[0];
+  const wait = waitsFor.find(({ kind }) => kind !== 'step' && kind !== 'held') ?? waitsFor[0];
   if (wait === undefined) {
     const pending = branches.find(({ outcome, end }) => (end ?? outcome) === 'pending');
     return pending === undefined ? null : { words: `${pending.id}, still working` };
@@ -161,7 +161,7 @@ function intendedWait({
     sleep: `sleep ${id}`,
     signal: `signal ${name}`,
     undo: id,
-    held: 'a step that is held back',
+    held: id,
     parent: 'its parent',
   };
   return { words: words[kind], until };

@@ -14,7 +14,7 @@ const noRules = { requiredApproval: async () => null } as unknown as ApprovalRul
 
 /** A service over these operations of the engine. */
 function serviceOver(engine: object): ActionService {
-  const handle = { get: () => engine } as unknown as EngineHandle;
+  const handle = { get: () => ({ currentGid: async (gid: string) => gid, ...engine }) } as unknown as EngineHandle;
   const store = new StoreHandle();
   return new ActionService(store, handle, new Policies(store, handle), {} as BranchRules, noRules);
 }

@@ -42,8 +42,11 @@ export class ActionService implements ActionRunner {
 
   /** Lists all actions with their targets and, for each one that is not currently allowed, the reason. Throws `EngineError`. */
   async list(gid: string, { role }: Principal): Promise<{ readonly view: TransactionView; readonly actions: readonly object[] }> {
-    const { view, choices } = await this.engine.get().choices(gid);
-    const [suspension, withRule] = await Promise.all([this.suspensionOf(gid), this.rules.actionsRequiringApproval(role)]);
+    const engine = this.engine.get();
+    const own = await engine.choices(gid);
+    const isOwn = own.view.continuedAs === undefined || own.choices.some(({ kind, refusal }) => kind === 'settle' && refusal === null);
+    const { view, choices } = isOwn ? own : await engine.choices(await engine.currentGid(gid));
+    const [suspension, withRule] = await Promise.all([this.suspensionOf(view.gid), this.rules.actionsRequiringApproval(role)]);
     const listed = choices.map((choice) => {
       const { kind, refusal } = choice;
       if (kind !== 'retry' || refusal === null || suspension === undefined) return choice;
@@ -53,12 +56,12 @@ export class ActionService implements ActionRunner {
   }
 
   async preview(requested: RequestedAction, by: Principal): Promise<ReturnType<typeof shownPreview>> {
-    return shownPreview(readName(requested.action), await this.legalPreview(requested, by));
+    return shownPreview(readName(requested.action), await this.legalPreview(await this.forwarded(requested), by));
   }
 
   /** Like `preview`, but also reports whether the action needs approval, by its own rule or because it would abort the transaction. */
   async dryRun(requested: RequestedAction, by: Principal): Promise<ReturnType<typeof shownPreview> & { readonly needsApproval: boolean }> {
-    const preview = await this.legalPreview(requested, by);
+    const preview = await this.legalPreview(await this.forwarded(requested), by);
     const { required } = await checkApproval(this.rules, requested, by.role, async () => preview);
     return { ...shownPreview(readName(requested.action), preview), needsApproval: required !== null };
   }
@@ -104,13 +107,23 @@ export class ActionService implements ActionRunner {
   async act(requested: RequestedAction, actors: Actors, approvals?: ApprovalRequests): Promise<JsonResponse> {
     const parameters = readParameters[readName(requested.action)](requested.parameters);
     const { gid, action, reason, version } = requested;
+    const current = await this.forwarded(requested);
     return runOnce(this.store, {
       principal: actors.requestedBy.name,
       key: actors.idempotencyKey,
       content: { gid, action, version, reason, parameters },
-      work: (id) => this.explained(requested, () => this.perform(id, requested, parameters, actors, approvals)),
-      recordedResult: async (id) => (await this.recordedResult(id, requested)) ?? (await approvals?.recorded(id)) ?? null,
+      work: (id) => this.explained(current, () => this.perform(id, current, parameters, actors, approvals)),
+      recordedResult: async (id) => (await this.recordedResult(id, current)) ?? (await approvals?.recorded(id)) ?? null,
     });
+  }
+
+  /**
+   * Addresses an action to the saga that has taken the place of the named one. Only settling concerns a finished saga itself. Jobs do not
+   * forward, because they would reach a saga once for each of its predecessors.
+   */
+  private async forwarded(requested: RequestedAction): Promise<RequestedAction> {
+    if (requested.action === 'settle' || requested.isOfJob) return requested;
+    return { ...requested, gid: await asApiError(() => this.engine.get().currentGid(requested.gid)) };
   }
 
   /** Runs `work`. If it rejects a retry, adds the reason why the transaction is waiting to the error, as the preview does. */
@@ -219,6 +232,8 @@ export class ActionService implements ActionRunner {
         const { name = '', id = name, payload = {} } = parameters;
         return { kind: 'signal', name, id, payload: payloadOf({ payload }, '', this.branchRules) };
       }
+      case 'lower-version':
+        return { kind: action, to: parameters.to ?? 0 };
       case 'wake':
         return { kind: 'wake', sleep: parameters.sleep ?? null, ...reach };
     }

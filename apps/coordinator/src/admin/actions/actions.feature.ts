@@ -153,7 +153,7 @@ class ActionsController {
     const { view, actions } = await this.service.list(gid, by);
     const { status, version } = view;
     reply.header('etag', `"${version}"`);
-    return { gid, status, version, actions };
+    return { gid: view.gid, status, version, actions };
   }
 
   @Route('POST /v1/transactions/{gid}/actions/{name}', actRoute)

@@ -3,6 +3,7 @@
  * `GET /v1/transactions/{gid}/actions` use this table. The state machine decides whether an action is legal for a transaction.
  */
 import type { ActionSpec } from '@assent/engine';
+import { MAX_SAGA_VERSION } from '@assent/protocol';
 import { mayReadPayloads, openTo, type Role } from '../../rest/access/index.js';
 import { validator } from '../../rest/api/requests.js';
 import { idSchema, LEGAL_ID, policySchema, reasonSchema, requestOf } from '../../rest/api/schemas.js';
@@ -186,6 +187,18 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     },
     required: [],
   },
+  'lower-version': {
+    title: 'Lower the version',
+    consequence: 'An older version of the saga function may continue the saga, and skips whatever only the newer version would do.',
+    notes: 'Use it after rolling back a deployment. The calls that were refused are retried. It is listed only for a saga with a version.',
+    undo: 'Not possible for the steps that the older code runs. Newer code raises the version again.',
+    safety: 'final',
+    mayAbort: false,
+    parameters: {
+      to: { type: 'integer', minimum: 0, maximum: MAX_SAGA_VERSION, description: 'The version that is deployed, or 0 if it has none.' },
+    },
+    required: ['to'],
+  },
 };
 
 export const actionNames = Object.keys(actionCatalogue) as readonly ActionName[];
@@ -218,6 +231,7 @@ export interface ActionParameters {
   readonly name?: string;
   readonly id?: string;
   readonly sleep?: string;
+  readonly to?: number;
 }
 
 export interface ActionBody extends ActionParameters {

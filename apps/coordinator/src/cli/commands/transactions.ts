@@ -155,6 +155,13 @@ export const actionCommands: readonly ActionCommand[] = [
     description: 'Wake a sleeping saga function now',
     optional: [['--sleep <id>', 'only this sleep'], children],
   },
+  {
+    name: 'lower-version',
+    reason: 'version 3 was rolled back',
+    description: 'Let an older version of a saga function continue a saga',
+    example: ' --to 2',
+    required: [['--to <version>', 'the version that is deployed, or 0 if it has none']],
+  },
 ];
 
 /** Defines a command for each operator action on a transaction, such as `assent retry`. */

@@ -24,14 +24,22 @@ export async function printHistory(terminal: Terminal, gid: string, options: Res
 }
 
 /** Prints the parent, the progress, the values, sleeps and waits, and the signals. Values and payloads are left to `assent history`. */
-export function printCode(terminal: Terminal, { code, progress, unreadSignals = [] }: Transaction): void {
+export function printCode(terminal: Terminal, tx: Transaction): void {
+  const { code, progress, continuedAs, chain, waitsFor = [], unreadSignals = [] } = tx;
   if (code === undefined) return;
   const { parent, notes = [], signals = [] } = code;
-  if (parent !== undefined || progress !== undefined) terminal.print('');
-  if (parent !== undefined) terminal.print(`Step "${parent.step}" of ${parent.gid}${parent.held ? ', held until that saga decides' : ''}`);
-  if (progress !== undefined) terminal.print(`Progress: ${JSON.stringify(progress)}`);
+  const facts = [
+    parent && `Step "${parent.step}" of ${parent.gid}${parent.held ? ', held until that saga decides' : ''}`,
+    chain && `Saga ${chain.number} of the chain ${chain.first}`,
+    continuedAs && `Continued as ${code.latest ?? continuedAs}, which receives the signals and actions for this saga`,
+    code.version && `Needs version ${code.version} of its function, or a later one`,
+    progress !== undefined && `Progress: ${JSON.stringify(progress)}`,
+    ...waitsFor.map(({ kind, id, reason }) => kind === 'held' && `Held back: ${id}: ${reason}`),
+  ].filter((fact) => typeof fact === 'string');
+  if (facts.length > 0) for (const line of ['', ...facts]) terminal.print(line);
   printSection(terminal, ['NAMED', 'KIND', 'STATE', 'UNTIL'], notes.map(noteRow));
-  const rows = signals.map(({ id, name, by, at }) => [name, id, by, at, unreadSignals.some((unread) => unread.id === id) ? 'no' : 'yes']);
+  const others = continuedAs === undefined ? 'yes' : 'yes, or passed on';
+  const rows = signals.map(({ id, name, by, at }) => [name, id, by, at, unreadSignals.some((unread) => unread.id === id) ? 'no' : others]);
   printSection(terminal, ['SIGNAL', 'ID', 'FROM', 'AT', 'READ'], rows);
 }
 

@@ -166,7 +166,10 @@ async function actionsOf(api: CoordinatorApi, path: string): Promise<Answer | nu
 function printBranches(terminal: Terminal, { branches }: Transaction, attention: Timeline['attention']): void {
   const rows = branches.map(({ id, contract = '', kind, childGid, failure, forward, end }) => {
     const causes = attention.filter(({ branch }) => branch === id).map(({ kind, code }) => `${kind} ${code}`);
-    const called = kind === 'inline' ? 'inline' : `${contract === id ? '' : contract}${childGid === undefined ? '' : ` child ${childGid}`}`;
+    const called =
+      kind === 'inline' || kind === 'successor'
+        ? kind
+        : `${contract === id ? '' : contract}${childGid === undefined ? '' : ` child ${childGid}`}`;
     const gaveUp = failure === undefined ? '' : ` (${failure.code})`;
     return [id, called.trim(), `${inShort(forward)}${gaveUp}`, inShort(end), causes.join(', ')];
   });
@@ -219,6 +222,7 @@ export interface ActOptions extends RestOptions {
   /** The result of a resolved step as JSON. */
   readonly result?: string;
   readonly children?: true;
+  readonly to?: string;
 }
 
 /** The other fields depend on `outcome`. */
@@ -226,7 +230,7 @@ type Result = ResponseOf<typeof actionResponse>;
 
 /** Runs an operator action. Options that `ActOptions` does not declare become its parameters. Throws if the coordinator rejects it. */
 export async function act(terminal: Terminal, action: string, gid: string, options: ActOptions): Promise<void> {
-  const { url: _url, json, ifVersion, payload, result, ...others } = options;
+  const { url: _url, json, ifVersion, payload, result, to, ...others } = options;
   const api = await CoordinatorApi.of(terminal, options);
   // The coordinator refuses the action if the transaction changes between these requests. A signal is valid in any version, and
   // the actions that stop or continue a busy saga must not fail because it makes progress.
@@ -236,6 +240,7 @@ export async function act(terminal: Terminal, action: string, gid: string, optio
   const body = {
     ...others,
     ...(payload !== undefined && { payload: parseJson(payload) }),
+    ...(to !== undefined && { to: /^\d+$/.test(to) ? Number(to) : to }),
     ...(result !== undefined && { result: parseJson(result) }),
   };
   const answer = await api.postOnce(`${pathOf(gid)}/actions/${action}`, body, etag === null ? {} : { 'if-match': etag });

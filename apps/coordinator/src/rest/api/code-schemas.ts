@@ -54,6 +54,7 @@ const wait = {
 } as const;
 
 export const codeRecordProperties = {
+  latest: { ...text, description: 'Only for the first saga of a chain: the gid of its newest successor.' },
   rules: { type: 'integer', description: 'The rules by which the saga function is replayed. Absent for rules 1.' },
   version: { type: 'integer', description: 'The highest version of the saga function that has run the saga.' },
   journal: {

@@ -230,7 +230,7 @@ export const transactionSchema = {
           'whether its local transaction has committed. `call` is `null` if the coordinator has not asked.',
       },
       code: {
-        ...partialObject(['contract', 'journal', 'notes', 'signals', 'parent', 'rules', 'version'], {
+        ...partialObject(['contract', 'journal', 'notes', 'signals', 'parent', 'latest', 'rules', 'version'], {
           contract: text,
           call: orNull(op),
           ...codeRecordProperties,
