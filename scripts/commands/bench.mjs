@@ -1,5 +1,6 @@
 /** Installs what the benchmark needs, then runs it. */
 
+import { provideBrokerClients } from '../broker-clients.mjs';
 import { provideChosenServer } from '../chosen-server.mjs';
 import { installPackages } from '../packages.mjs';
 import { pathOf, provideOptional, provideOrExit } from '../programs/provide.mjs';
@@ -15,13 +16,19 @@ export async function run(args) {
   provideOptional('bench', process.env.ASSENT_BROWSER ? ['postgres'] : ['postgres', 'chromium']);
   process.env.ASSENT_BROWSER ||= pathOf('chromium') ?? '';
   const main = buildTestProgram('bench');
-  if (runsEmbedded(args)) {
+  if (runs('brokers', args)) {
+    provideOptional('bench', ['kafka', 'rabbitmq']);
+    provideBrokerClients('bench');
+  }
+  if (runs('embedded', args)) {
     // That scenario measures the memory and the start time of the packaged coordinator.
     await (await import('../pack/assent.mjs')).buildPackage();
   }
   runProgram(main, args);
 }
 
-function runsEmbedded(args) {
-  return args.some((arg) => /^(?:--scenario=)?embedded$/.test(arg)) || !args.some((arg) => /^--(?:scenario|list|help|from)\b/.test(arg));
+function runs(scenario, args) {
+  return (
+    args.some((arg) => arg.replace('--scenario=', '') === scenario) || !args.some((arg) => /^--(?:scenario|list|help|from)\b/.test(arg))
+  );
 }

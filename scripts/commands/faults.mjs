@@ -1,5 +1,6 @@
 /** Installs what the fault campaign needs, then runs it. */
 
+import { provideBrokerClients } from '../broker-clients.mjs';
 import { provideChosenServer } from '../chosen-server.mjs';
 import { provideDatabaseClients } from '../database-clients.mjs';
 import { installPackages } from '../packages.mjs';
@@ -12,7 +13,8 @@ export function run(args) {
   installPackages('faults');
   provideSqliteDriver('faults');
   provideChosenServer('faults', args);
-  provideOptional('faults', ['nats', 'postgres', 'mariadb', 'galera']);
+  provideOptional('faults', ['nats', 'postgres', 'mariadb', 'galera', 'kafka', 'rabbitmq']);
   provideDatabaseClients('faults');
+  provideBrokerClients('faults');
   runProgram(buildTestProgram('faults', ['travel']), args);
 }

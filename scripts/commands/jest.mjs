@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { provideBrokerClients } from '../broker-clients.mjs';
 import { build } from '../build.mjs';
 import { provideDatabaseClients } from '../database-clients.mjs';
 import { installPackages } from '../packages.mjs';
@@ -34,6 +35,7 @@ export async function run(given) {
   if (programs.includes('chromium')) process.env.ASSENT_BROWSER = pathOf('chromium') ?? '';
   if (chosen.some((suite) => suite.startsWith(join(root, 'test/clients'))) || isUsed('test/clients/support/stack.ts'))
     provideDatabaseClients('test');
+  if (isUsed('test/support/brokers.ts')) provideBrokerClients('test');
   if (hasSystemSuite) {
     provideSqliteDriver('test');
     // Processes, and the thread of an embedded coordinator, run from the build.

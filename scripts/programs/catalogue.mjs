@@ -12,9 +12,11 @@
  * | `databases` | The values of ASSENT_TEST_DATABASES with which suites use the program, if not all do. |
  */
 import { debianPackages, dependenciesOf } from './debian.mjs';
+import { mavenArtifacts } from './maven.mjs';
 
 const SQL_SUITES = 'test/support/databases.ts';
 const POSTGRES_COMMANDS = ['postgres', 'initdb', 'psql', 'pg_basebackup', 'pg_dump', 'pg_restore'];
+const ERLANG = 'base asn1 crypto eldap inets mnesia os-mon public-key runtime-tools ssl syntax-tools tools xmerl'.split(' ');
 
 const at = (path) => `"$root"/${path} "$@"`;
 
@@ -73,6 +75,29 @@ export const catalogue = {
     commands: { 'nats-server': at('usr/sbin/nats-server') },
     download: debianPackages(['nats-server']),
     usedBy: ['test/support/nats.ts'],
+  },
+  kafka: {
+    title: 'Kafka',
+    // The argument is a main class. Java 17 and Maven must be installed.
+    commands: { 'kafka-java': 'java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp "$root/jars/*" "$@"' },
+    check: ['kafka.tools.StorageTool', 'random-uuid'],
+    download: mavenArtifacts(['org.apache.kafka:kafka_2.13:4.4.0', 'org.slf4j:slf4j-simple:1.7.36']),
+    usedBy: ['test/support/brokers.ts'],
+  },
+  rabbitmq: {
+    title: 'RabbitMQ',
+    // Debian's start scripts need root and fixed paths, so the tests start Erlang themselves.
+    commands: {
+      'rabbitmq-erl': [
+        'env ROOTDIR="$root/usr/lib/erlang" BINDIR="$(echo "$root"/usr/lib/erlang/erts-*/bin)" EMU=beam PROGNAME=erl',
+        'ERL_LIBS="$(echo "$root"/usr/lib/rabbitmq/lib/*/plugins)"',
+        at('usr/lib/erlang/erts-*/bin/erlexec'),
+      ].join(' '),
+      'rabbitmq-epmd': at('usr/lib/erlang/erts-*/bin/epmd'),
+    },
+    check: ['-version'],
+    download: debianPackages(['rabbitmq-server', ...ERLANG.map((name) => `erlang-${name}`)], { dependencies: 'none' }),
+    usedBy: ['test/support/brokers.ts'],
   },
   redis: {
     title: 'Redis',

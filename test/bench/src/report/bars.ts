@@ -335,11 +335,20 @@ const postgresBars: readonly Bar[] = [
   },
 ];
 
+const brokerBars: readonly Bar[] = ['Kafka', 'RabbitMQ'].map((broker) => ({
+  what: `outbox relay against the bare client of ${broker}`,
+  wanted: '≥ 0.5',
+  figures: [`brokers.${broker.toLowerCase()}.ratio`],
+  isMet: atLeast(0.5),
+  show: ratio,
+}));
+
 export const bars: readonly Bar[] = [
   ...coordinatorBars,
   ...workflowBars,
   ...embeddedBars,
   ...postgresBars,
+  ...brokerBars,
   ...checkoutBars,
   ...patternBars,
   ...consoleBars,

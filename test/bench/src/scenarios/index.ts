@@ -1,5 +1,6 @@
 /** All scenarios, in the order in which they run. */
 import { atRest } from './at-rest.js';
+import { brokers } from './brokers.js';
 import { checkout } from './checkout.js';
 import { checkoutByPattern } from './checkout-by-pattern.js';
 import { cleanup } from './cleanup.js';
@@ -55,6 +56,7 @@ export const scenarios: readonly Scenario[] = [
   sqlite,
   postgres,
   nats,
+  brokers,
   protection,
   twoNodes,
   scaling,

@@ -1,5 +1,6 @@
 /** All scenarios, in the order in which they run. */
 import { branchesInDoubt } from './branches-in-doubt.js';
+import { brokerScenarios } from './brokers.js';
 import { coordinatorKilledAtFailpoints, coordinatorKilledAtRandom, takeoverKilled } from './coordinator-killed.js';
 import { coordinatorPaused, coordinatorPausedInFlush } from './coordinator-paused.js';
 import { databaseCluster } from './database-cluster.js';
@@ -47,6 +48,7 @@ export const scenarios: readonly Scenario[] = [
   prismaRestarts,
   ...embeddedScenarios,
   ...travelScenarios,
+  ...brokerScenarios,
   databaseCluster,
   lastMoment,
   restoredDatabases,

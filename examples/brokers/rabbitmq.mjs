@@ -1,0 +1,42 @@
+/** The recipe for RabbitMQ, with amqplib. */
+import amqplib from 'amqplib';
+import { publishToRabbitMq } from 'assent/participant/standalone';
+
+/** Reconnects after a failure, and runs `work` on a new channel each time. */
+async function connect(work) {
+  const setup = async (connection) => {
+    const channel = await connection.createChannel();
+    const reconnect = () => connection.close().catch(console.error);
+    channel.on('error', reconnect).on('cancel', reconnect);
+    await channel.assertExchange('events', 'topic', { durable: true });
+    await work?.(channel);
+  };
+  const rabbit = await amqplib.connect(process.env.BROKER_URL, {
+    noDelay: true,
+    recovery: { setup, maxDelay: 5000, waitForConnect: false },
+  });
+  return rabbit.on('error', console.error).on('connect-failed', console.error);
+}
+
+export async function openPublisher() {
+  return publishToRabbitMq(await connect(), { exchange: 'events' });
+}
+
+export async function consume(inbox, queue, topic) {
+  await connect(async (channel) => {
+    await channel.assertQueue(queue, { durable: true, arguments: { 'x-single-active-consumer': true } });
+    await channel.bindQueue(queue, 'events', topic);
+    await channel.prefetch(100);
+    await channel.consume(queue, (message) => {
+      if (message === null) return;
+      inbox
+        .receive(message.content)
+        .then(
+          () => channel.ack(message),
+          () => channel.nack(message),
+        )
+        // The channel has closed, so RabbitMQ delivers the message again.
+        .catch(() => undefined);
+    });
+  });
+}

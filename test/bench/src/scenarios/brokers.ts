@@ -1,0 +1,34 @@
+/** The outbox relay on PostgreSQL against the broker's bare client. `test/brokers/throughput.mjs` describes the three loads. */
+import { brokerKinds, runClient } from '../../../support/brokers.js';
+import type { Scenario } from './scenario.js';
+
+type Round = Readonly<Record<'relay' | 'bare' | 'unordered', number>>;
+
+export const brokers: Scenario = {
+  name: 'brokers',
+  title: 'the outbox relay on Kafka and RabbitMQ, against their bare clients with the same acknowledgements',
+  async run(bench) {
+    const { ground, settings, figures } = bench;
+    for (const { name, title, isInstalled, start } of brokerKinds) {
+      if (!isInstalled()) {
+        bench.say(`${title} is not installed`);
+        continue;
+      }
+      const broker = ground.started(await start());
+      const { url } = await ground.postgresDatabase();
+      const rounds = await runClient<Round[]>(broker, 'throughput.mjs', url, ...(settings.isQuick ? ['2000', '1'] : ['10000', '5']));
+      figures.add(
+        `brokers.${name}.ratio`,
+        'ratio',
+        rounds.map(({ relay, bare }) => relay / bare),
+      );
+      for (const load of ['relay', 'bare', 'unordered'] as const)
+        figures.add(
+          `brokers.${name}.${load}_per_s`,
+          'per second',
+          rounds.map((round) => round[load]),
+        );
+      await broker.stop();
+    }
+  },
+};
