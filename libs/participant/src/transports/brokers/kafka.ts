@@ -1,5 +1,6 @@
 /** Publishes the outbox's events through a producer of KafkaJS (docs/brokers.md#kafka). */
 
+import { errorOf } from '@assent/context';
 import { Batcher } from '@assent/runtime/tasks';
 import { EventRejectedError, type OutgoingEvent, type Publish } from '../../features/outbox/index.js';
 
@@ -40,13 +41,18 @@ const REJECTIONS = new Map<unknown, EventRejectedError['retry']>([
  */
 export function publishToKafka(producer: KafkaProducer): Publish {
   let connecting: Promise<void> | null = null;
-  const batchers = new Map<string, Batcher<OutgoingEvent, never>>();
+  const batchers = new Map<string, Batcher<OutgoingEvent, Error | undefined>>();
   const send = async (topic: string, events: readonly OutgoingEvent[]) => {
     const messages = events.map(({ key, body, headers }) => ({ key, value: body, headers }));
-    await producer.send({ topic, acks: ALL_REPLICAS, messages }).catch((error: unknown) => {
-      throw rejectionIn(error) ?? error;
-    });
-    return [];
+    try {
+      await producer.send({ topic, acks: ALL_REPLICAS, messages });
+      return [];
+    } catch (error) {
+      const rejection = rejectionIn(error);
+      // Kafka rejects a batch as a whole. After a throw, the batcher sends its events singly, so that only the bad one fails.
+      if (rejection?.retry === 'never') throw rejection;
+      return events.map(() => rejection ?? errorOf(error));
+    }
   };
   const publish = async (event: OutgoingEvent) => {
     connecting ??= producer.connect().catch((error: unknown) => {
@@ -56,10 +62,10 @@ export function publishToKafka(producer: KafkaProducer): Publish {
     await connecting;
     const { topic } = event;
     if (batchers.size >= MAX_TOPICS) batchers.clear();
-    // Kafka rejects a batch as a whole. The batcher then sends its events singly, so that only the guilty one fails.
-    const batcher = batchers.get(topic) ?? new Batcher<OutgoingEvent, never>((events) => send(topic, events), BATCH_EVENTS);
+    const batcher = batchers.get(topic) ?? new Batcher<OutgoingEvent, Error | undefined>((events) => send(topic, events), BATCH_EVENTS);
     batchers.set(topic, batcher);
-    await batcher.add(event);
+    const failure = await batcher.add(event);
+    if (failure !== undefined) throw failure;
   };
   return Object.assign(publish, { close: async () => connecting?.then(() => producer.disconnect()) });
 }
