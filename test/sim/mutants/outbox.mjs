@@ -54,6 +54,13 @@ export const outboxMutants = [
     suite: worlds,
   },
   {
+    name: 'publishes the next batch although an event has failed',
+    file: `${outbox}/event-relay.ts`,
+    original: 'isAllSent ? next : []',
+    mutated: 'next',
+    suite: worlds,
+  },
+  {
     name: 'appends messages outside the local transaction',
     file: `${outbox}/outbox.ts`,
     original: 'isNew = (await insertAllOrNone(statements, ',

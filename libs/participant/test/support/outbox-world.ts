@@ -149,9 +149,11 @@ export class OutboxWorld {
           return isFree;
         }),
       releaseLease: () => ask(() => undefined),
-      read: (limit) =>
+      read: (limit, except = []) =>
         ask(() => {
-          const waiting = rows.filter(({ state }) => state === 'waiting').slice(0, limit);
+          const waiting = rows
+            .filter(({ event, state }) => state === 'waiting' && except.every(({ seq }) => seq !== event.seq))
+            .slice(0, limit);
           return waiting.map(({ event }) => ({ ...event, isBehind: isBehind(event) }));
         }),
       readAhead: (afterSeq, limit) =>

@@ -10,7 +10,7 @@ import { FailingEvents } from './failing-events.js';
 import type { Delivery, RelayLog } from './message.js';
 
 interface EventRelayOptions extends LoopOptions {
-  /** The maximum number of unacknowledged events, which is also the batch size of one round. */
+  /** The maximum number of unacknowledged events, which is also the size of a batch. */
   readonly maxOutstanding: number;
   /** The lease duration, in milliseconds. The lease is renewed after a third of this time. */
   readonly leaseMs: number;
@@ -49,6 +49,7 @@ export class EventRelay {
   private offerAtMs = 0;
   /** True if the last round may have left a backlog. Failed events are not retried then, because as older events they would starve it. */
   private hasBacklog = false;
+  private isStopping = false;
   private readonly outage: Outage;
   private readonly failing = new FailingEvents();
   /** While a whole batch keeps failing, the `seq` after which the relay looks for events of other keys. Otherwise `null`. */
@@ -83,6 +84,7 @@ export class EventRelay {
 
   /** Publishes remaining events for at most `withinMs`, and releases the lease. */
   async stop(withinMs: number): Promise<void> {
+    this.isStopping = true;
     await this.loop.stop(withinMs);
     // If the release fails, the lease simply expires.
     if (this.hasLease) await this.parts.rows.releaseLease(this.parts.holder).catch(() => undefined);
@@ -90,21 +92,43 @@ export class EventRelay {
   }
 
   private async round(): Promise<RoundEnd> {
-    const { rows } = this.parts;
     try {
       if (!(await this.renewLease())) return 'nothing';
       await this.unblockKeys();
       const events = await this.read();
       if (events.length === 0) return 'nothing';
-      const startedAtMs = this.parts.clock.monotonicMs();
-      const chains = await Promise.all(chainsOf(events, ({ key }) => key).map((chain) => this.publishChain(chain)));
-      const published = this.failing.judge(chains.flat(), startedAtMs);
-      await rows.storeOutcomes(published);
-      return this.report(published);
+      return await this.publishBatches(events);
     } catch (error) {
       this.outage.begins(`the outbox cannot be read: ${error instanceof Error ? error.message : String(error)}`);
       return 'failed';
     }
+  }
+
+  /**
+   * Publishes a batch, and continues with a backlog until an event fails or the lease needs renewing. While the broker works on one batch,
+   * the database marks the previous one and reads the next (see `npm run bench -- --scenario brokers`).
+   */
+  private async publishBatches(first: readonly OutboxEvent[]): Promise<RoundEnd> {
+    const { rows, clock } = this.parts;
+    const { maxOutstanding } = this.options;
+    let previous: readonly OutboxEvent[] = [];
+    let events = first;
+    let storing = Promise.resolve<RoundEnd>('nothing');
+    while (events.length > 0) {
+      const startedAtMs = clock.monotonicMs();
+      const continues = events.length === maxOutstanding && startedAtMs < this.renewAtMs && !this.isStopping;
+      const [chains, next] = await Promise.all([
+        Promise.all(chainsOf(events, ({ key }) => key).map((chain) => this.publishChain(chain))),
+        continues ? rows.read(maxOutstanding, [...previous, ...events]).catch(() => []) : [],
+        storing.catch(() => undefined),
+      ]);
+      await storing;
+      const published = this.failing.judge(chains.flat(), startedAtMs);
+      storing = rows.storeOutcomes(published).then(() => this.report(published));
+      const isAllSent = published.filter(({ delivery }) => delivery.kind === 'sent').length === events.length;
+      [previous, events] = [events, isAllSent ? next : []];
+    }
+    return storing;
   }
 
   private async read(): Promise<readonly OutboxEvent[]> {

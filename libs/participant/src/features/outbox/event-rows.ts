@@ -31,7 +31,7 @@ const COLUMNS = 'seq, topic, id, payload, trace, created_at AS "createdAtMs", at
 /** Index: (kind, state, seq), and (order_key, state) for the subquery. */
 const READ = `SELECT ${COLUMNS},
   EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = m.order_key AND f.state IN (${failed}, ${behind}) AND f.seq < m.seq) AS "isBehind"
-  FROM outbox_message m WHERE kind = 'event' AND state = ${waiting} ORDER BY seq LIMIT ?`;
+  FROM outbox_message m WHERE kind = 'event' AND state = ${waiting}`;
 const READ_AHEAD = `SELECT ${COLUMNS}, 0 AS "isBehind" FROM outbox_message m WHERE kind = 'event' AND state = ${waiting} AND seq > ? AND seq <= ?
   AND NOT EXISTS (SELECT 1 FROM outbox_message f WHERE f.order_key = m.order_key AND f.state IN (${waiting}, ${failed}, ${behind}) AND f.seq < m.seq)
   ORDER BY seq LIMIT ?`;
@@ -82,9 +82,11 @@ export class EventRows {
     await this.transactions.execute((statements) => queryOwn(statements, sql, [holder]));
   }
 
-  /** The oldest waiting events, in order. */
-  async read(limit: number): Promise<readonly OutboxEvent[]> {
-    return (await this.transactions.execute((statements) => queryOwn<Row[]>(statements, READ, [limit]))).map(eventOf);
+  /** The oldest waiting events, in order. A cursor could not replace `except`, because an event with a lower `seq` may commit later. */
+  async read(limit: number, except: readonly OutboxEvent[] = []): Promise<readonly OutboxEvent[]> {
+    const sql = `${READ}${except.length === 0 ? '' : ` AND seq NOT IN (${except.map(() => '?').join(', ')})`} ORDER BY seq LIMIT ?`;
+    const values = [...except.map(({ seq }) => seq), limit];
+    return (await this.transactions.execute((statements) => queryOwn<Row[]>(statements, sql, values))).map(eventOf);
   }
 
   /** The waiting events after `afterSeq` that are the next of their key. Indexes: as for `read`. */
@@ -102,7 +104,8 @@ export class EventRows {
       for (const alike of chainsOf(published, ({ delivery }) => JSON.stringify(delivery))) {
         const [update, ...values] = updateFor(alike[0]!.delivery, nowMs);
         if (update === null) continue;
-        const sql = `UPDATE ${table} SET ${update} WHERE seq IN (${alike.map(() => '?').join(', ')}) AND state = ${waiting}`;
+        // PostgreSQL expects few waiting rows, and without the addition would scan a whole index for them.
+        const sql = `UPDATE ${table} SET ${update} WHERE seq IN (${alike.map(() => '?').join(', ')}) AND state + 0 = ${waiting}`;
         await queryOwn(statements, sql, [...values, ...alike.map(({ event }) => event.seq)]);
       }
     });
