@@ -5,7 +5,7 @@ import { Kafka } from 'kafkajs';
 const kafka = new Kafka({ brokers: [new URL(process.env.BROKER_URL).host] });
 
 export async function openPublisher() {
-  return publishToKafka(kafka.producer({ allowAutoTopicCreation: false }));
+  return publishToKafka(kafka);
 }
 
 export async function consume(inbox, groupId, topic) {

@@ -5,11 +5,13 @@ import { openBareClient } from './bare-client.mjs';
 
 const url = new URL(process.env.BROKER_URL);
 const bare = await openBareClient('probe');
+// Waits until every partition has a leader, because nothing here retries as the outbox would.
+if (url.protocol === 'kafka:') await bare.send(Array.from({ length: 4 }, () => ({ key: null, body: '' })));
 
 async function publish(topic) {
   const client =
     url.protocol === 'kafka:'
-      ? new ClientKafka({ client: { brokers: [url.host], logLevel: 0, retry: { retries: topic === 'probe' ? 10 : 1 } } })
+      ? new ClientKafka({ client: { brokers: [url.host], logLevel: 0 } })
       : new ClientRMQ({ urls: [url.href], queue: `statements.${topic}`, noAssert: true });
   return publishToClientProxy(client)({ topic, messageId: 'm', key: 'k', body: '{}', headers: {} }).then(
     () => 'sent',

@@ -6,14 +6,14 @@
 
 import { OptionError } from '@assent/protocol';
 import type { OutgoingEvent, Publish } from '../../features/outbox/index.js';
-import { type KafkaProducer, publishToKafka } from './kafka.js';
+import { type KafkaClient, publishToKafka } from './kafka.js';
 import { type ConfirmChannel, publishToRabbitMq, type RabbitMqConnection } from './rabbitmq.js';
 
 type Settings = Readonly<Record<string, unknown>>;
 
-interface KafkaClient {
+interface KafkaProxy {
   readonly options?: { readonly serializer?: unknown; readonly producer?: Settings; readonly send?: Settings };
-  createClient(): Promise<{ producer(options: Settings): KafkaProducer }>;
+  createClient(): Promise<KafkaClient>;
 }
 
 interface RmqClient {
@@ -48,7 +48,7 @@ interface ConnectionManager {
 export function publishToClientProxy(client: { emit(pattern: string, data: unknown): unknown }): Publish {
   // The fields identify the transport even in a subclass or a minified bundle.
   const fields = Object(client) as object;
-  if ('producerOnlyMode' in fields) return throughKafka(client as unknown as KafkaClient);
+  if ('producerOnlyMode' in fields) return throughKafka(client as unknown as KafkaProxy);
   if ('replyQueue' in fields) return throughRabbitMq(client as unknown as RmqClient);
   throw new OptionError(
     `publishToClientProxy: ${client?.constructor?.name} does not confirm that a broker has stored an event. ` +
@@ -64,7 +64,7 @@ function refuse(problems: Readonly<Record<string, boolean>>): void {
 
 const NO_SERIALIZER = 'serializer must not be set, because the inbox reads the format of the outbox';
 
-function throughKafka(client: KafkaClient): Publish {
+function throughKafka(client: KafkaProxy): Publish {
   const { serializer, producer: settings, send } = client.options ?? {};
   refuse({
     'send.acks must be -1, because Kafka can lose an event that only the leader has stored': (send?.acks ?? -1) !== -1,
@@ -72,15 +72,20 @@ function throughKafka(client: KafkaClient): Publish {
       settings?.transactionalId !== undefined,
     [NO_SERIALIZER]: serializer !== undefined,
   });
-  let producer: KafkaProducer;
-  return publishToKafka({
-    async connect() {
-      producer ??= (await client.createClient()).producer({ allowAutoTopicCreation: false, ...settings });
-      await producer.connect();
-    },
-    disconnect: () => producer.disconnect(),
-    send: (record) => producer.send({ ...send, ...record }),
-  });
+  const open = async () => {
+    const kafka = await client.createClient();
+    const producer: KafkaClient['producer'] = (options) => {
+      const plain = kafka.producer(options);
+      return { ...plain, send: (record) => plain.send({ ...send, ...record }) };
+    };
+    return publishToKafka({ producer }, settings);
+  };
+  let opening: Promise<Publish> | null = null;
+  const publish = async (event: OutgoingEvent) => {
+    opening ??= open();
+    await (await opening)(event);
+  };
+  return Object.assign(publish, { close: async () => (await opening)?.close?.() });
 }
 
 function checkRabbitMq({ options = {}, queue, queueOptions = {} }: RmqClient, destination: string): void {

@@ -1,10 +1,15 @@
-/** Publishes the outbox's events through a producer of KafkaJS (docs/brokers.md#kafka). */
+/** Publishes the outbox's events through KafkaJS (docs/brokers.md#kafka). */
 
 import { errorOf } from '@assent/context';
+import { OptionError } from '@assent/protocol';
 import { Batcher } from '@assent/runtime/tasks';
 import { EventRejectedError, type OutgoingEvent, type Publish } from '../../features/outbox/index.js';
 
-export interface KafkaProducer {
+export interface KafkaClient {
+  producer(options: object): KafkaProducer;
+}
+
+interface KafkaProducer {
   connect(): Promise<void>;
   disconnect(): Promise<void>;
   send(record: {
@@ -17,8 +22,8 @@ export interface KafkaProducer {
 const ALL_REPLICAS = -1;
 /** One round of the relay. */
 const BATCH_EVENTS = 256;
-/** A service may put ids into its topics, so their batchers are dropped when there are this many. */
-const MAX_TOPICS = 1_000;
+/** A service may put ids into its topics, so the least recently used producer is closed when there are this many. */
+const MAX_TOPICS = 2 * BATCH_EVENTS;
 
 /** The errors of Kafka's protocol that concern one event or topic, and whether an administrator can remove their cause. */
 const REJECTIONS = new Map<unknown, EventRejectedError['retry']>([
@@ -31,43 +36,78 @@ const REJECTIONS = new Map<unknown, EventRejectedError['retry']>([
 ]);
 
 /**
- * Returns a `publish` function that sends each event to the Kafka topic of the same name, and waits for all in-sync replicas. It connects
- * the producer for the first event, and disconnects it when the outbox stops.
+ * Only the outbox retries. When KafkaJS retries a batch, it skips the brokers that have answered, so it would report success without
+ * sending the events of a partition whose leader has moved to one of them. Its idempotent mode requires those retries.
+ */
+const NO_RETRIES = { retry: { retries: 0 }, idempotent: false };
+
+/**
+ * Returns a `publish` function that sends each event to the Kafka topic of the same name, and waits for all in-sync replicas. It creates
+ * its producers from the `Kafka` object of KafkaJS with the given options, and disconnects them when the outbox stops.
  *
  * @example
  * ```ts
- * const options = { publish: publishToKafka(kafka.producer({ allowAutoTopicCreation: false })) };
+ * const options = { publish: publishToKafka(kafka) };
  * ```
  */
-export function publishToKafka(producer: KafkaProducer): Publish {
-  let connecting: Promise<void> | null = null;
-  const batchers = new Map<string, Batcher<OutgoingEvent, Error | undefined>>();
-  const send = async (topic: string, events: readonly OutgoingEvent[]) => {
-    const messages = events.map(({ key, body, headers }) => ({ key, value: body, headers }));
+export function publishToKafka(kafka: KafkaClient, producerOptions: object = {}): Publish {
+  if (typeof kafka?.producer !== 'function') throw new OptionError('publishToKafka: pass the Kafka object of KafkaJS, and not a producer');
+  const options = { allowAutoTopicCreation: false, ...producerOptions, ...NO_RETRIES };
+  const senders = new Map<string, TopicSender>();
+  const publish = (event: OutgoingEvent) => {
+    const { topic } = event;
+    const sender = senders.get(topic) ?? new TopicSender(topic, kafka.producer(options));
+    senders.delete(topic);
+    senders.set(topic, sender);
+    const [oldest = sender] = senders.values();
+    if (senders.size > MAX_TOPICS && senders.delete(oldest.topic)) void oldest.close();
+    return sender.send(event);
+  };
+  const close = async () => {
+    await Promise.all([...senders.values()].map((sender) => sender.close()));
+  };
+  return Object.assign(publish, { close });
+}
+
+/** Each topic has its own producer, because one missing topic makes every metadata request of a producer fail. */
+class TopicSender {
+  private readonly batcher = new Batcher((events: readonly OutgoingEvent[]) => this.sendBatch(events), BATCH_EVENTS);
+  private connecting: Promise<void> | null = null;
+  private hasSent = false;
+
+  constructor(
+    readonly topic: string,
+    private readonly producer: KafkaProducer,
+  ) {}
+
+  async send(event: OutgoingEvent): Promise<void> {
+    const failure = await this.batcher.add(event);
+    if (failure !== undefined) throw failure;
+  }
+
+  async close(): Promise<void> {
+    await this.connecting?.then(() => this.producer.disconnect()).catch(() => undefined);
+  }
+
+  private async sendBatch(events: readonly OutgoingEvent[]): Promise<readonly (Error | undefined)[]> {
+    const { topic, producer } = this;
+    this.connecting ??= producer.connect().catch((error: unknown) => {
+      this.connecting = null;
+      throw error;
+    });
     try {
-      await producer.send({ topic, acks: ALL_REPLICAS, messages });
+      await this.connecting;
+      await producer.send({ topic, acks: ALL_REPLICAS, messages: events.map(({ key, body, headers }) => ({ key, value: body, headers })) });
+      this.hasSent = true;
       return [];
     } catch (error) {
       const rejection = rejectionIn(error);
       // Kafka rejects a batch as a whole. After a throw, the batcher sends its events singly, so that only the bad one fails.
       if (rejection?.retry === 'never') throw rejection;
-      return events.map(() => rejection ?? errorOf(error));
+      // A broker that is starting may not know a topic yet, which should not cost a minute.
+      return events.map(() => (this.hasSent ? null : rejection) ?? errorOf(error));
     }
-  };
-  const publish = async (event: OutgoingEvent) => {
-    connecting ??= producer.connect().catch((error: unknown) => {
-      connecting = null;
-      throw error;
-    });
-    await connecting;
-    const { topic } = event;
-    if (batchers.size >= MAX_TOPICS) batchers.clear();
-    const batcher = batchers.get(topic) ?? new Batcher<OutgoingEvent, Error | undefined>((events) => send(topic, events), BATCH_EVENTS);
-    batchers.set(topic, batcher);
-    const failure = await batcher.add(event);
-    if (failure !== undefined) throw failure;
-  };
-  return Object.assign(publish, { close: async () => connecting?.then(() => producer.disconnect()) });
+  }
 }
 
 /** KafkaJS wraps the protocol's error when it has given up retrying. */
