@@ -10,10 +10,22 @@ import { transformSync } from '@swc/core';
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
 const folders = [
-  ...['protocol', 'engine', 'database', 'store', 'nats', 'context', 'saga', 'embedded', 'client', 'runtime', 'participant'].map(
-    (name) => `libs/${name}/src`,
-  ),
-  'libs/testing/src/memory',
+  ...[
+    'protocol',
+    'engine',
+    'database',
+    'store',
+    'nats',
+    'context',
+    'saga',
+    'embedded',
+    'client',
+    'runtime',
+    'participant',
+    'client',
+    'transport',
+  ].map((name) => `libs/${name}/src`),
+  ...['memory', 'fake', 'kit', 'node', 'play'].map((name) => `libs/testing/src/${name}`),
 ];
 /** What the simulator needs of other tests. */
 const others = ['test/support/page-rows.ts'];

@@ -4,12 +4,14 @@ import { type Figures, provenance, writeFigures } from './figures.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
 import { help, type Options, readOptions } from './options.js';
+import { checkPrograms } from './sagas/campaign.js';
 import { commandFor, shrink } from './shrink.js';
 import { faultClasses, type Report, runSeed, type WorldOptions } from './simulator/index.js';
 import { Totals } from './totals.js';
 import { trafficOf } from './traffic.js';
 
 const PROGRESS_EVERY_MS = 5_000;
+const DEFAULT_PROGRAMS = 20_000;
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -33,9 +35,11 @@ export async function main(args: readonly string[]): Promise<number> {
     say(options.help ? help : listOfFaults());
     return 0;
   }
+  if (options.programs !== null) return checkPrograms(options.from, options.programs, say);
   const backends = await Backends.prepare();
   if (backends.sqlite === null) say('NOT COVERED: better-sqlite3 is not installed, so all seeds use the in-memory store');
-  return campaign(options, backends);
+  const exitCode = await campaign(options, backends);
+  return exitCode === 0 && args.length === 0 ? checkPrograms(1, DEFAULT_PROGRAMS, say) : exitCode;
 }
 
 async function campaign(options: Options, backends: Backends): Promise<number> {

@@ -7,6 +7,7 @@ export const help = `Usage: npm run sim -- [options]
   --from N             First seed (default 1)
   --seed N             Run only this seed
   --minutes M          Run for this time instead of a number of seeds
+  --programs N         Check N generated saga programs instead (without any option, 20000 follow the seeds)
   --trace              Print all events
   --without A,B        Disable fault classes: ${faultNames.join(' ')}
   --list               List the fault classes
@@ -17,6 +18,7 @@ export const help = `Usage: npm run sim -- [options]
 
 export interface Options {
   readonly seeds: number;
+  readonly programs: number | null;
   readonly from: number;
   readonly seed: number | null;
   readonly minutes: number | null;
@@ -38,6 +40,7 @@ export function readOptions(args: readonly string[]): Options {
     args: [...args],
     options: {
       seeds: { type: 'string' },
+      programs: { type: 'string' },
       from: { type: 'string' },
       seed: { type: 'string' },
       minutes: { type: 'string' },
@@ -57,6 +60,7 @@ export function readOptions(args: readonly string[]): Options {
   const seed = number('seed', values.seed);
   return {
     seeds: seed === null ? (number('seeds', values.seeds) ?? DEFAULT_SEEDS) : 1,
+    programs: number('programs', values.programs),
     from: seed ?? number('from', values.from) ?? 1,
     seed,
     minutes: number('minutes', values.minutes),

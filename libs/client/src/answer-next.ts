@@ -15,6 +15,8 @@ import {
   SagaChangedError,
   type SagaFunction,
   type SagaHistory,
+  type SagaOptions,
+  sagaOptionsIn,
 } from '@assent/saga';
 
 /**
@@ -22,7 +24,7 @@ import {
  * `webhook-id`, `begunAtMs` from `assent-begun`, `remainingMs` from `assent-timeout-ms`, and `traceparent` from the header of the same
  * name.
  */
-export interface NextCall extends Pick<SagaCall, 'gid' | 'begunAtMs' | 'remainingMs' | 'traceparent' | 'warn'> {
+export interface NextCall extends SagaOptions, Pick<SagaCall, 'gid' | 'begunAtMs' | 'remainingMs' | 'traceparent' | 'warn'> {
   /** The branch id from the header `webhook-id` (`gid/branch/contract/op/attempt`). Required for inline steps (`saga.run`). */
   readonly branch?: string;
   /**
@@ -66,11 +68,12 @@ export async function answerNext<C extends ContractMap<C>, Payload, Self extends
   if (op !== 'next' && !isInlineOp(op)) return answerStep(op);
   let history: SagaHistory;
   try {
-    history = readHistory(body);
+    history = readHistory(body, call);
   } catch (error) {
     return { status: 400, body: problem('body_not_json', errorOf(error).message) };
   }
   try {
+    sagaOptionsIn('answerNext', call);
     const saga = code as unknown as SagaFunction;
     if (op === 'next') return httpAnswer(await replay(saga, history, call));
     const perform = await findInlineStep(saga, history, call, branch);

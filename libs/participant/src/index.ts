@@ -15,12 +15,17 @@ import { Outbox as AnyOutbox } from './features/outbox/index.js';
 export { outsideHandler } from '@assent/context';
 export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
 export {
+  type ChildOptions,
   type CodeStepOptions,
   type InlineCall,
   type InlineOptions,
+  type RaceOptions,
+  type RaceResult,
   type SagaContext,
+  type SagaOptions,
   StepFailedError,
   StepRefusedError,
+  type ValueOptions,
 } from '@assent/saga';
 export {
   Action,

@@ -1,6 +1,6 @@
 /** The response of a saga function to one call, and how errors turn into rejections. */
 import { BusinessRejection, errorOf, isErrorOf, resultText } from '@assent/context';
-import { StepFailedError, StepRefusedError } from './context.js';
+import { StepFailedError, StepRefusedError } from './errors.js';
 
 export type SagaAnswer =
   /** The function has returned. `result` is JSON text, or `null` if there is none. */

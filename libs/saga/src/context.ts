@@ -1,4 +1,4 @@
-/** The context that a saga function receives as its second argument, and the errors that it throws (docs/code-sagas.md). */
+/** The context that a saga function receives as its second argument (docs/code-sagas.md). */
 import type { AnyContracts, ContractMap, ContractName, PayloadOf, ResultOf, SignalsOf } from '@assent/context';
 
 /**
@@ -12,7 +12,12 @@ export interface StepLimits {
   readonly attempts?: number;
 }
 
-export interface CodeStepOptions extends StepLimits {
+interface CallLimit {
+  /** How long one call of the step or of its compensation may take, in milliseconds, up to ten minutes. It replaces the policy's limit. */
+  readonly callTimeoutMs?: number;
+}
+
+export interface CodeStepOptions extends StepLimits, CallLimit {
   /** The id of the step. Defaults to the name of the contract, with a number added if it is used again, as in `payment.charge-2`. */
   readonly id?: string;
   /** Declares that the step needs no compensation, so none is called for it if the saga aborts. */
@@ -20,6 +25,30 @@ export interface CodeStepOptions extends StepLimits {
   /** Marks the step as the pivot, which cannot be compensated. Once it has succeeded, the saga can no longer abort. */
   readonly pivot?: true;
 }
+
+export interface ChildOptions extends CodeStepOptions {
+  /** The business key by which senders of signals and `AssentClient.get` can address the child. */
+  readonly key?: string;
+  /** The services that may send each signal to the child. For a name that is not listed, the parent's entry applies. */
+  readonly signalsFrom?: Readonly<Record<string, readonly string[] | undefined>>;
+  /** Makes the child independent of this saga. The step succeeds as soon as the child is stored, and is never compensated. */
+  readonly detached?: boolean;
+}
+
+export type ErrorClass = abstract new (...parameters: never[]) => Error;
+
+export interface ValueOptions {
+  /** The classes of the errors that the callback may throw. Replays recreate these from their name, code and message alone. */
+  readonly errors?: readonly ErrorClass[];
+}
+
+export interface RaceOptions {
+  /** With `'keep'`, the steps of the losing arms stay in effect, and the race waits for those in flight. */
+  readonly losers?: 'compensate' | 'keep';
+}
+
+/** The key of the arm that has won a `saga.race`, and the value that it returned. Checking `key` narrows the type of `value`. */
+export type RaceResult<Results> = { [Key in keyof Results]: { readonly key: Key; readonly value: Awaited<Results[Key]> } }[keyof Results];
 
 /** The type that a value has after it has been converted to JSON and back. For example, a `Date` becomes a string. */
 export type Jsonified<T> = T extends { toJSON(): infer Json }
@@ -52,22 +81,23 @@ export interface InlineCall {
  * - `pivot: true` if the step cannot be compensated. Once it has succeeded, the saga can no longer abort.
  */
 export type InlineOptions<Result> =
-  | (StepLimits & {
-      /**
-       * The compensation: a callback that receives the action's result and reverses its effect, or `'none'` if no compensation is needed.
-       * The callback may be called more than once, so it must be idempotent.
-       */
-      readonly undo: ((result: Result, call: InlineCall) => unknown) | 'none';
-      /**
-       * Called instead of `undo` if the step must be compensated while the outcome of its action is unknown, for example after a timeout.
-       * It receives the action's idempotency key, and should cancel the request that was sent with that key.
-       *
-       * If you omit this callback, Assent retries the action with the same key to obtain its result, and then passes that result to `undo`.
-       */
-      readonly undoUnknown?: (call: InlineCall) => unknown;
-      readonly pivot?: undefined;
-    })
-  | { readonly pivot: true; readonly undo?: undefined };
+  | (StepLimits &
+      CallLimit & {
+        /**
+         * The compensation: a callback that receives the action's result and reverses its effect, or `'none'` if no compensation is needed.
+         * The callback may be called more than once, so it must be idempotent.
+         */
+        readonly undo: ((result: Result, call: InlineCall) => unknown) | 'none';
+        /**
+         * Called instead of `undo` if the step must be compensated while the outcome of its action is unknown, for example after a timeout.
+         * It receives the action's idempotency key, and should cancel the request that was sent with that key.
+         *
+         * If you omit this callback, Assent retries the action with the same key to obtain its result, and then passes that result to `undo`.
+         */
+        readonly undoUnknown?: (call: InlineCall) => unknown;
+        readonly pivot?: undefined;
+      })
+  | (CallLimit & { readonly pivot: true; readonly undo?: undefined });
 
 /**
  * The second argument of a saga function, through which it runs steps, sleeps and waits for signals.
@@ -79,6 +109,8 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
   readonly gid: string;
   /** The time at which the transaction started. */
   readonly begunAt: Date;
+  /** How many more steps, values, sleeps and waits the saga may request. Every replay sees the same number at the same place. */
+  readonly entriesLeft: number;
   /**
    * Calls a participant and returns its result. Throws `StepRefusedError` if the participant rejects the step. Steps that you start without
    * an `await` between them run concurrently.
@@ -99,7 +131,7 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * const amount = await saga.value('amount', () => catalogue.priceOf(lines));
    * ```
    */
-  value<T>(id: string, read: () => T | Promise<T>): Promise<T>;
+  value<T>(id: string, read: () => T | Promise<T>, options?: ValueOptions): Promise<T>;
   /**
    * Suspends the saga for a number of milliseconds or until a date, for up to 366 days. If the date is in the past, the sleep ends
    * immediately. Nothing is kept in memory while the saga sleeps.
@@ -133,12 +165,15 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * The action may run more than once, so make it idempotent with the idempotency `key` that it receives. Throw `BusinessRejection` only if
    * no attempt with this key has had an effect.
    *
-   * The action and its compensation callbacks see the saga function's variables as they were when it called `run`.
+   * The action and its compensation callbacks see the saga function's variables as they were when it called `run`. A replay
+   * recognizes the step by its `id` alone, so in a loop the id must name the item, and not its position.
    *
    * @example
    * ```ts
-   * await saga.run('card', ({ key }) => axios.post('https://psp.test/charges', { amount }, { headers: { 'idempotency-key': key } }), {
-   *   undo: (charge, { key }) => axios.post('https://psp.test/refunds', { charge }, { headers: { 'idempotency-key': key } }),
+   * const post = async (url: string, body: object, key: string) =>
+   *   (await axios.post<{ id: string }>(url, body, { headers: { 'idempotency-key': key } })).data;
+   * await saga.run('card', ({ key }) => post('https://psp.test/charges', { amount }, key), {
+   *   undo: (charge, { key }) => post('https://psp.test/refunds', { charge: charge.id }, key),
    * });
    * ```
    */
@@ -152,7 +187,46 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * await saga.child('order.reserveAll', { lines });
    * ```
    */
-  child<Name extends ContractName<C>>(saga: Name, payload: PayloadOf<C, Name>, options?: CodeStepOptions): Promise<ResultOf<C, Name>>;
+  child<Name extends ContractName<C>>(
+    saga: Name,
+    payload: PayloadOf<C, Name>,
+    options: ChildOptions & { readonly detached: true },
+  ): Promise<{ readonly gid: string }>;
+  child<Name extends ContractName<C>>(
+    saga: Name,
+    payload: PayloadOf<C, Name>,
+    options?: ChildOptions & { readonly detached?: false },
+  ): Promise<ResultOf<C, Name>>;
+  /**
+   * Runs the arms concurrently, and returns the key and the value of the first one to finish. The other arms are stopped, and their steps
+   * are compensated before the race resolves. Each arm must use the context that is passed to it.
+   *
+   * @example
+   * ```ts
+   * const { key } = await saga.race({
+   *   booked: (scope) => scope.step('hotel.book', { city: 'Oslo' }),
+   *   cancelled: (scope) => scope.signal('cancel'),
+   * });
+   * ```
+   */
+  race<Results>(
+    arms: { readonly [Key in keyof Results]: (scope: SagaContext<C, Self, Signals>) => Results[Key] },
+    options?: RaceOptions,
+  ): Promise<RaceResult<Results>>;
+  /**
+   * Return the result of this method to commit the saga and start its function again with a new payload and an empty history. The
+   * successor keeps the key and receives the unread signals. The steps so far can then no longer be compensated.
+   *
+   * @example
+   * ```ts
+   * async function bill({ month }: { month: number }, saga: SagaContext) {
+   *   await saga.step('payment.charge', { month });
+   *   await saga.sleep(30 * 86_400_000);
+   *   return saga.continueWith({ month: month + 1 });
+   * }
+   * ```
+   */
+  continueWith(payload: [Self] extends [never] ? object : PayloadOf<C, Self>): Promise<never>;
   /**
    * Compensates one step without aborting the saga, and resolves when the compensation has succeeded. If the step is still in flight, it is
    * cancelled. Pass the promise that `step`, `run` or `child` returned.
@@ -175,8 +249,19 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    */
   patched(id: string): boolean;
   /**
+   * Replaces `patched` once no running saga takes the old path. It accepts the marker in sagas that have one, and records none. Delete the
+   * call when those sagas have finished too.
+   *
+   * @example
+   * ```ts
+   * saga.retirePatch('fraud-check');
+   * await saga.step('risk.check', { order: id });
+   * ```
+   */
+  retirePatch(id: string): void;
+  /**
    * Reports the saga's progress as a JSON object of up to 4 KiB, which `AssentClient.get` returns as `progress`. The value is stored the
-   * next time that the function is suspended, for example to wait for a step.
+   * next time that the function is suspended, for example to wait for a step, and when it ends.
    *
    * @example
    * ```ts
@@ -198,85 +283,3 @@ export type SagaFunction<
 > = {
   run(payload: Payload, saga: SagaContext<C, Self>): Result | Promise<Result>;
 }['run'];
-
-/**
- * Thrown by `saga.step` when the participant rejects the step, which therefore has not taken effect. If the saga function does not catch
- * the error, the transaction is aborted.
- *
- * @example
- * ```ts
- * try {
- *   await saga.step('payment.charge', { account, amount });
- * } catch (error) {
- *   if (!(error instanceof StepRefusedError)) throw error;
- *   await saga.step('payment.charge', { account: otherAccount, amount });
- * }
- * ```
- */
-export class StepRefusedError extends Error {
-  override readonly name = 'StepRefusedError';
-
-  /** `step` is the id of the rejected step, and `code` is the participant's own error code, such as `OUT_OF_STOCK`. */
-  constructor(
-    readonly step: string,
-    readonly code: string,
-    message: string,
-  ) {
-    super(message);
-  }
-
-  /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */
-  static override [Symbol.hasInstance](thrown: unknown): boolean {
-    return thrown instanceof Error && thrown.name === 'StepRefusedError';
-  }
-}
-
-/**
- * Thrown in a saga function when a step has exceeded its `timeoutMs` or `attempts`, or has been cancelled by `saga.undo`. The step may or
- * may not have taken effect, so the coordinator compensates it while the function continues. If the function does not catch the error, the
- * transaction is aborted.
- *
- * @example
- * ```ts
- * try {
- *   await saga.step('payment.charge', { amount }, { timeoutMs: 20_000 });
- * } catch (error) {
- *   if (!(error instanceof StepFailedError)) throw error;
- *   await saga.step('payment.invoice', { amount });
- * }
- * ```
- */
-export class StepFailedError extends Error {
-  override readonly name = 'StepFailedError';
-
-  /** `step` is the id of the failed step, and `code` is `timed_out`, `attempts_exhausted` or `undone` (cancelled by `saga.undo`). */
-  constructor(
-    readonly step: string,
-    readonly code: string,
-    message: string,
-  ) {
-    super(message);
-  }
-
-  /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */
-  static override [Symbol.hasInstance](thrown: unknown): boolean {
-    return thrown instanceof Error && thrown.name === 'StepFailedError';
-  }
-}
-
-/**
- * Thrown when a saga function cannot be replayed deterministically. The usual causes are:
- * - The function no longer requests the steps that are recorded in the saga's history, for example because its code was changed.
- * - The function is blocked on a promise that did not come from its `SagaContext`.
- *
- * This error does not abort the saga. The coordinator retries the function, so the saga can continue once you deploy a corrected version.
- *
- * @example
- * ```ts
- * const { history } = await playSaga(checkoutSaga, order, {});
- * await replaySaga(async () => undefined, history); // Throws, because the steps are gone.
- * ```
- */
-export class SagaChangedError extends Error {
-  override readonly name = 'SagaChangedError';
-}

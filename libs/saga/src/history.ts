@@ -2,6 +2,7 @@
 
 import type { SchemaIssue } from '@assent/context';
 import { quoteUnsafeNumbers, type Refusal } from '@assent/protocol';
+import type { SagaOptions } from './options.js';
 
 /** What the coordinator has recorded about one entry in a saga's history: a step, a `saga.value`, a sleep, or a wait for a signal. */
 export interface Recorded {
@@ -16,6 +17,18 @@ export interface Recorded {
   readonly value?: unknown;
   /** Set on a completed wait for a signal if, in its previous run, the saga function did not consume that signal. */
   readonly unread?: true;
+  /** Equal for the entries that one response has requested. */
+  readonly namedAfter?: number;
+  /** The duration or the date that a sleep or a timed wait has asked for, and how often it was extended. */
+  readonly forMs?: number;
+  readonly untilMs?: number;
+  readonly extended?: number;
+  /** Set on a sleep that an operator has ended. */
+  readonly woken?: true;
+  /** Set if the function has given up this sleep or wait before it ended. */
+  readonly closed?: true;
+  /** Set if the function has passed the signal of this wait on to the next one. */
+  readonly freed?: true;
 }
 
 /** The record from which replays obtain the first argument of the saga function. */
@@ -38,9 +51,20 @@ export interface SagaHistory {
   readonly input?: RecordedInput;
   /** In an `undo` call, the outcome of the action if it is known. */
   readonly forward?: Recorded;
+  /** The newest rules that all nodes of the coordinator support. */
+  readonly maxRules?: number;
+  readonly maxEntries?: number;
+  /** Absent under the earlier rules. For a new saga, `readHistory` fills in the rules that its first response will record. */
+  readonly rules?: number;
+  /** The highest version of the function that has run this saga. */
+  readonly version?: number;
+  /** How many entries of the journal the function has already responded to. */
+  readonly seen?: number;
+  /** Added by `readHistory`. A second run needs a `copy`, because the function may have modified its payload and results. */
+  readonly source?: { readonly bytes: number; readonly isRounded: boolean; readonly copy: () => SagaHistory };
 }
 
-export interface SagaCall {
+export interface SagaCall extends SagaOptions {
   readonly gid: string;
   readonly begunAtMs: number;
   /** How long the coordinator waits for the response, in milliseconds. */
@@ -74,21 +98,36 @@ export function isOrdered(history: SagaHistory): boolean {
   return Array.isArray(history.journal) && (history.input !== undefined || isEmpty(history));
 }
 
+/** True if the coordinator accepts races, successors, versions and the other additions that came with rules 2 for this saga. */
+export function isSupported(history: SagaHistory): boolean {
+  return (history.maxRules ?? history.rules ?? 1) >= 2 && isOrdered(history);
+}
+
 /**
- * Parses the body of a call, and throws if it is not a JSON object. As in the client, numbers that a double cannot represent exactly become
- * strings. They remain numbers in the values and input that the function recorded itself, and in sagas in lockstep mode (see `isOrdered`),
- * whose earlier runs have already seen the rounded numbers.
+ * Parses the body of a call, and throws if it is not a JSON object. Integers that a double cannot represent become strings, and so do such
+ * decimals under the earlier rules or on request. All remain numbers in the values and input that the function recorded itself, and in
+ * sagas in lockstep mode (see `isOrdered`), whose earlier runs have already seen the rounded numbers.
  */
-export function readHistory(text: string, parse: (text: string) => unknown = JSON.parse): SagaHistory {
+export function readHistory(text: string, options: SagaOptions = {}, parse: (text: string) => unknown = JSON.parse): SagaHistory {
   const rounded = historyIn(parse(text));
-  const quoted = isOrdered(rounded) ? quoteUnsafeNumbers(text) : text;
-  if (quoted === text) return rounded;
+  const isNew = isSupported(rounded) && rounded.input === undefined;
+  const rules = rounded.rules ?? (isNew ? (options.rules ?? 2) : 1);
+  const source = { bytes: Buffer.byteLength(text), isRounded: false, copy: () => readHistory(text, options, parse) };
+  const isToQuote = (literal: string) => {
+    const isKept = rules === 1 || options.decimals === 'strings' || /^-?\d+$/.test(literal) || !Number.isFinite(Number(literal));
+    source.isRounded ||= !isKept;
+    return isKept;
+  };
+  const added = { source, ...(rules > 1 && { rules }) };
+  const quoted = isOrdered(rounded) ? quoteUnsafeNumbers(text, isToQuote) : text;
+  if (quoted === text) return { ...rounded, ...added };
   const exact = historyIn(parse(quoted));
   const values = Object.entries(rounded.steps).filter(([, entry]) => 'value' in entry);
-  return { ...exact, steps: { ...exact.steps, ...Object.fromEntries(values) }, ...(rounded.input && { input: rounded.input }) };
+  return { ...exact, ...added, steps: { ...exact.steps, ...Object.fromEntries(values) }, ...(rounded.input && { input: rounded.input }) };
 }
 
 function historyIn(body: unknown): SagaHistory {
   if (typeof body !== 'object' || body === null) throw new SyntaxError('The body must be a JSON object');
-  return { payload: undefined, steps: {}, ...body };
+  // The coordinator wraps the history of a saga that older libraries must not run.
+  return 'history' in body ? historyIn(body.history) : { payload: undefined, steps: {}, ...body };
 }

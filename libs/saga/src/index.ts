@@ -3,18 +3,21 @@
  * `undo` calls. Both start a `Run`, which gives the function the recorded outcomes and collects the entries that it requests next.
  */
 export { forbiddenIn, type SagaAnswer } from './answer.js';
-export {
-  type CodeStepOptions,
-  type InlineCall,
-  type InlineOptions,
-  type Jsonified,
-  SagaChangedError,
-  type SagaContext,
-  type SagaFunction,
-  StepFailedError,
-  type StepLimits,
-  StepRefusedError,
+export type {
+  ChildOptions,
+  CodeStepOptions,
+  InlineCall,
+  InlineOptions,
+  Jsonified,
+  RaceOptions,
+  RaceResult,
+  SagaContext,
+  SagaFunction,
+  StepLimits,
+  ValueOptions,
 } from './context.js';
+export { SagaChangedError, StepFailedError, StepRefusedError } from './errors.js';
 export { type PayloadSchema, readHistory, type SagaCall, type SagaHistory } from './history.js';
 export { findInlineStep, type InlineOp, isInlineOp } from './inline.js';
+export { type SagaOptions, sagaOptionsIn } from './options.js';
 export { checkHistory, replay } from './replay.js';

@@ -4,11 +4,13 @@
  */
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { BusinessRejection, isErrorOf, resultText, runInContext } from '@assent/context';
+import { BusinessRejection, errorOf, isErrorOf, resultText, runInContext } from '@assent/context';
+import { RESULT_INVALID } from '@assent/protocol';
 import type { SagaAnswer } from './answer.js';
-import { SagaChangedError, type SagaFunction } from './context.js';
-import type { SagaCall, SagaHistory } from './history.js';
-import { endOf, perform } from './replay.js';
+import type { SagaFunction } from './context.js';
+import { SagaChangedError } from './errors.js';
+import { isSupported, type SagaCall, type SagaHistory } from './history.js';
+import { perform, withEnd } from './replay.js';
 import { hashOf, type InlineStep } from './requests.js';
 import { Run } from './run.js';
 
@@ -31,18 +33,21 @@ export async function findInlineStep(
   call: SagaCall,
   id: string,
 ): Promise<(op: InlineOp) => Promise<SagaAnswer>> {
-  const endsAtMs = endOf(call);
-  const run = new Run(history, call, { kind: 'find', id }, endsAtMs);
-  const end = await perform(run, code, history, call);
+  const timed = withEnd(call);
+  const run = new Run(code, history, timed, { kind: 'find', id });
+  const end = await perform(run);
   // Responding with a rejection would claim that the step has had no effect.
   if (end.kind === 'rejected' && end.code === 'saga_too_large') throw new Error(`The step "${id}" cannot be replayed: ${end.message}`);
   if (end.kind !== 'found') throw new SagaChangedError(`the function does not come to the step "${id}" any more`);
-  const { gid, traceparent } = call;
+  // The history includes the markers that the same response recorded after this step. A separate run looks for them, so that the
+  // callbacks still see the variables as they were at the step.
+  if (!end.knowsMarkers) await perform(new Run(code, history.source?.copy() ?? history, timed, { kind: 'markers' }));
+  const { gid, traceparent, endsAtMs } = timed;
   return async (op) => {
     run.runsCallbacks();
     const work = (signal: AbortSignal) => {
       const callbacks = new Callbacks(end.step, call, id, signal);
-      return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run() : callbacks.undo(history)));
+      return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run(history) : callbacks.undo(history)));
     };
     try {
       return { kind: 'succeeded', result: await until(endsAtMs, id, work) };
@@ -59,7 +64,9 @@ async function until<T>(endsAtMs: number, id: string, work: (signal: AbortSignal
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const giveUp = () => {
-      const error = new Error(`The inline step "${id}" did not finish within the timeout of its call, so its outcome is unknown`);
+      const error = new Error(
+        `The inline step "${id}" did not finish within the timeout of its call, so its outcome is unknown. The option "callTimeoutMs" allows more time`,
+      );
       reject(error);
       controller.abort(error);
     };
@@ -80,10 +87,16 @@ class Callbacks {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** Runs the action. If its result cannot be stored, this is a failure and not a rejection, because the action has taken effect. */
-  async run(): Promise<string | null> {
+  /** Runs the action. A result that cannot be stored has a code of its own, which tells the coordinator that the action took effect. */
+  async run(history: SagaHistory): Promise<string | null> {
     const { action } = this.step;
-    return resultText(await action(this.argumentFor('action')), this.call.warn);
+    const result = await action(this.argumentFor('action'));
+    try {
+      return resultText(result, this.call.warn);
+    } catch (error) {
+      if (!isSupported(history)) throw error;
+      throw new BusinessRejection(RESULT_INVALID, `"${this.id}" has run, but its result cannot be stored. ${errorOf(error).message}`);
+    }
   }
 
   async undo({ forward }: SagaHistory): Promise<null> {

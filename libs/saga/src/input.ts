@@ -5,7 +5,7 @@
 import { types } from 'node:util';
 import { errorOf, invalidPayload } from '@assent/context';
 import { harmfulContentIn } from '@assent/protocol';
-import { SagaChangedError } from './context.js';
+import { SagaChangedError } from './errors.js';
 import { isEmpty, isOrdered, type PayloadSchema, type RecordedInput, type SagaCall, type SagaHistory } from './history.js';
 
 /** The size limit of the recorded output. It is sent in the first response, which is limited to 1 MiB and also holds the first steps. */

@@ -3,28 +3,56 @@
  * outcomes in the order of the journal.
  */
 import { errorOf } from '@assent/context';
-import { SagaChangedError, StepFailedError, StepRefusedError } from './context.js';
+import type { Arm } from './arm.js';
+import { SagaChangedError, StepFailedError, StepRefusedError } from './errors.js';
 import { isOrdered, type Recorded, type SagaHistory } from './history.js';
-import { FAILED, isMovable, PATCH, prefixed, type Request } from './requests.js';
+import type { PromiseNode } from './promise-graph.js';
+import { FAILED, hasSignal, isMovable, MARK, PATCH, prefixed, type Request, type Span } from './requests.js';
 
-/** A request whose outcome the function has not received yet. */
-export interface OpenEntry {
+/** A request of this run. It is open until the function receives its outcome. */
+export interface Entry {
   readonly request: Request;
   /** The entry's id in the history. It differs from the request's id only if the callback of `saga.value` threw an error. */
   readonly recordedAs: string;
   /** True if the coordinator does not know the entry yet. */
   readonly isNew: boolean;
+  readonly arm: Arm;
+  /** The entry whose outcome led the function to request this one. */
+  readonly cause: Entry | undefined;
+  readonly node: PromiseNode | undefined;
+  /** A muted entry runs to its end, but its promise never settles. */
+  isMuted: boolean;
+  /** See `Ledger.drop`. */
+  isDropped: boolean;
   readonly promise: Promise<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
 
+/** The coordinator's own step that starts a successor. It appears only in exported histories. */
+const HAND_OVER = '_continue';
+
 type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
+interface LedgerEvents {
+  /** Called for every request, and returns the node of its promise. */
+  readonly entered: (request: Request, promise: Promise<unknown>) => PromiseNode | undefined;
+  /** Called for every successful outcome, just before the saga function receives it. */
+  readonly succeeded: (request: Request) => void;
+}
+
 export class Ledger {
+  /** All requests in their order. */
+  readonly entries: Entry[] = [];
+  /** What the response must change about recorded sleeps and waits. */
+  readonly toClose: string[] = [];
+  readonly toFree: string[] = [];
+  readonly extensions = new Map<string, Span>();
+  /** The entry that was delivered last. */
+  private cause: Entry | undefined;
   readonly isOrdered: boolean;
   /** The requests whose outcomes have not been delivered yet, keyed by `recordedAs`. */
-  readonly open = new Map<string, OpenEntry>();
+  readonly open = new Map<string, Entry>();
   private readonly recorded: ReadonlyMap<string, Recorded>;
   /** The recorded entries that the function has not requested in this run. */
   private readonly missing: Set<string>;
@@ -33,16 +61,15 @@ export class Ledger {
   /** The outcomes of the `saga.value` callbacks that were called during this run. */
   private readonly readings = new Map<string, Outcome>();
 
-  /** `onSuccess` is called for every successful outcome, just before the saga function receives it. */
   constructor(
-    history: SagaHistory,
-    private readonly comparison: 'content' | 'ids',
-    private readonly onSuccess: (request: Request) => void,
+    private readonly history: SagaHistory,
+    readonly comparison: 'content' | 'ids',
+    private readonly events: LedgerEvents,
   ) {
-    const isRequested = (id: string) => !id.startsWith(PATCH);
+    const isRequested = (id: string) => !id.startsWith(PATCH) && !id.startsWith(MARK) && id !== HAND_OVER;
     this.isOrdered = isOrdered(history);
     this.recorded = new Map([...Object.entries(history.steps), ...Object.entries(history.open ?? {})]);
-    this.due = this.isOrdered ? history.journal!.filter(isRequested) : [];
+    this.due = this.isOrdered ? history.journal!.filter((id) => isRequested(id) && !this.recorded.get(id)?.closed) : [];
     this.missing = new Set([...this.due, ...this.recorded.keys()].filter(isRequested));
   }
 
@@ -62,21 +89,59 @@ export class Ledger {
   }
 
   /** Returns the promise for a request. Throws `SagaChangedError` if something else was recorded under its id. */
-  enter(request: Request): Promise<unknown> {
+  enter(request: Request, arm: Arm): Promise<unknown> {
     const recordedAs = this.idOf(request);
     const recorded = this.recorded.get(recordedAs);
     if (recorded !== undefined) this.compare(request, recorded);
     this.missing.delete(recordedAs);
     if (recorded !== undefined && !this.isOrdered && recordedAs === request.id) {
       const outcome = this.outcomeOf(request, recorded);
-      return 'result' in outcome ? Promise.resolve(outcome.result) : new LockstepRejection((_, reject) => reject(errorOf(outcome.error)));
+      const settled =
+        'result' in outcome ? Promise.resolve(outcome.result) : new LockstepRejection((_, reject) => reject(errorOf(outcome.error)));
+      this.events.entered(request, settled);
+      return settled;
     }
-    let settlers!: Pick<OpenEntry, 'resolve' | 'reject'>;
+    let settlers!: Pick<Entry, 'resolve' | 'reject'>;
     const promise = new Promise((resolve, reject) => {
       settlers = { resolve, reject };
     });
-    this.open.set(recordedAs, { request, recordedAs, isNew: recorded === undefined, promise, ...settlers });
+    const [node, isNew, cause] = [this.events.entered(request, promise), recorded === undefined, this.cause];
+    const entry = { request, recordedAs, isNew, arm, cause, node, isMuted: false, isDropped: false, promise, ...settlers };
+    this.entries.push(entry);
+    this.open.set(recordedAs, entry);
     return promise;
+  }
+
+  /** Gives up a sleep, a wait, or an entry that has not been sent. A signal that the wait has taken goes to the next one. */
+  drop(entry: Entry): void {
+    if (entry.isDropped) return;
+    const id = entry.recordedAs;
+    const recorded = this.recorded.get(id);
+    entry.isDropped = true;
+    this.open.delete(id);
+    this.skip(id);
+    if (recorded === undefined) return;
+    if (!Object.hasOwn(this.history.steps, id) || this.extensions.has(id)) this.toClose.push(id);
+    else if (hasSignal(recorded) && !recorded.freed) this.toFree.push(id);
+  }
+
+  /** Treats a sleep or a wait that has ended as open again. */
+  extend({ recordedAs }: Entry, span: Span): void {
+    this.extensions.set(recordedAs, span);
+    this.skip(recordedAs);
+  }
+
+  /** Throws if the function has kept an entry that an earlier run dropped. It would never end, or its signal would be applied twice. */
+  requireSameDrops(): void {
+    for (const { recordedAs, isDropped } of this.entries) {
+      const { closed, freed } = this.recorded.get(recordedAs) ?? {};
+      if ((closed || freed) && !isDropped) throw new SagaChangedError(`"${recordedAs}" was given up, but the function now waits for it`);
+    }
+  }
+
+  private skip(id: string): void {
+    const index = this.due.indexOf(id);
+    if (index >= 0) this.due.splice(index, 1);
   }
 
   /** Queues the outcome of a `saga.value` callback. A new value is delivered after the journal, where the coordinator will append it. */
@@ -86,12 +151,12 @@ export class Ledger {
   }
 
   /** The next entry in journal order, or `undefined` if the function has not requested it yet. */
-  get next(): OpenEntry | undefined {
+  get next(): Entry | undefined {
     return this.deliverable(this.due[0]);
   }
 
   /** The earliest requested step or value that may be delivered out of journal order. It can never overtake a sleep or a wait. */
-  get reordered(): OpenEntry | undefined {
+  get reordered(): Entry | undefined {
     for (const id of this.due) {
       if (!isMovable(this.recorded.get(id) ?? { value: null })) return undefined;
       if (this.open.has(id)) return this.deliverable(id);
@@ -99,16 +164,19 @@ export class Ledger {
     return undefined;
   }
 
-  deliver({ request, recordedAs, resolve, reject }: OpenEntry): void {
-    this.due.splice(this.due.indexOf(recordedAs), 1);
+  deliver(entry: Entry): void {
+    const { request, recordedAs, resolve, reject } = entry;
+    this.skip(recordedAs);
     this.open.delete(recordedAs);
+    this.cause = entry;
+    if (entry.isMuted) return;
     const outcome = this.readings.get(recordedAs) ?? this.outcomeOf(request, this.recorded.get(recordedAs) ?? {});
     if ('result' in outcome) resolve(outcome.result);
     else reject(outcome.error);
   }
 
   /** Returns the open entry if it can be delivered. A failed value cannot be until its callback has run again to reproduce the error. */
-  private deliverable(id: string | undefined): OpenEntry | undefined {
+  private deliverable(id: string | undefined): Entry | undefined {
     return id === undefined || (id.startsWith(FAILED) && !this.readings.has(id)) ? undefined : this.open.get(id);
   }
 
@@ -122,7 +190,7 @@ export class Ledger {
   private outcomeOf(request: Request, { result, value, refused, failed }: Recorded): Outcome {
     if (refused !== undefined)
       return { error: new (failed ? StepFailedError : StepRefusedError)(request.id, refused.code, refused.message) };
-    this.onSuccess(request);
+    this.events.succeeded(request);
     return { result: request.kind === 'value' ? value : result };
   }
 }

@@ -6,7 +6,10 @@
  *
  * A turn lasts from one event, such as the delivery of an outcome, until the microtask queue is empty.
  */
-import { isStep, type Request } from './requests.js';
+import type { Arm } from './arm.js';
+import { isStep, isTimer, type Request } from './requests.js';
+
+let settlements = 0;
 
 export class PromiseNode {
   /** The promise at the start of the `then` chain that this one belongs to. */
@@ -15,6 +18,8 @@ export class PromiseNode {
   readonly derived: PromiseNode[] = [];
   handlers = 0;
   isSettled = false;
+  /** Orders the settled promises. */
+  settledAt = 0;
   /** True for the promise in which `await` wraps a plain value. V8 reports the enclosing `async` function as its parent. */
   isWrapper = false;
   /** False once this promise is known to depend on other promises, as the result of an `async` function or `Promise.all` does. */
@@ -31,6 +36,10 @@ export class PromiseNode {
     /** The promise whose `then` or `await` has created this one. */
     readonly parent: PromiseNode | undefined,
     readonly position: number,
+    /** The arm of `saga.race` whose code has created this promise. Nothing in a closed arm matters any more. */
+    readonly owner: Arm,
+    /** The promise of the last entry that had been delivered when this one was created. */
+    readonly cause: PromiseNode | undefined,
   ) {
     this.root = parent?.root ?? this;
     this.isLeaf = parent === undefined;
@@ -47,6 +56,7 @@ export class PromiseNode {
   settle(): void {
     if (this.isSettled) return;
     this.isSettled = true;
+    this.settledAt = ++settlements;
     // A promise from `then` never settles before its parent, so one that does is a wrapper (see `isWrapper`).
     if (this.parent?.isSettled !== false) return;
     this.parent.handlers -= 1;
@@ -58,17 +68,34 @@ export class PromiseNode {
 /** An arm of a race that lost to a sleep or a signal. `step` is the id of the step that the arm was awaiting, once that is known. */
 interface Loser {
   readonly arm: PromiseNode;
+  readonly race: PromiseNode;
+  /** The entry whose outcome decided the race, and the position of the first promise after that. */
+  readonly winner: PromiseNode | undefined;
+  readonly lostAt: number;
   isRunning: boolean;
   step: string | undefined;
 }
 
-const isTimer = (request: Request | undefined) => request?.kind === 'sleep' || request?.kind === 'signal';
 const isPending = ({ isSettled }: PromiseNode) => !isSettled;
 /** True for a pending promise that comes from an `async` function, a combinator, or a `new Promise` in the saga function. */
-const isPendingSource = (node: PromiseNode) => node.parent === undefined && node.request === undefined && !node.isSettled;
+const isPendingSource = (node: PromiseNode) => node.parent === undefined && node.request === undefined && isLive(node);
+const isLive = ({ isSettled, owner }: PromiseNode) => !isSettled && !owner.isClosed;
+const isForgotten = (arm: PromiseNode) =>
+  !arm.owner.isClosed && !arm.root.derived.some((node) => node.position > arm.position && !node.isWrapper);
+
+/**
+ * Returns the real arms of a settled combinator. If an `async` function returns the combinator, the `await` of each caller looks like one
+ * more arm. The first of these awaits a promise that is older than the inputs, and settles only after the combinator.
+ */
+function withoutCallers({ arms, settledAt }: PromiseNode): readonly PromiseNode[] {
+  const caller = arms.findIndex(({ root }) => root.settledAt > settledAt && root.position < arms[0]!.root.position);
+  return caller < 0 ? arms : arms.slice(0, caller);
+}
 
 export class PromiseGraph {
-  private readonly nodes: PromiseNode[] = [];
+  readonly nodes: PromiseNode[] = [];
+  /** The promise of the entry that was delivered last. */
+  cause: PromiseNode | undefined;
   private turnStart = 0;
   /** Promises that probably await external I/O: the turn that created them made no saga request and awaited no earlier promise. */
   private foreign: PromiseNode[] = [];
@@ -82,8 +109,10 @@ export class PromiseGraph {
   private readonly losers: Loser[] = [];
   private hasLosingHelper = false;
 
-  add(parent: PromiseNode | undefined): PromiseNode {
-    const node = new PromiseNode(parent, this.nodes.length);
+  constructor(private readonly rules: number | undefined) {}
+
+  add(parent: PromiseNode | undefined, owner: Arm): PromiseNode {
+    const node = new PromiseNode(parent, this.nodes.length, owner, this.cause);
     this.nodes.push(node);
     if (parent === undefined) {
       this.sources.push(node);
@@ -97,6 +126,11 @@ export class PromiseGraph {
     if (opening === undefined || opening.request !== undefined || parent.position >= opening.position) this.opening = undefined;
     else if (opening.arms.push(node) === 2) this.races.push(opening);
     return node;
+  }
+
+  /** A combinator creates its arms synchronously, so the promises of a later microtask are not among them. */
+  endMicrotask(): void {
+    if (this.rules === 2) this.opening = undefined;
   }
 
   /** Analyzes the turn that has just ended. `cause` is the request whose outcome started it, or `undefined` for an external event. */
@@ -116,7 +150,7 @@ export class PromiseGraph {
 
   /** True if the function appears to await external I/O, such as a database query: a turn only created promises that are still pending. */
   get waitsOutside(): boolean {
-    return this.foreign.some(isPending);
+    return this.foreign.some(isLive);
   }
 
   /** True if the function awaits a promise that depends on no other promise. It may stand for I/O, or for something like a semaphore. */
@@ -134,13 +168,42 @@ export class PromiseGraph {
 
   /** The first rejection that nothing has handled. */
   get unhandled(): { readonly error: unknown } | undefined {
-    return this.nodes.find(({ rejection, handlers }) => rejection !== undefined && handlers === 0)?.rejection;
+    return this.nodes.find(({ rejection, handlers, owner }) => rejection !== undefined && handlers === 0 && !owner.isClosed)?.rejection;
   }
 
   /** The ids of the steps that have lost a race against a sleep or a signal, and that nothing has awaited since. */
   get abandonedSteps(): string[] {
-    const isAwaitedAgain = (arm: PromiseNode) => arm.root.derived.some((node) => node.position > arm.position && !node.isWrapper);
-    return this.losers.flatMap(({ arm, step }) => (step === undefined || isAwaitedAgain(arm) ? [] : [step]));
+    return this.losers.flatMap(({ arm, step }) => (step !== undefined && isForgotten(arm) ? [step] : []));
+  }
+
+  /** The losers of races against a sleep or a signal that have not finished, and that nothing has awaited since. */
+  get runningLosers(): readonly Loser[] {
+    return this.losers.filter(({ arm, isRunning }) => isRunning && isForgotten(arm));
+  }
+
+  /** Notes the promise through which `saga.race` awaits an arm, so that it is not taken for the arm of a plain race. */
+  addArm(handler: PromiseNode | undefined): PromiseNode | undefined {
+    if (this.opening?.arms.at(-1) === handler) this.opening?.arms.pop();
+    this.opening = undefined;
+    return handler;
+  }
+
+  /** Notes that an arm of `saga.race` has lost. If it only returned a promise from outside, the race cannot stop the work behind it. */
+  loseArm(arm: PromiseNode | undefined): void {
+    if (arm === undefined || arm.root.owner.isClosed) return;
+    arm.hasLost = true;
+    if (!arm.root.isSettled) this.addLoser(arm, arm);
+  }
+
+  /** Marks the losers of the races that have settled so far in this turn. */
+  markLosers(): void {
+    for (const { arms, isSettled } of this.races) if (isSettled) for (const arm of arms.filter(isPending)) arm.hasLost = true;
+  }
+
+  private addLoser(arm: PromiseNode, race: PromiseNode): void {
+    const { request, isSettled } = arm.root;
+    const step = request !== undefined && isStep(request) && !isSettled ? request.id : undefined;
+    this.losers.push({ arm, race, winner: this.cause, lostAt: this.turnStart, isRunning: true, step });
   }
 
   /**
@@ -161,15 +224,13 @@ export class PromiseGraph {
       loser.isRunning = false;
       if (cause !== undefined && isStep(cause)) loser.step ??= cause.id;
     }
-    for (const { arms } of this.races.filter(({ isSettled }) => isSettled)) {
+    this.markLosers();
+    for (const race of this.races.filter(({ isSettled }) => isSettled)) {
+      const arms = this.rules === 2 ? withoutCallers(race) : race.arms;
       const lost = arms.filter(isPending);
-      for (const arm of lost) arm.hasLost = true;
       this.hasLosingHelper ||= lost.some(({ root }) => isPendingSource(root));
       if (!arms.some((arm) => arm.isSettled && !arm.isWrapper && (isTimer(cause) || isTimer(arm.root.request)))) continue;
-      for (const arm of lost) {
-        const { request, isSettled } = arm.root;
-        this.losers.push({ arm, isRunning: true, step: request !== undefined && isStep(request) && !isSettled ? request.id : undefined });
-      }
+      for (const arm of lost) this.addLoser(arm, race);
     }
     this.races = this.races.filter(isPending);
   }

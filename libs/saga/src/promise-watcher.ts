@@ -8,6 +8,8 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate, setTimeout } from 'node:timers';
 import { promiseHooks } from 'node:v8';
 import { currentContext, runInContext, type TransactionContext } from '@assent/context';
+import type { Arm } from './arm.js';
+import { OutsideWork } from './outside-work.js';
 import { PromiseGraph, type PromiseNode } from './promise-graph.js';
 
 /** How long new promises still get a rejection handler after a run has ended, because code that was awaiting I/O may resume later. */
@@ -21,7 +23,7 @@ const afterMicrotasks: (work: () => void) => unknown =
 const watchers = new WeakMap<TransactionContext, PromiseWatcher>();
 const nodes = new WeakMap<object, PromiseNode>();
 /** The hooks stay installed during a run and for `AFTERMATH_MS` after it. While `isMuted` is set, new promises are not observed. */
-const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0 };
+const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0, microtasks: 0 };
 
 function onInit(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
   if (hooks.isMuted) return;
@@ -33,10 +35,14 @@ function onSettled(promise: Promise<unknown>): void {
   if (hooks.activeRuns > 0) nodes.get(promise)?.settle();
 }
 
+function onBefore(): void {
+  hooks.microtasks += 1;
+}
+
 function installHooks(): void {
   if (hooks.isInstalled) return;
   hooks.isInstalled = true;
-  const remove = promiseHooks.createHook({ init: onInit, settled: onSettled }) as () => void;
+  const remove = promiseHooks.createHook({ init: onInit, before: onBefore, settled: onSettled }) as () => void;
   const timer = setTimeout(() => {
     hooks.isInstalled = hooks.activeRuns > 0 || performance.now() < hooks.neededUntilMs;
     if (hooks.isInstalled) timer.refresh();
@@ -66,30 +72,49 @@ function guard(promise: Promise<unknown>): void {
 }
 
 export class PromiseWatcher {
-  readonly graph = new PromiseGraph();
+  readonly graph: PromiseGraph;
+  readonly outside: OutsideWork;
   private unguarded: Promise<unknown>[] = [];
-  /** The transaction context of the saga function itself. Each of its callbacks runs in a separate context. */
-  private context: TransactionContext | undefined;
+  /** The transaction contexts of the saga function and of the arms of its races. Those of its callbacks are not listed. */
+  private readonly arms = new WeakMap<TransactionContext, Arm>();
   private isGuardQueued = false;
   private isTurnEndQueued = false;
   private guardsUntilMs = Number.POSITIVE_INFINITY;
   /** Cleared when the run ends, to release the run: a connection that the saga function opened can keep this watcher alive. */
   private onTurnEnd: (() => void) | undefined;
 
+  private microtask = 0;
+
+  constructor(code: object, rules: number | undefined) {
+    this.graph = new PromiseGraph(rules);
+    this.outside = new OutsideWork(code, () => !hooks.isMuted && this.currentArm !== undefined);
+  }
+
   /** True if the calling code was started by the `callback` method, as opposed to being the saga function itself. */
   get isInCallback(): boolean {
     const context = currentContext();
-    return context !== this.context && context !== undefined && watchers.get(context) === this;
+    return context !== undefined && !this.arms.has(context) && watchers.get(context) === this;
+  }
+
+  /** The arm that has started the calling code. */
+  get currentArm(): Arm | undefined {
+    const context = currentContext();
+    return context && this.arms.get(context);
   }
 
   /** Runs `work` and watches the promises of everything that it starts, until `close` is called. */
-  start(work: () => void, onTurnEnd: () => void): void {
+  start(root: Arm, work: () => void, onTurnEnd: () => void): void {
     installHooks();
     hooks.activeRuns += 1;
     this.onTurnEnd = onTurnEnd;
-    this.callback(() => {
-      this.context = currentContext();
-      work();
+    this.outside.start();
+    this.inArm(root, work);
+  }
+
+  inArm<T>(arm: Arm, work: () => T): T {
+    return this.callback(() => {
+      this.arms.set(currentContext()!, arm);
+      return work();
     });
   }
 
@@ -109,8 +134,12 @@ export class PromiseWatcher {
     const isActive = this.onTurnEnd !== undefined;
     if (!isActive && performance.now() > this.guardsUntilMs) return;
     const parentNode = parent === undefined ? undefined : nodes.get(parent);
-    if (isActive && context === this.context) {
-      nodes.set(promise, this.graph.add(parentNode));
+    const arm = isActive ? this.arms.get(context) : undefined;
+    if (arm !== undefined) {
+      if (this.microtask !== hooks.microtasks) this.graph.endMicrotask();
+      if (parent !== undefined && parentNode === undefined) this.outside.note();
+      this.microtask = hooks.microtasks;
+      nodes.set(promise, this.graph.add(parentNode, arm));
       this.endTurnSoon();
     } else if (parentNode !== undefined) {
       parentNode.handlers += 1;
@@ -130,11 +159,12 @@ export class PromiseWatcher {
       this.isTurnEndQueued = false;
       this.onTurnEnd?.();
     };
-    muted(() => void Promise.resolve().then(() => void afterMicrotasks(endTurn)));
+    muted(() => void Promise.resolve().then(() => muted(() => afterMicrotasks(endTurn))));
   }
 
   close(): void {
     this.onTurnEnd = undefined;
+    this.outside.stop();
     hooks.activeRuns -= 1;
     this.guardsUntilMs = performance.now() + AFTERMATH_MS;
     hooks.neededUntilMs = this.guardsUntilMs;

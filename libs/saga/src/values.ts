@@ -1,19 +1,17 @@
 /** Runs the callbacks of `saga.value`, and collects the values, failures and patch markers that one run adds to the history. */
 import { types } from 'node:util';
 import { errorOf } from '@assent/context';
-import type { Ledger } from './ledger.js';
+import type { ErrorClass } from './context.js';
+import { SagaChangedError } from './errors.js';
+import { adopt, classesOf, type Failure, failureOf, plainError, releaseStandIn, restored, standInFor } from './failures.js';
+import type { SagaHistory } from './history.js';
+import type { Entry, Ledger } from './ledger.js';
+import { outdated } from './options.js';
 import type { PromiseWatcher } from './promise-watcher.js';
-import { FAILED, markerOf, prefixed, valueText } from './requests.js';
-
-const MAX_MESSAGE_LENGTH = 1_024;
-
-interface Failure {
-  readonly name: string;
-  readonly code?: string | number;
-  readonly message: string;
-}
+import { FAILED, MARK, markerOf, PATCH, prefixed, valueText } from './requests.js';
 
 interface ValueParts {
+  readonly history: SagaHistory;
   readonly ledger: Ledger;
   readonly watcher: PromiseWatcher;
   readonly warn: ((message: string) => void) | undefined;
@@ -27,8 +25,38 @@ export class Values {
   /** The new entries in the order in which the function receives them. `failed` is the promise of a value whose callback has thrown. */
   private readonly added: { readonly id: string; readonly text: string; readonly failed?: Promise<unknown> }[] = [];
   private readonly patches = new Map<string, boolean>();
+  /** The recorded markers that the function has not asked for in this run. */
+  private readonly unknownMarkers: Set<string>;
+  /** The errors whose class a replay could not obtain, each with advice for the case that the saga gets stuck. */
+  private readonly standIns = new Map<unknown, string>();
+  private isClosed = false;
 
-  constructor(private readonly parts: ValueParts) {}
+  constructor(private readonly parts: ValueParts) {
+    const { rules, steps } = parts.history;
+    this.unknownMarkers = new Set(rules === 2 ? Object.keys(steps).filter((id) => id.startsWith(PATCH)) : []);
+  }
+
+  /** Returns the error for code that has not asked for every recorded marker, and may therefore predate one. */
+  markerError(detail = ''): SagaChangedError | undefined {
+    const [marker] = this.unknownMarkers;
+    if (marker === undefined) return undefined;
+    const id = marker.slice(PATCH.length);
+    return outdated(`the function does not know the patch "${id}" of this saga. To remove a patch, use saga.retirePatch('${id}')${detail}`);
+  }
+
+  /** Adds what this class knows about the cause to an error that ends the run. */
+  explained(error: Error): Error {
+    const isChanged = error instanceof SagaChangedError;
+    const [advice] = this.standIns.values();
+    const advised = advice !== undefined && (isChanged || this.standIns.has(error));
+    const changed = advised ? new SagaChangedError(isChanged ? `${error.message}. Also, ${advice}` : advice, { cause: error }) : error;
+    return (isChanged ? this.markerError(`. Also, ${changed.message}`) : undefined) ?? changed;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const error of this.standIns.keys()) releaseStandIn(error);
+  }
 
   /** The new entries as JSON fields of the response. A failure that the function never awaited is omitted, so the next run retries it. */
   get members(): string[] {
@@ -36,12 +64,15 @@ export class Values {
     return this.added.filter(({ failed }) => failed === undefined || isSeen(failed)).map(({ id, text }) => `"${id}":${text}`);
   }
 
-  read(id: string, read: () => unknown, promise: Promise<unknown>): void {
-    const { ledger } = this.parts;
+  read(id: string, read: () => unknown, promise: Promise<unknown>, errors: readonly ErrorClass[]): void {
+    const { ledger, history } = this.parts;
     const succeeded = (value: unknown) => ledger.addReading(id, { result: this.record(id, value) });
     this.call(read, succeeded, (error) => {
-      this.added.push({ id: prefixed(FAILED, id), text: valueText(id, failureOf(error)), failed: promise });
-      ledger.addReading(id, { error });
+      const failure = { ...failureOf(error), ...((history.rules === 2 || errors.length > 0) && { classes: classesOf(error) }) };
+      this.added.push({ id: prefixed(FAILED, id), text: valueText(id, failure), failed: promise });
+      // This run must not see fields that the replays will lack.
+      const same = restored(failure, errors);
+      ledger.addReading(id, { error: same === undefined ? error : Object.assign(same, { stack: errorOf(error).stack }) });
     });
   }
 
@@ -63,17 +94,49 @@ export class Values {
     }
   }
 
-  /** Runs a callback again whose failure is recorded, because only the callback can produce an error of the original class. */
-  reproduceFailure(recordedAs: string, read: () => unknown): void {
-    const { ledger } = this.parts;
+  /** Delivers a recorded failure. Unless its class is listed, the callback runs again, because only it can produce such an error. */
+  reproduceFailure(id: string, read: () => unknown, errors: readonly ErrorClass[]): void {
+    const { ledger, history } = this.parts;
+    const recordedAs = prefixed(FAILED, id);
     const failure = ledger.find(recordedAs)?.value as Failure;
-    const failed = (error: unknown) => ledger.addReading(recordedAs, { error });
-    this.call(read, () => failed(Object.assign(new Error(failure.message), failure)), failed);
+    const deliver = (error: unknown) => ledger.addReading(recordedAs, { error });
+    const differs = () => deliver(this.standIn(id, failure));
+    const listed = restored({ classes: [failure.name], ...failure }, errors);
+    if (listed !== undefined) deliver(listed);
+    else this.call(read, differs, (error) => (history.rules !== 2 || adopt(error, failure) ? deliver(error) : differs()));
+  }
+
+  private standIn(id: string, failure: Failure): Error {
+    const [type] = failure.classes ?? [];
+    if (type === undefined || this.isClosed) return plainError(failure);
+    const error = standInFor(failure);
+    this.standIns.set(error, `the value "${id}" failed with ${type}, which it no longer throws. Give it the option "errors: [${type}]"`);
+    return error;
+  }
+
+  /** True for a step that the coordinator does not know. This is recorded, because the history of an inline call lacks the open steps. */
+  isUnsent({ request: { id }, isNew }: Entry): boolean {
+    const { ledger } = this.parts;
+    if (ledger.comparison === 'ids') return ledger.find(prefixed(MARK, id)) !== undefined;
+    if (isNew) this.mark(id);
+    return isNew;
+  }
+
+  /** Records a note about an entry. It does not count towards the limit. */
+  mark(entry: string): void {
+    const id = prefixed(MARK, entry);
+    if (this.parts.ledger.find(id) === undefined && !this.added.some((one) => one.id === id))
+      this.added.push({ id, text: '{"value":true}' });
+  }
+
+  retire(patch: string): void {
+    this.unknownMarkers.delete(markerOf(patch));
   }
 
   /** True if the patch marker is in the history, or if `mayRecord` lets this run add it. The result for an id is stable within a run. */
   patched(patch: string, mayRecord: () => boolean): boolean {
     const id = markerOf(patch);
+    this.unknownMarkers.delete(id);
     if (!this.patches.has(id)) {
       const isRecorded = this.parts.ledger.find(id) !== undefined;
       const isNew = !isRecorded && mayRecord();
@@ -104,12 +167,6 @@ export class Values {
         });
     });
   }
-}
-
-function failureOf(thrown: unknown): Failure {
-  const { name, code, message } = errorOf(thrown) as Error & { readonly code?: unknown };
-  const hasCode = typeof code === 'string' || Number.isFinite(code);
-  return { name, ...(hasCode && { code: code as string | number }), message: String(message).slice(0, MAX_MESSAGE_LENGTH) };
 }
 
 /** True if the value contains a `Date`. `text` is its JSON, which is used to skip the search if nothing in it looks like a date. */

@@ -89,12 +89,13 @@ export function firstUnsafeNumber(text: string): string | null {
 }
 
 /** The text with every unsafe number written as a string of the same characters. */
-export function quoteUnsafeNumbers(text: string): string {
+export function quoteUnsafeNumbers(text: string, isToQuote: (literal: string) => boolean = () => true): string {
   if (!MAY_BE_UNSAFE.test(text)) return text;
   let quoted = '';
   let from = 0;
   for (let found = nextUnsafeNumber(text, 0); found !== null; found = nextUnsafeNumber(text, from)) {
-    quoted += `${text.slice(from, found.at)}"${text.slice(found.at, found.end)}"`;
+    const literal = text.slice(found.at, found.end);
+    quoted += text.slice(from, found.at) + (isToQuote(literal) ? `"${literal}"` : literal);
     from = found.end;
   }
   return quoted + text.slice(from);

@@ -69,7 +69,6 @@ describe('signals', () => {
     it.each<[string, Parameters<typeof afterRace>[0], string]>([
       ['returns', async () => undefined, 'committed'],
       ['rejects', (saga) => saga.step('shop.refuse', {}), 'aborted'],
-      ['waits again with a new promise', (saga) => saga.signal('cancel', { timeoutMs: 10 }), 'committed'],
     ])('are unread if the function %s', async (_what, rest, status) => {
       expect(await play(afterRace(rest), options)).toMatchObject({ status, unreadSignals: ['cancel'] });
     });
@@ -79,6 +78,12 @@ describe('signals', () => {
       ['races the promise again', (saga, cancel) => Promise.race([cancel, saga.sleep(10)])],
     ])('are read if the function %s later', async (_what, rest) => {
       expect(await play(afterRace(rest), options)).toMatchObject({ result: { by: 'ada' }, unreadSignals: [] });
+    });
+
+    it('go to a new wait, but stay unread under the earlier rules', async () => {
+      const code = afterRace((saga) => saga.signal('cancel', { timeoutMs: 10 }));
+      expect(await play(code, options)).toMatchObject({ result: { by: 'ada' }, unreadSignals: [] });
+      expect(await play(code, { ...options, rules: 1 })).toMatchObject({ status: 'committed', unreadSignals: ['cancel'] });
     });
 
     it('are unread if the function returns in the first call that contains them', async () => {
@@ -101,7 +106,7 @@ it('aborts a saga whose payloads exceed the row of a coordinator', async () => {
   const code: Code = async (saga) => {
     for (let count = 0; count < 8; count += 1) await saga.step('shop.op', { count, text: "'".repeat(900_000) });
   };
-  expect((await play(code)).rejection?.code).toBe('saga_too_large');
+  expect((await play(code, { policy: 'standard' })).rejection?.code).toBe('saga_too_large');
 });
 
 describe('races and pivots', () => {
@@ -125,12 +130,13 @@ describe('races and pivots', () => {
     expect(await play(code, { takesMs: { work: 1_000 } })).toMatchObject({ status: 'committed', result: 'expired', undone: ['work'] });
   });
 
-  it('keeps the sleep that a helper in the background returns without await', async () => {
+  it('keeps the sleep that a helper in the background returns without await, under the earlier rules only', async () => {
     const code: Code = async (saga) => {
       const pause = async () => saga.sleep(5_000);
       void pause().then(() => step(saga, 'remind'));
     };
-    expect(idsOf(await play(code))).toEqual(['remind']);
+    expect(idsOf(await play(code, { rules: 1 }))).toEqual(['remind']);
+    expect(idsOf(await play(code))).toEqual([]);
   });
 
   it('drops such a sleep when it has lost a race', async () => {
@@ -209,7 +215,7 @@ describe('patches', () => {
     await expect(replaySaga(asFunction(patched), (await play(before)).history)).resolves.toBeUndefined();
   });
 
-  it('allows adjacent patches to be removed once no older saga is left', async () => {
-    await expect(replaySaga(asFunction(after), (await play(patched)).history)).resolves.toBeUndefined();
+  it('allows adjacent patches to be removed once no older saga is left, under the earlier rules', async () => {
+    await expect(replaySaga(asFunction(after), (await play(patched, { rules: 1 })).history)).resolves.toBeUndefined();
   });
 });

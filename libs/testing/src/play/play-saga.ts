@@ -14,7 +14,7 @@ import {
   type Transaction,
   unreadSignals,
 } from '@assent/protocol';
-import type { PayloadSchema, SagaFunction } from '@assent/saga';
+import { type PayloadSchema, type SagaFunction, type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import type { FakeBranch, FakeBranches } from '../fake/fake-branch.js';
 import { contractOf, type PlayedFunction, PlayedServices } from './played-services.js';
 import { replaySaga } from './replay-saga.js';
@@ -47,11 +47,13 @@ export interface PlayedSaga<Result> {
   readonly progress?: unknown;
   /** The names of the signals that arrived but were never received by the function. */
   readonly unreadSignals: readonly string[];
+  /** How often the saga has continued. `steps`, `undone` and `sleptMs` cover the whole chain, and the other fields its last saga. */
+  readonly continued?: number;
   /** The saga's history, as `assent history` prints it. Store it to test later versions of the function with `replaySaga`. */
   readonly history: string;
 }
 
-export interface PlayOptions<Signal extends string = string> {
+export interface PlayOptions<Signal extends string = string> extends SagaOptions {
   /** The payload schema from the `@Saga` decorator. The saga function receives the payload as this schema has parsed it. */
   readonly schema?: PayloadSchema;
   /** The name of a built-in retry policy. If neither this option nor `deadlineMs` is set, the saga has no deadline. */
@@ -59,8 +61,8 @@ export interface PlayOptions<Signal extends string = string> {
   readonly deadlineMs?: number;
   /** Simulated step durations in milliseconds, keyed by step id or by contract. `Infinity` means that the participant is down. */
   readonly takesMs?: Readonly<Record<string, number>>;
-  /** The signals to send, each `afterMs` milliseconds after the start. */
-  readonly signals?: readonly { readonly name: Signal; readonly payload?: object; readonly afterMs?: number }[];
+  /** The signals to send, each `afterMs` milliseconds after the start. With `key`, a signal goes to the child with that key. */
+  readonly signals?: readonly { readonly name: Signal; readonly payload?: object; readonly afterMs?: number; readonly key?: string }[];
   /** The functions of child sagas, keyed by contract. A child that is not listed here is replaced by a stub, like any other step. */
   readonly children?: Readonly<Record<string, (payload: never, saga: never) => unknown>>;
 }
@@ -102,8 +104,10 @@ export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends
 ): Promise<PlayedSaga<Awaited<Result>>>;
 export async function playSaga(code: unknown, payload: unknown, branches: object, options: PlayOptions = {}): Promise<PlayedSaga<unknown>> {
   const { schema, deadlineMs, takesMs = {}, children = {} } = options;
-  const functions = new Map<string, PlayedFunction>(Object.entries(children).map(([name, child]) => [name, { code: child }]));
-  functions.set(GID, { code: code as SagaFunction, schema });
+  const functions = new Map<string, PlayedFunction>(
+    Object.entries(children).map(([name, child]) => [name, { code: child, rules: options.rules }]),
+  );
+  functions.set(GID, { code: code as SagaFunction, schema, ...sagaOptionsIn('playSaga', options) });
   const hasPolicy = options.policy !== undefined || deadlineMs !== undefined;
   const services = new PlayedServices({ functions, fakes: branches as Readonly<Record<string, FakeBranch>>, takesMs, hasPolicy });
   const begunAtMs = Date.now();
@@ -135,13 +139,13 @@ function start(coordinator: VirtualCoordinator, payload: unknown, options: PlayO
     stepwise: false,
     policy: { name: policy.name, version: policy.version },
     ...(deadlineMs !== undefined && { deadlineMs }),
-    code: { endpoint: { contract: GID }, payload: JSON.stringify(payload) ?? '{}', notes: [], journal: true },
+    code: { endpoint: { contract: GID }, payload: JSON.stringify(payload) ?? '{}', notes: [], journal: true, maxEntries: MAX_BRANCHES },
     branches: [],
   };
   coordinator.begin({ gid: GID, name: GID, businessKey: null, createdBy: GID }, definition, policy);
-  for (const [index, { name, payload: content = {}, afterMs = 0 }] of signals.entries()) {
+  for (const [index, { name, payload: content = {}, afterMs = 0, key }] of signals.entries()) {
     const signal = { id: `signal-${index + 1}`, name, payload: JSON.stringify(content), by: GID };
-    coordinator.schedule(GID, { kind: 'signalled', signal, atMs: coordinator.nowMs + afterMs });
+    coordinator.schedule(key === undefined ? GID : { key }, { kind: 'signalled', signal, atMs: coordinator.nowMs + afterMs });
   }
 }
 
@@ -151,15 +155,19 @@ function policyNamed(name: string): Policy {
   throw new RangeError(`playSaga knows only the policies ${shippedPolicies.map((shipped) => shipped.name).join(', ')}, and not "${name}".`);
 }
 
+function tooLong(): Error {
+  return new Error(`the saga has more than ${MAX_BRANCHES} steps. Use saga.continueWith or child sagas`);
+}
+
 function requireEnd(tx: Transaction, all: readonly Transaction[], cause: Error | undefined): void {
-  const problem = tx.next?.state.kind === 'parked' ? tx.next.state.problem : tx.decision?.reason;
-  if (problem?.code === 'too_many_branches') throw new Error(`the saga has more than ${MAX_BRANCHES} steps`);
+  if (tx.decision?.reason?.code === 'too_many_branches') throw tooLong();
   if (isFinal(tx.status)) return;
   for (const { next, branches } of all) {
     const ops = [{ id: 'the function', op: next }, ...branches.flatMap(({ id, forward, end }) => [forward, end].map((op) => ({ id, op })))];
     for (const { id, op } of ops) {
       if (op?.state.kind !== 'parked') continue;
       const { code, message } = op.state.problem;
+      if (code === 'too_many_branches') throw tooLong();
       throw new Error(`The saga would be parked for an operator, because ${id} fails with ${code}: ${message}`, { cause });
     }
   }
@@ -182,14 +190,17 @@ function reportOf(tx: Transaction, all: readonly Transaction[], services: Played
     return parent === undefined ? id : `${pathOf(parent.gid, parent.step)}/${id}`;
   };
   const steps = all.flatMap(({ gid, definition, branches }) =>
-    definition.branches.map((branch, index): PlayedStep => {
-      const { state } = branches[index]!.forward;
-      const contract = branch.inline ? '' : contractOf(branch);
-      const refused = state.kind === 'rejected' && { refused: state.refusal };
-      return { id: pathOf(gid, branch.id), contract, payload: JSON.parse(branch.payload) as object, ...refused };
-    }),
+    definition.branches
+      .filter(({ successor }) => successor === undefined)
+      .map((branch, index): PlayedStep => {
+        const { state } = branches[index]!.forward;
+        const contract = branch.inline ? '' : contractOf(branch);
+        const refused = state.kind === 'rejected' && { refused: state.refusal };
+        return { id: pathOf(gid, branch.id), contract, payload: JSON.parse(branch.payload) as object, ...refused };
+      }),
   );
   const { decision, next, journal } = tx;
+  const chain = all.filter(({ definition }) => definition.code?.parent === undefined);
   const result = decision?.kind === 'commit' && next?.state.kind === 'succeeded' ? next.state.result : undefined;
   return {
     status: decision?.kind === 'commit' ? 'committed' : 'aborted',
@@ -197,7 +208,8 @@ function reportOf(tx: Transaction, all: readonly Transaction[], services: Played
     ...(decision?.reason !== undefined && { rejection: { code: decision.reason.code, message: decision.reason.message } }),
     steps,
     undone: services.undone.map(({ gid, id }) => pathOf(gid, id)),
-    sleptMs: sleptMsOf(tx),
+    sleptMs: chain.reduce((sum, one) => sum + sleptMsOf(one), 0),
+    ...(chain.length > 1 && { continued: chain.length - 1 }),
     ...(journal?.progress !== undefined && { progress: JSON.parse(journal.progress) as unknown }),
     unreadSignals: unreadSignals(tx).map(({ name }) => name),
     history: exportOf(tx),
@@ -206,7 +218,7 @@ function reportOf(tx: Transaction, all: readonly Transaction[], services: Played
 
 /** Returns the total time during which at least one sleep was running. Sleeps that were abandoned before they ended do not count. */
 function sleptMsOf({ definition, journal }: Transaction): number {
-  const ended = new Set(journal?.ended.map(({ id }) => id));
+  const ended = new Set(journal?.ended.filter(({ isClosed }) => !isClosed).map(({ id }) => id));
   let [sleptMs, coveredUntilMs] = [0, 0];
   for (const { id, signal, atMs = 0, untilMs } of definition.code?.notes ?? []) {
     if (untilMs === undefined || signal !== undefined || !ended.has(id)) continue;

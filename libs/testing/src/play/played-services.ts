@@ -1,6 +1,14 @@
 /** Handles the calls that `playSaga` makes, by running the saga functions themselves and the test's fakes in place of participants. */
 import { BusinessRejection, errorOf, isErrorOf, RepeatableWorkError, ResultError, resultText } from '@assent/context';
-import { type Invoke, type Outcome, parentDecisionOf, type Transaction } from '@assent/protocol';
+import {
+  childBeginOf,
+  type Invoke,
+  type Outcome,
+  parentDecisionOf,
+  RESULT_INVALID,
+  type Refusal,
+  type Transaction,
+} from '@assent/protocol';
 import {
   findInlineStep,
   forbiddenIn,
@@ -12,6 +20,7 @@ import {
   type SagaCall,
   SagaChangedError,
   type SagaFunction,
+  type SagaOptions,
 } from '@assent/saga';
 import type { FakeBranch } from '../fake/fake-branch.js';
 import type { Reply } from './virtual-coordinator.js';
@@ -22,7 +31,7 @@ import type { Reply } from './virtual-coordinator.js';
  */
 export const RUN_MS = 3_000;
 
-export interface PlayedFunction {
+export interface PlayedFunction extends SagaOptions {
   readonly code: SagaFunction;
   readonly schema?: PayloadSchema | undefined;
 }
@@ -40,8 +49,8 @@ export function contractOf({ endpoint }: Pick<Invoke, 'endpoint'>): string {
   return 'contract' in endpoint ? endpoint.contract : '';
 }
 
-export function callOf({ gid, createdAtMs }: Transaction, { schema }: PlayedFunction): SagaCall {
-  return { gid, begunAtMs: createdAtMs, remainingMs: RUN_MS, schema, warn: (message) => process.emitWarning(message) };
+export function callOf({ gid, createdAtMs }: Transaction, { schema, version }: PlayedFunction): SagaCall {
+  return { gid, begunAtMs: createdAtMs, remainingMs: RUN_MS, schema, version, warn: (message) => process.emitWarning(message) };
 }
 
 export class PlayedServices {
@@ -62,6 +71,10 @@ export class PlayedServices {
     if (isUndo && isRejected) return { outcome: { kind: 'succeeded' }, afterMs: 0 };
     if (isUndo && call.attempt === 1) this.undone.push({ gid: tx.gid, id: call.branch });
     if (call.child !== undefined && functions.has(contractOf(call))) return 'child';
+    if (call.child !== undefined && childBeginOf(tx, call.branch).definition.code?.parent?.isDetached) {
+      await this.fake(tx, call);
+      return { outcome: { kind: 'succeeded', result: JSON.stringify({ gid: call.child }) }, afterMs: 0 };
+    }
     const name = [call.branch, contractOf(call)].find((one) => Object.hasOwn(takesMs, one));
     const afterMs = isUndo || parentDecisionOf(call.op) !== null || name === undefined ? 0 : takesMs[name]!;
     if (afterMs === Number.POSITIVE_INFINITY)
@@ -73,7 +86,7 @@ export class PlayedServices {
   private async next(tx: Transaction, call: Invoke): Promise<Outcome> {
     const played = this.cast.functions.get(contractOf(call))!;
     try {
-      return outcomeOf(await replay(played.code, readHistory(call.payload), callOf(tx, played)));
+      return outcomeOf(await replay(played.code, readHistory(call.payload, played), callOf(tx, played)));
     } catch (error) {
       if (isErrorOf(RepeatableWorkError, error)) return outcomeOf(forbiddenIn(error));
       throw error;
@@ -82,7 +95,7 @@ export class PlayedServices {
 
   private async inline(tx: Transaction, call: Invoke, op: 'run' | 'undo'): Promise<Outcome> {
     const played = this.cast.functions.get(contractOf(call))!;
-    const perform = await findInlineStep(played.code, readHistory(call.payload), callOf(tx, played), call.branch);
+    const perform = await findInlineStep(played.code, readHistory(call.payload, played), callOf(tx, played), call.branch);
     try {
       return outcomeOf(await perform(op));
     } catch (error) {
@@ -118,10 +131,16 @@ export class PlayedServices {
   }
 
   private permitted(tx: Transaction, what: string, outcome: Outcome): Outcome {
-    if (outcome.kind !== 'rejected' || tx.decision?.kind !== 'commit') return outcome;
-    const { code, message } = outcome.refusal;
+    const refusal = tx.decision?.kind === 'commit' ? refusalIn(outcome) : undefined;
+    if (refusal === undefined || refusal.code === RESULT_INVALID) return outcome;
+    const { code, message } = refusal;
     throw new Error(`The pivot "${tx.branches[tx.graph.pivot]?.id}" has committed the saga, but ${what} with ${code}: ${message}`);
   }
+}
+
+function refusalIn(outcome: Outcome): Refusal | undefined {
+  if (outcome.kind !== 'pending') return outcome.kind === 'rejected' ? outcome.refusal : undefined;
+  return (JSON.parse(outcome.named ?? '{}') as { readonly end?: { readonly rejected?: Refusal } }).end?.rejected;
 }
 
 function outcomeOf(answer: SagaAnswer): Outcome {

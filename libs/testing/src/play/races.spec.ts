@@ -10,11 +10,12 @@ const job = (saga: SagaContext, n: number) => saga.step('shop.job', { n }, { id:
 const jobs = [1, 2, 3, 4, 5];
 
 /** The charge takes ten seconds, and the signal `cancel` arrives after two. */
-function play(code: Code) {
+function play(code: Code, rules: 1 | 2 = 2) {
   const takesMs = { 'pay.charge': 10_000, job1: 900, job2: 100, job3: 500, job4: 50, job5: 300 };
   const fakes = { 'pay.charge': done, 'shop.job': done, 'mail.send': done };
   return playSaga((_payload: object, saga: SagaContext) => code(saga), {}, fakes, {
     policy: 'patient',
+    rules,
     takesMs,
     signals: [{ name: 'cancel', afterMs: 2_000 }],
   });
@@ -99,6 +100,14 @@ it.each<[string, Code]>([
   ['a race among steps', (saga) => Promise.any([charge(saga), job(saga, 1)])],
   ['Promise.all of a step and a sleep', (saga) => Promise.all([charge(saga), saga.sleep(1_000)])],
   ['Promise.allSettled of a step and a helper that throws', (saga) => Promise.allSettled([charge(saga), timeout(saga)]).then(done)],
+  [
+    'a helper that returns Promise.all of sleeps to its caller',
+    async (saga) => {
+      const rest = async () => Promise.all([saga.sleep(1), saga.sleep(2)]);
+      const work = async () => [await rest(), await charge(saga)];
+      await work();
+    },
+  ],
   ['a step with a timeout', (saga) => saga.step('pay.charge', {}, { timeoutMs: 1_000 }).catch(done)],
   [
     'a loser that is awaited again',
@@ -184,14 +193,14 @@ it('fails for a step that is abandoned after the pivot, where the saga would be 
 it.each<[string, (saga: SagaContext, remind: () => Promise<void>) => void]>([
   ['without a handler', (_saga, remind) => void remind()],
   ['with "catch"', (_saga, remind) => void remind().catch(done)],
-])('keeps the sleep of an async function that was started %s', async (_what, start) => {
-  const { steps } = await play(async (saga) =>
+])('keeps the sleep of an async function that was started %s, under the earlier rules only', async (_what, start) => {
+  const code: Code = async (saga) =>
     start(saga, async () => {
       await saga.sleep(5_000);
       await saga.step('mail.send', {});
-    }),
-  );
-  expect(steps.map(({ id }) => id)).toEqual(['mail.send']);
+    });
+  expect(await play(code)).toMatchObject({ status: 'committed', steps: [], sleptMs: 0 });
+  expect((await play(code, 1)).steps.map(({ id }) => id)).toEqual(['mail.send']);
 });
 
 it('drops a sleep that has lost a race, even while a listener for a signal is running', async () => {

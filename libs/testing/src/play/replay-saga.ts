@@ -1,7 +1,7 @@
 /** Checks before a deployment that a changed saga function still matches sagas that have already run. */
 import type { ContractMap, ContractName } from '@assent/context';
 import { memberTexts } from '@assent/protocol';
-import { checkHistory, type PayloadSchema, readHistory, SagaChangedError, type SagaFunction } from '@assent/saga';
+import { checkHistory, type PayloadSchema, readHistory, SagaChangedError, type SagaFunction, type SagaOptions } from '@assent/saga';
 import { RUN_MS } from './played-services.js';
 
 /** The fields in the output of `assent history`, apart from `history` itself. */
@@ -25,14 +25,17 @@ interface Exported {
 export async function replaySaga<C extends ContractMap<C>, Payload, Self extends ContractName<C> = never>(
   code: SagaFunction<C, Payload, unknown, Self>,
   exported: string | object,
-  { schema }: { readonly schema?: PayloadSchema | undefined } = {},
+  options: SagaOptions & { readonly schema?: PayloadSchema | undefined } = {},
 ): Promise<void> {
   const text = typeof exported === 'string' ? exported.trim() : JSON.stringify(exported);
   const { gid, begunAt = '', status } = Object(JSON.parse(text)) as Exported;
   const history = typeof gid === 'string' ? memberTexts(text).get('history') : undefined;
   if (history === undefined) throw new TypeError('replaySaga needs the output of "assent history", which has "gid" and "history".');
-  const call = { gid: gid as string, begunAtMs: Date.parse(begunAt), remainingMs: RUN_MS, schema };
-  const answer = await checkHistory(code as unknown as SagaFunction, readHistory(history), call);
+  const recorded = readHistory(history, options);
+  // Without the option, the test is about the code and not about its version number.
+  const version = options.version ?? recorded.version;
+  const call = { gid: gid as string, begunAtMs: Date.parse(begunAt), remainingMs: RUN_MS, schema: options.schema, version };
+  const answer = await checkHistory(code as unknown as SagaFunction, recorded, call);
   const isMistake = answer.kind === 'rejected' && answer.code === 'handler_invalid';
   if (isMistake && status !== 'aborted' && status !== 'aborting') throw new SagaChangedError(answer.message);
 }

@@ -11,6 +11,7 @@ import {
 } from '../../service/contract/declarations.js';
 import 'reflect-metadata';
 import { shared } from '@assent/context';
+import { type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import { Injectable, type InjectableOptions } from '@nestjs/common';
 import { SCOPE_OPTIONS_METADATA } from '@nestjs/common/constants.js';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -127,6 +128,7 @@ export function XaBranch(name: string, options: BranchOptions = {}): ClassDecora
 export interface SagaDeclaration {
   readonly contract: string;
   readonly payload: StandardSchemaV1 | undefined;
+  readonly options: SagaOptions;
   readonly method: string;
 }
 
@@ -147,11 +149,12 @@ const sagas = shared('saga-declarations.v1', () => new WeakMap<object, SagaDecla
  * }
  * ```
  */
-export function Saga(name: string, options: BranchOptions = {}): MethodDecorator {
+export function Saga(name: string, options: BranchOptions & SagaOptions = {}): MethodDecorator {
   return (prototype, method) => {
     const { name: type } = prototype.constructor;
     requireSchema(type, name, options.payload);
-    sagas.set(prototype, [...(sagas.get(prototype) ?? []), { contract: name, payload: options.payload, method: String(method) }]);
+    const saga = { contract: name, payload: options.payload, options: sagaOptionsIn(`@Saga("${name}")`, options), method: String(method) };
+    sagas.set(prototype, [...(sagas.get(prototype) ?? []), saga]);
     declaringClasses.set(name, type);
   };
 }

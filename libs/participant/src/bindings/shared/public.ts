@@ -3,12 +3,17 @@
 export { outsideHandler } from '@assent/context';
 export type { Status, TransactionEvent } from '@assent/protocol';
 export {
+  type ChildOptions,
   type CodeStepOptions,
   type InlineCall,
   type InlineOptions,
+  type RaceOptions,
+  type RaceResult,
   type SagaContext,
+  type SagaOptions,
   StepFailedError,
   StepRefusedError,
+  type ValueOptions,
 } from '@assent/saga';
 export { Barrier, BarrierBusy, type BranchOutcome, BusinessRejection, type ForwardState } from '../../core/barrier/index.js';
 export type { AnnounceOptions } from '../../core/coordinator/announcer.js';

@@ -1,7 +1,7 @@
 /** The methods with which a standalone participant declares what it does. Each corresponds to a decorator of the Nest entry points. */
 
 import type { TransactionEvent } from '@assent/protocol';
-import type { SagaContext, SagaFunction } from '@assent/saga';
+import { type SagaContext, type SagaFunction, type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import {
   type DeclaredRecorder,
@@ -149,12 +149,13 @@ export class Definitions<Tx> {
    */
   saga<Schema extends StandardSchemaV1, Context = SagaContext>(
     name: string,
-    { payload }: BranchOptions<Schema>,
+    { payload, ...given }: BranchOptions<Schema> & SagaOptions,
     code: (payload: StandardSchemaV1.InferOutput<Schema>, saga: Context) => unknown,
   ): void {
     const { contracts } = this.open('saga', code);
     requireSchema('saga()', name, payload);
-    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, code: code as SagaFunction });
+    const options = sagaOptionsIn(`saga("${name}")`, given);
+    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, options, code: code as SagaFunction });
   }
 
   /**

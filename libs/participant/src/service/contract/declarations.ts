@@ -1,6 +1,6 @@
 /** The types that describe declared branches and saga functions, and the arguments that their handlers receive. */
 
-import type { SagaFunction } from '@assent/saga';
+import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { ForwardState } from '../../core/barrier/index.js';
 import type { Move } from '../../features/movements/index.js';
@@ -54,6 +54,7 @@ export interface DeclaredBranch extends Declaration {
 export interface DeclaredSaga extends Pick<DeclaredBranch, 'by' | 'contract' | 'payload'> {
   readonly pattern: 'code';
   readonly code: SagaFunction;
+  readonly options?: SagaOptions | undefined;
 }
 
 export type DeclaredContract = DeclaredBranch | DeclaredSaga;

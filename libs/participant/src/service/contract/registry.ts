@@ -4,7 +4,7 @@
  */
 
 import { isLegalId, reconcileChecks, reconcileContract } from '@assent/protocol';
-import type { SagaFunction } from '@assent/saga';
+import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { BusinessRejection, CHECK } from '../../core/barrier/index.js';
 import { type Mover, opposite } from '../../features/movements/index.js';
@@ -50,7 +50,9 @@ export class ContractRegistry {
       const { by, contract: name, payload } = declared;
       this.addContract(
         by,
-        declared.pattern === 'code' ? { name, pattern: 'code', payload, code: declared.code } : contractOf(declared, this.movements),
+        declared.pattern === 'code'
+          ? { name, pattern: 'code', payload, code: declared.code, options: declared.options }
+          : contractOf(declared, this.movements),
       );
     }
   }
@@ -139,6 +141,7 @@ export interface BranchContract extends NamedContract {
 export interface SagaContract extends NamedContract {
   readonly pattern: 'code';
   readonly code: SagaFunction;
+  readonly options?: SagaOptions | undefined;
 }
 
 export type Contract = BranchContract | SagaContract;

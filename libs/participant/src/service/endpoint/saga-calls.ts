@@ -36,8 +36,8 @@ export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, sur
   if (op !== NEXT && !isInlineOp(op)) throw new ProblemError('op_unknown');
   const { remainingMs, traceparent, withoutWrites, isForbidden } = surroundings;
   const warn = (message: string) => surroundings.warn(`${call.contract} ${op}: ${message}`);
-  const history = historyIn(call.text);
-  const details = { gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload };
+  const history = historyIn(call.text, saga);
+  const details = { ...saga.options, gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload };
   try {
     if (op === NEXT) return await withoutWrites(() => replay(saga.code, history, details));
     const perform = await withoutWrites(() => findInlineStep(saga.code, history, details, branch));
@@ -52,9 +52,9 @@ export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, sur
   }
 }
 
-function historyIn(text: string): SagaHistory {
+function historyIn(text: string, { options }: SagaContract): SagaHistory {
   try {
-    return readHistory(text, (json) => parsePayload(json).value);
+    return readHistory(text, options, (json) => parsePayload(json).value);
   } catch {
     throw new ProblemError('body_not_json');
   }

@@ -1,0 +1,67 @@
+/** Records the error of a `saga.value` callback, and recreates it so that every run sees the same one (docs/saga-rules.md#values). */
+import { BusinessRejection, errorOf } from '@assent/context';
+import type { ErrorClass } from './context.js';
+
+const MAX_MESSAGE_LENGTH = 1_024;
+
+export interface Failure {
+  readonly name: string;
+  readonly code?: string | number;
+  readonly message: string;
+  /** The names of the error's class and of its base classes below `Error`. Many classes do not set `name`. */
+  readonly classes?: readonly string[];
+}
+
+export function failureOf(thrown: unknown): Failure {
+  const { name, code, message } = errorOf(thrown) as Error & { readonly code?: unknown };
+  const hasCode = typeof code === 'string' || Number.isFinite(code);
+  return { name, ...(hasCode && { code: code as string | number }), message: String(message).slice(0, MAX_MESSAGE_LENGTH) };
+}
+
+export function classesOf(thrown: unknown): string[] {
+  const names = [];
+  for (let type = Reflect.getPrototypeOf(errorOf(thrown)); type !== null; type = Reflect.getPrototypeOf(type))
+    names.push(type.constructor.name);
+  return names.filter((name) => name !== 'Error' && name !== 'Object');
+}
+
+/** Recreates the error if one of the listed classes is its class or a base class. No constructor runs, since its arguments are unknown. */
+export function restored(failure: Failure, listed: readonly ErrorClass[]): Error | undefined {
+  const [type] = (failure.classes ?? []).flatMap((name) => listed.filter((one) => one.name === name));
+  return type && (Object.setPrototypeOf(plainError(failure), type.prototype as object) as Error);
+}
+
+/** True if a second run of the callback has thrown the recorded kind of error, which then gets the recorded message. */
+export function adopt(thrown: unknown, failure: Failure): boolean {
+  const { name, code, message } = failureOf(thrown);
+  if (name !== failure.name || code !== failure.code || classesOf(thrown)[0] !== failure.classes?.[0]) return false;
+  return message === failure.message || (thrown === errorOf(thrown) && Reflect.set(errorOf(thrown), 'message', failure.message));
+}
+
+export function plainError({ classes: _classes, ...fields }: Failure): Error {
+  return Object.assign(new Error(fields.message), fields);
+}
+
+const standIns = new Map<unknown, readonly string[]>();
+
+function hasInstance(this: ErrorClass, value: unknown): boolean {
+  return standIns.get(value)?.includes(this.name) === true || Function.prototype[Symbol.hasInstance].call(this, value);
+}
+
+/**
+ * Creates an error in place of one whose class is not at hand. If `error instanceof NotFound` were false for it, the function would
+ * silently take another branch. So until `releaseStandIn`, error classes inherit a test that recognizes it by the recorded class names.
+ * The result for every other value is unchanged.
+ */
+export function standInFor(failure: Failure): Error {
+  const error = restored(failure, [BusinessRejection]) ?? plainError(failure);
+  standIns.set(error, failure.classes ?? []);
+  if (!Object.hasOwn(Error, Symbol.hasInstance))
+    Reflect.defineProperty(Error, Symbol.hasInstance, { value: hasInstance, configurable: true });
+  return error;
+}
+
+export function releaseStandIn(error: unknown): void {
+  standIns.delete(error);
+  if (standIns.size === 0 && Error[Symbol.hasInstance] === hasInstance) Reflect.deleteProperty(Error, Symbol.hasInstance);
+}

@@ -1,0 +1,112 @@
+/**
+ * Decides which of the newly requested entries may start, and which steps are held back to protect an effect that cannot be undone
+ * (docs/saga-rules.md#held-steps). A later run requests a held step again.
+ */
+import { misuse } from './answer.js';
+import type { SagaHistory } from './history.js';
+import type { Entry, Ledger } from './ledger.js';
+import { startedByLosers } from './losers.js';
+import type { PromiseGraph } from './promise-graph.js';
+import type { Races } from './races.js';
+import { isStep } from './requests.js';
+
+interface HoldParts {
+  readonly history: SagaHistory;
+  readonly ledger: Ledger;
+  readonly graph: PromiseGraph;
+  readonly races: Races;
+  readonly warnOnce: (topic: string, message: string) => void;
+}
+
+export interface Selection {
+  readonly ready: readonly Entry[];
+  readonly held: readonly { readonly id: string; readonly reason: string }[];
+}
+
+const isFinal = ({ request: { kind } }: Entry) => kind === 'pivot' || kind === 'irreversible';
+const waitFor = (other: Entry | undefined, why: string) => other && `waits for "${other.request.id}", ${why}`;
+
+export class Holds {
+  constructor(private readonly parts: HoldParts) {}
+
+  /** Throws if the saga must abort instead of starting the entries. */
+  select(): Selection {
+    const { ledger, graph, warnOnce } = this.parts;
+    const open = [...ledger.open.values()];
+    const pivots = open.filter(({ request }) => request.kind === 'pivot');
+    if (pivots.length > 0 && (ledger.isOrdered ? pivots : open).length > 1)
+      throw misuse(`the pivot "${pivots[0]!.request.id}" cannot run beside other steps. Wait for them first`);
+    if (pivots.some(({ isNew }) => isNew)) this.refuseAbandonedSteps();
+    const work = open.filter(({ request }) => isStep(request) || request.kind === 'undo');
+    const strays = this.strays();
+    const fresh = open.filter(({ request, isNew }) => isNew && request.text !== undefined);
+    const held = fresh.flatMap((entry) => {
+      const reason = isStep(entry.request) ? this.reasonToHold(entry, work, strays) : undefined;
+      return reason === undefined ? [] : [{ id: entry.request.id, reason }];
+    });
+    const ready = fresh.filter(({ request }) => !held.some(({ id }) => id === (request.kind === 'undo' ? request.subject : request.id)));
+    const final = ready.filter((entry) => (ledger.isOrdered ? isFinal(entry) : entry.request.kind === 'pivot'));
+    const unhandled = final.length > 0 ? graph.unhandled : undefined;
+    if (unhandled !== undefined) throw unhandled.error;
+    for (const { request } of final.filter((entry) => strays.includes(entry)))
+      warnOnce('loser', `"${request.id}" cannot be undone, and starts for code that has lost a race. Use saga.race to stop a loser`);
+    return { ready, held };
+  }
+
+  refuseAbandonedSteps(): void {
+    const { ledger, graph } = this.parts;
+    const isUndone = (step: string) => ledger.entries.some(({ request }) => request.kind === 'undo' && request.subject === step);
+    const id = ledger.isOrdered ? graph.abandonedSteps.find((step) => !isUndone(step)) : undefined;
+    if (id === undefined) return;
+    throw misuse(
+      `"${id}" lost a race against a sleep or a signal, but a race does not stop a step. Use its option "timeoutMs", saga.undo, or await it. saga.race stops its losers.`,
+    );
+  }
+
+  /** Called once the function has returned, after which nothing can await a loser again. */
+  refuseStrays(): void {
+    const step = this.strays().find(({ isNew }) => isNew);
+    if (step === undefined) return;
+    throw misuse(
+      `"${step.request.id}" would start after the function has returned, for code that lost a race against a sleep or a signal. Use saga.race, which stops its losers.`,
+    );
+  }
+
+  /** Returns the open steps with which the losers of plain races have gone on. */
+  private strays(): readonly Entry[] {
+    const { history, ledger, graph } = this.parts;
+    const steps = [...ledger.open.values()].filter(({ request }) => isStep(request));
+    return history.rules === 2 && steps.length > 0 ? startedByLosers(graph, steps) : [];
+  }
+
+  private reasonToHold(step: Entry, work: readonly Entry[], strays: readonly Entry[]): string | undefined {
+    const { history, races } = this.parts;
+    const { kind } = step.request;
+    const others = work.filter((other) => other !== step);
+    if (kind === 'pivot') {
+      const race = races.openBeside(step.arm);
+      return waitFor(others[0], 'because a pivot runs alone') ?? (race && `waits for "${race.id}", whose losers may need compensation`);
+    }
+    const running = others.filter(({ isNew, request, arm }) => !isNew && isStep(request) && !arm.competesWith(step.arm));
+    const holdsIt = ({ request }: Entry) => history.rules !== 2 || (kind === 'irreversible' && !request.isChild);
+    const forgotten = running.find((other) => other.node?.handlers === 0 && holdsIt(other));
+    if (forgotten !== undefined || history.rules !== 2) return waitFor(forgotten, 'which is not awaited yet');
+    // The function may be about to return, for example once it has confirmed a cancellation.
+    const isStray = kind === 'irreversible' && strays.includes(step);
+    const last = isStray ? running.find((other) => !strays.includes(other) && !other.request.isChild) : undefined;
+    return waitFor(last, 'because its own code has lost a race') ?? this.reasonAfterRejection(step, running);
+  }
+
+  /** A step that follows a rejection may be a cleanup, which must not overtake the steps that started together with the rejected one. */
+  private reasonAfterRejection(step: Entry, running: readonly Entry[]): string | undefined {
+    const { ledger } = this.parts;
+    for (let cause = step.cause; cause !== undefined && running.length > 0; cause = cause.cause) {
+      const { arm, recordedAs } = cause;
+      const { refused, failed, namedAfter } = ledger.find(recordedAs) ?? {};
+      if (refused === undefined || failed || arm.isClosed) continue;
+      const sibling = running.find((other) => ledger.find(other.recordedAs)?.namedAfter === namedAfter && !other.arm.competesWith(arm));
+      if (sibling !== undefined) return waitFor(sibling, `which started together with the rejected step "${recordedAs}"`);
+    }
+    return undefined;
+  }
+}

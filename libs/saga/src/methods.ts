@@ -1,0 +1,156 @@
+/** Implements `SagaContext` for the function and for each arm of its races. Each method turns its arguments into an entry of the ledger. */
+import { MAX_BRANCHES } from '@assent/protocol';
+import { misuse } from './answer.js';
+import type { Arm } from './arm.js';
+import type { ChildOptions, RaceOptions, SagaContext, ValueOptions } from './context.js';
+import { SagaChangedError } from './errors.js';
+import type { SagaCall, SagaHistory } from './history.js';
+import type { Ledger } from './ledger.js';
+import type { PromiseWatcher } from './promise-watcher.js';
+import type { Arms, Races } from './races.js';
+import { FAILED, type InlineStep, progressText, type Request, type Requests, successorText } from './requests.js';
+import type { Values } from './values.js';
+import type { Waits } from './waits.js';
+
+interface MethodParts {
+  readonly history: SagaHistory;
+  readonly call: SagaCall;
+  readonly requests: Requests;
+  readonly ledger: Ledger;
+  readonly values: Values;
+  readonly waits: Waits;
+  readonly races: Races;
+  readonly watcher: PromiseWatcher;
+  /** Calls `work` unless the run has ended, and ends the run if it throws. */
+  readonly attempt: <T>(work: () => T) => T | undefined;
+  readonly hasEnded: () => boolean;
+  readonly mayRecord: () => boolean;
+  readonly mayRead: () => boolean;
+  /** Returns true if the run was looking for this inline step, and has now ended. */
+  readonly stopsAt: (id: string, step: InlineStep) => boolean;
+}
+
+export class Methods {
+  progress: string | undefined;
+  /** While the callbacks of an inline step run, using the context is an error instead of a hang. */
+  areCallbacksRunning = false;
+  private readonly requestsByPromise = new WeakMap<object, Request>();
+  /** The calls of `continueWith`, keyed by the token that the function must return. */
+  private readonly successors = new Map<unknown, { readonly text: string; readonly arm: Arm }>();
+
+  constructor(private readonly parts: MethodParts) {}
+
+  /** Creates a `SagaContext`. Its members do not use `this`, so that the saga function can destructure it. */
+  contextOf(arm: Arm): SagaContext {
+    const { history, call, requests, values, waits, races, attempt, hasEnded, mayRecord } = this.parts;
+    const { prefix } = arm;
+    const waitFor = (work: () => Promise<unknown> | undefined) => this.waitFor(arm, work);
+    const step = (member: 'contract' | 'child') => (name: string, payload: object, options?: ChildOptions) =>
+      waitFor(() => this.enter(requests.step({ member, name, prefix }, payload, options), arm));
+    const context: Record<keyof SagaContext, unknown> = {
+      gid: call.gid,
+      begunAt: new Date(call.begunAtMs),
+      get entriesLeft() {
+        return Math.max(0, (history.maxEntries ?? MAX_BRANCHES) - requests.count);
+      },
+      step: step('contract'),
+      child: step('child'),
+      run: (id: string, action: InlineStep['action'], options?: object) => waitFor(() => this.inline(id, { ...options, action }, arm)),
+      value: (id: string, read: () => unknown, options?: ValueOptions) => waitFor(() => this.value(requests.value(id), read, options, arm)),
+      sleep: (time: number | Date, options?: { id?: string }) => waitFor(() => this.enter(requests.sleep(time, options?.id, prefix), arm)),
+      signal: (name: string, options?: { timeoutMs?: number }) =>
+        waitFor(() => {
+          const wait = requests.signal(name, options?.timeoutMs, prefix);
+          waits.makeRoomFor(name);
+          return this.enter(wait, arm);
+        }),
+      undo: (promise: Promise<unknown>) => waitFor(() => this.undo(promise, arm)),
+      race: (arms: Arms, options?: RaceOptions) => waitFor(() => races.start(arm, arms, options, (inner) => this.contextOf(inner))),
+      continueWith: (payload: object) => waitFor(() => this.continueWith(payload, arm)),
+      patched: (id: string) => {
+        const patched = () => values.patched(id, mayRecord);
+        return hasEnded() ? patched() : attempt(patched);
+      },
+      retirePatch: (id: string) => attempt(() => values.retire(id)),
+      progress: (value: object) => {
+        if (!arm.isClosed) this.progress = attempt(() => progressText(value));
+      },
+    };
+    return context as SagaContext;
+  }
+
+  /** Returns the payload of the successor as JSON text, if the function has returned the result of `continueWith`. */
+  successorIn(result: unknown): string | undefined {
+    const successor = this.successors.get(result);
+    if (successor === undefined) this.refuseUnreturnedSuccessor(() => true);
+    return successor?.text;
+  }
+
+  private waitFor(arm: Arm, work: () => Promise<unknown> | undefined): Promise<unknown> {
+    if (this.areCallbacksRunning) throw new SagaChangedError('the callbacks of saga.run cannot use the saga. Move that call out of them');
+    const promise = this.parts.attempt(() => {
+      if (arm.isClosed) return undefined;
+      this.refuseOuterContext(arm);
+      return work();
+    });
+    return promise ?? new Promise(() => undefined);
+  }
+
+  /** An entry of an outer context would survive the arm that requested it. */
+  private refuseOuterContext(used: Arm): void {
+    const { path = [] } = this.parts.watcher.currentArm ?? {};
+    const inner = path.slice(0, path.findIndex(({ race }) => race!.owner === used) + 1);
+    const arm = inner.find(({ hasLost, race }) => hasLost || race!.settle === undefined);
+    if (arm !== undefined)
+      throw misuse(`the arm "${arm.prefix.slice(0, -1)}" of saga.race uses an outer saga context. Use the one that is passed to the arm`);
+  }
+
+  private enter(request: Request, arm: Arm): Promise<unknown> {
+    const promise = this.parts.ledger.enter(request, arm);
+    this.requestsByPromise.set(promise, request);
+    return promise;
+  }
+
+  private inline(id: string, step: InlineStep, arm: Arm): Promise<unknown> | undefined {
+    const request = this.parts.requests.inline(id, step);
+    return this.parts.stopsAt(request.id, step) ? undefined : this.enter(request, arm);
+  }
+
+  private value(request: Request, read: () => unknown, options: ValueOptions | undefined, arm: Arm): Promise<unknown> {
+    const { ledger, values, mayRead } = this.parts;
+    const errors = options?.errors ?? [];
+    if (!(Array.isArray(options?.errors ?? []) && errors.every((type) => typeof type === 'function')))
+      throw misuse(`the option "errors" of "${request.id}" must be a list of error classes`);
+    const recordedAs = ledger.idOf(request);
+    const isToRead = ledger.find(recordedAs) === undefined && mayRead();
+    if (isToRead && !ledger.isOrdered) return values.readInLockstep(request.id, read);
+    const promise = this.enter(request, arm);
+    if (recordedAs.startsWith(FAILED)) values.reproduceFailure(request.id, read, errors);
+    else if (isToRead) values.read(request.id, read, promise, errors);
+    return promise;
+  }
+
+  private undo(step: Promise<unknown>, arm: Arm): Promise<unknown> {
+    const { requests, ledger } = this.parts;
+    const request = requests.undo(this.requestsByPromise.get(step));
+    // A race has withdrawn this step before it was sent.
+    if (ledger.entries.some(({ promise, isDropped }) => promise === step && isDropped)) return Promise.resolve();
+    // Compensating a step that is in flight rejects its promise, which must not count as an unhandled rejection.
+    void step.catch(() => undefined);
+    return this.enter(request, arm);
+  }
+
+  private continueWith(payload: object, arm: Arm): Promise<unknown> {
+    this.parts.requests.requireSupport('saga.continueWith');
+    this.refuseUnreturnedSuccessor((other) => !other.competesWith(arm));
+    const token = {};
+    this.successors.set(token, { text: successorText(payload), arm });
+    return Promise.resolve(token);
+  }
+
+  /** This mistake shows only late in the life of a saga, so it waits for a corrected function instead of compensating all that time. */
+  private refuseUnreturnedSuccessor(counts: (arm: Arm) => boolean): void {
+    if ([...this.successors.values()].some(({ arm }) => !arm.isClosed && counts(arm)))
+      throw new SagaChangedError('the function must return the result of saga.continueWith, as in "return saga.continueWith(payload)"');
+  }
+}

@@ -1,0 +1,38 @@
+/** The options with which a saga function is declared, and the check of its version (docs/saga-rules.md#versions). */
+import { checkOptions, OUTDATED_CODE, oneOf, wholeNumberFrom } from '@assent/protocol';
+import { SagaChangedError } from './errors.js';
+
+const MAX_VERSION = 2 ** 31 - 1;
+
+export interface SagaOptions {
+  /**
+   * The version of the function, a whole number from 1. A saga never goes back to code with a lower version than one that has run it, so
+   * raise the number with each change that old instances must not skip during a rolling deployment.
+   */
+  readonly version?: number | undefined;
+  /** Set this to 1 to start new sagas under the earlier rules of execution (docs/saga-rules.md#earlier-rules). */
+  readonly rules?: 1 | 2 | undefined;
+  /** With `'strings'`, a decimal that a JavaScript number cannot hold exactly arrives as a string instead of being rounded. */
+  readonly decimals?: 'numbers' | 'strings' | undefined;
+}
+
+/** Picks the options of a saga function from a larger object. Throws `OptionError`, prefixed with `owner`, if one is invalid. */
+export function sagaOptionsIn(owner: string, { version, rules, decimals }: SagaOptions): SagaOptions {
+  const options = { version, rules, decimals };
+  checkOptions(owner, options, {
+    version: wholeNumberFrom(1, MAX_VERSION),
+    rules: wholeNumberFrom(1, 2),
+    decimals: oneOf('numbers', 'strings'),
+  });
+  return options;
+}
+
+/** Creates the error with which older code passes a call on to a newer instance. The coordinator does not count it as an attempt. */
+export function outdated(why: string): SagaChangedError {
+  return new SagaChangedError(`${OUTDATED_CODE} ${why}`);
+}
+
+export function requireVersion(recorded: number | undefined, { version }: SagaOptions): void {
+  if (recorded === undefined || (version ?? 0) >= recorded) return;
+  throw outdated(`version ${recorded} has run this saga, but this instance has ${version === undefined ? 'none' : `version ${version}`}`);
+}
