@@ -7,11 +7,13 @@ const MAX_STORIES = 3;
 /** Returns the exit code. */
 export async function checkPrograms(from: number, count: number, say: (line: string) => void): Promise<number> {
   const differential = new Differential(answerNext);
-  for (let seed = from; seed < from + count; seed += 1) await differential.check(seed);
   const { counts, failures } = differential;
-  for (const [index, { seed, verdict, story }] of failures.entries()) {
-    say(`${verdict}: npm run sim -- --programs 1 --from ${seed}`);
-    if (index < MAX_STORIES) say(story);
+  for (let seed = from; seed < from + count; seed += 1) {
+    await differential.check(seed);
+    for (const { verdict, story } of failures.filter((failure) => failure.seed === seed)) {
+      say(`${verdict}: npm run sim -- --programs 1 --from ${seed}`);
+      if (failures.length <= MAX_STORIES) say(story);
+    }
   }
   for (const verdict of Object.keys(counts).sort()) say(`  ${counts[verdict]} ${verdict}`);
   say(`${count} saga programs checked, ${failures.length} violations`);

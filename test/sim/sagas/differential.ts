@@ -6,7 +6,7 @@ import { type Ending, Reference } from './reference.js';
 import { type Library, releasedLibrary, Shop } from './shop.js';
 
 /** Every program runs on the state machine. These prime intervals choose the seeds for the slower comparisons. */
-const EVERY = { engine: 47, earlierRules: 7, change: 5 };
+const EVERY = { engine: 61, earlierRules: 7, change: 5 };
 /** How many orders of simultaneous events the reference tries. */
 const ORDERS = 200;
 

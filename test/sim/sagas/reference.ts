@@ -40,6 +40,8 @@ interface Task {
   awaits?: readonly Task[];
   /** The turn in which a race compensated the step. */
   undoneAt?: number;
+  /** True for a step that the loser of a plain race has requested after it lost. */
+  isStray?: boolean;
   isAwaited?: true;
   isOutrun?: true;
 }
@@ -56,7 +58,7 @@ export class Reference {
   readonly times = new Set<number>();
   /** True if two events were due at once, so that their order is not specified. */
   hasTie = false;
-  /** The steps that ran for the loser of a plain race against a sleep or a signal, and those of them that were requested after the return. */
+  /** The steps that ran for the loser of a plain race against a sleep or a signal, and those of them that would start after the return. */
   readonly strays = new Set<Work>();
   readonly forbidden = new Set<string>();
   private now = 0;
@@ -154,8 +156,6 @@ export class Reference {
 
   private step(arms: readonly Arm[], work: Work): Promise<unknown> {
     if (this.isCommitted && (work.mode === 'pivot' || work.timeout !== undefined)) this.error ??= 'handler_invalid';
-    const isOwnWork = (loser: string) => work.path.startsWith(loser) && !work.path.includes('bg', loser.length);
-    if (this.exit !== undefined && this.losers.some(isOwnWork)) this.forbidden.add(work.path);
     const end = () => {
       if ((work.timeout ?? NEVER) < work.ticks || (work.timeout === work.ticks && this.choose([true, false]))) fail('timed_out');
       if (work.isRefused && !this.isCommitted) fail('REFUSED');
@@ -164,7 +164,11 @@ export class Reference {
       if (work.mode === 'pivot') for (const arm of arms) this.close(arm, () => true);
       return work.path;
     };
-    return this.add('step', arms, { work, end });
+    return this.add('step', arms, { work, end, isStray: this.isLosers(work) });
+  }
+
+  private isLosers({ path }: Work): boolean {
+    return this.losers.some((loser) => `${path}.`.startsWith(loser) && !path.includes('bg', loser.length));
   }
 
   private wait(arms: readonly Arm[], name: string, ticks: number): Promise<unknown> {
@@ -234,14 +238,16 @@ export class Reference {
       return others.length === 0 && this.races.every(({ race, arms }) => !race.isOpen || isClosed(arms) || isOwn(race));
     }
     const running = others.filter((other) => other.work && other.at !== NEVER && !areRivals(task, other));
-    const isForgotten = ({ isAwaited, work }: Task) => !isAwaited && work!.via !== 'child';
-    if (task.work!.mode === 'irreversible' && !this.isCommitted && running.some(isForgotten)) return false;
+    const holdsIt = ({ isAwaited, isStray, work }: Task) => (!isAwaited || (task.isStray && !isStray)) && work!.via !== 'child';
+    if (task.work!.mode === 'irreversible' && !this.isCommitted && running.some(holdsIt)) return false;
     return !running.some((other) => task.blockers.includes(other));
   }
 
   /** Drops the sleeps, and also the waits if a successor will read the signals. Returns true if nothing is left to wait for. */
   private afterReturn(result: unknown): boolean {
     for (const task of this.open) if (task.kind === 'sleep' || (task.kind === 'wait' && !Array.isArray(result))) this.drop(task);
+    for (const { work, at, isStray } of this.open)
+      if (work && at === NEVER && (isStray || (work.mode === 'pivot' && this.isLosers(work)))) this.forbidden.add(work.path);
     return [...this.open].every(({ kind }) => kind === 'wait');
   }
 
