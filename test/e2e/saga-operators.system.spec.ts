@@ -127,3 +127,32 @@ it('sends a signal only after its approval, and hides its payload from viewers',
   await showing('approved', 'COMMITTED');
   expect(await read(path, 'eve')).not.toContain('DE02');
 });
+
+it('needs an approval to report a failure to a saga function, and takes a result for a step that has succeeded', async () => {
+  await post('/v1/approval-rules', { action: 'abort', role: 'operator' });
+  await post('/v1/transactions', stagedSaga('card', { charge: { contract: 'payment.slow' } }));
+  await showing('card', 'still pending');
+  const resolve = ['resolve', 'card', '--branch', 'charge', '--force', '--reason', 'by hand', '--outcome'];
+  expect(await cli(...resolve, 'failed', '--dry-run')).toContain('Unless it catches it, the saga aborts.');
+  expect(await cli(...resolve, 'failed')).toContain('A second person must approve this');
+  expect(await cli(...resolve, 'failed', '--result', '1')).toContain('invalid_request');
+  expect(await cli(...resolve, 'succeeded', '--dry-run')).toContain('the saga function receives no result for "charge"');
+  const withResult = [...resolve, 'succeeded', '--result', '["ch_1",null]'];
+  expect(await cli(...withResult, '--dry-run')).not.toContain('the saga function receives no result');
+  expect(await cli(...withResult)).toContain('Done: resolve');
+  await showing('card', 'COMMITTED');
+  expect(JSON.parse(await cli('history', 'card'))).toMatchObject({ history: { steps: { charge: { result: ['ch_1', null] } } } });
+  expect(await read('/v1/transactions/card?include=audit', 'eve')).not.toContain('ch_1');
+});
+
+it('finds, pauses and aborts an independent child through its parent', async () => {
+  const kid = { child: 'payment.staged', compensate: 'none', payload: { stages: [{ go: { signal: 'paid', timeoutMs: 86_400_000 } }] } };
+  await post('/v1/transactions', stagedSaga('payout', { kid }));
+  const filters = ['--parent', 'payout', '--saga', 'payment.staged', '--signal', 'paid'];
+  await until('the child waits', async () => (await cli('list', ...filters)).includes('(child of payout)'), 60_000);
+  expect(await cli('abort', 'payout', '--reason', 'x', '--dry-run')).toMatch(/not affected and keep running.*: kid \(child-/);
+  expect(await cli('pause', 'payout', '--reason', 'x', '--dry-run')).toContain('"kid/paid" times out in 24 h');
+  expect(await cli('pause', 'payout', '--reason', 'x')).toContain('Done: pause of transaction payout and 1 child saga.');
+  expect((await post('/v1/transactions/payout/actions/abort', { children: true, reason: 'x' })).body.changedChildren).toBe(1);
+  expect(await cli('list', '--find', 'payout')).toMatch(/payout .*abort.*child-\w+ .*aborted/s);
+});

@@ -15,14 +15,13 @@ export interface FoundDescendant extends Relative {
 }
 
 export interface FamilyLimits {
+  /** Every query counts as a full one, which also limits how far a chain of continued sagas is followed. */
   readonly maxRows: number;
   readonly maxDepth?: number;
 }
 
 /** The number of gids in one statement. */
 export const GIDS_AT_ONCE = 500;
-/** Each query counts as at least this many rows, which limits how far a long chain of continued sagas is followed. */
-const ROWS_PER_QUERY = 200;
 
 /** Finds the descendants of each of these sagas, nearest first. Beyond `maxRows`, the rest is left out. */
 export async function descendantsOf(search: Relatives, gids: readonly string[], limits: FamilyLimits): Promise<readonly FoundDescendant[]> {
@@ -30,9 +29,8 @@ export async function descendantsOf(search: Relatives, gids: readonly string[], 
   const queue: Link[] = gids.map((gid) => ({ gid, ancestor: gid, path: [] }));
   const seen = new Set<string>();
   const found: FoundDescendant[] = [];
-  for (let rows = 0; queue.length > 0 && rows < maxRows; ) {
+  for (let rows = 0; queue.length > 0 && rows < maxRows; rows += GIDS_AT_ONCE) {
     const links = queue.splice(0, GIDS_AT_ONCE);
-    rows += Math.max(links.length, ROWS_PER_QUERY);
     const read = await search.relativesOf(links.map(({ gid }) => gid));
     for (const { gid, ancestor, path, parent, createdBy } of links) {
       const one = read.get(gid);
@@ -42,7 +40,8 @@ export async function descendantsOf(search: Relatives, gids: readonly string[], 
       seen.add(`${ancestor} ${gid}`);
       if (path.length > 0) found.push({ ...one, ancestor, path });
       const from = { ancestor, createdBy: one.createdBy };
-      queue.push(...one.chain.map((other) => ({ ...from, gid: other, path, parent: one.parent })));
+      const unseen = one.chain.filter((other) => !seen.has(`${ancestor} ${other}`));
+      queue.push(...unseen.map((other) => ({ ...from, gid: other, path, parent: one.parent })));
       if (path.length < maxDepth)
         queue.push(...one.children.map((child) => ({ ...from, gid: child.gid, path: [...path, child.step], parent: gid })));
     }
@@ -73,8 +72,9 @@ export async function rootsOf(search: Relatives, gids: readonly string[]): Promi
 
 /** Reads the links to other sagas from the column `definition`. */
 export function linksIn(definition: string): Pick<Relative, 'children' | 'chain'> {
-  const { branches } = JSON.parse(definition) as Definition;
-  return { children: branches.flatMap(({ id, child }) => (child === undefined ? [] : [{ step: id, gid: child }])), chain: [] };
+  const { branches, code } = JSON.parse(definition) as Definition;
+  const chain = [code?.latest?.gid, branches.at(-1)?.successor, code?.chain?.previous].filter((gid) => gid !== undefined);
+  return { children: branches.flatMap(({ id, child }) => (child === undefined ? [] : [{ step: id, gid: child }])), chain };
 }
 
 /** True if the saga is now waiting for a signal with this name. What it waits for depends neither on its policy nor on its payloads. */

@@ -8,13 +8,15 @@ import type { Engine } from '../src/engine.js';
 import { loadWith } from '../src/rows.js';
 import type { AuditRow } from '../src/transaction-store.js';
 import { codeSaga, under } from './requests.js';
-import { byHand, type History, refuses, sequence } from './sagas.js';
+import { byHand, type History, refuses, responds, sequence } from './sagas.js';
 import type { Answer } from './scripted-branches.js';
 import { aTroubledWorld, type TroubledWorld } from './troubled-world.js';
 
 /** The function requests one group after the other. */
 export interface Plan {
   readonly groups: readonly object[];
+  /** The plan of its successor. */
+  readonly continueWith?: Plan;
 }
 
 /** The gid of the saga that these steps lead to. */
@@ -22,9 +24,13 @@ export const gidAt = (...path: readonly string[]) => path.reduce(childGidOf, 'g'
 
 function answerOf({ branch, op, payload }: { readonly branch: string; readonly op: string; readonly payload: string }): Answer {
   if (op !== 'next') return { kind: branch.startsWith(op === 'compensate' || op === 'undo' ? 'sticky' : 'broken') ? 'fails' : 'succeeds' };
-  const history = JSON.parse(payload) as History & { readonly payload: Plan };
+  const body = JSON.parse(payload) as { readonly history?: unknown };
+  const history = (body.history ?? body) as History & { readonly payload: Plan };
   const [id, failed] = Object.entries(history.steps).find(([, { refused }]) => refused !== undefined) ?? [];
-  return failed?.refused === undefined ? sequence(...history.payload.groups)(history) : refuses(failed.refused.code, id);
+  if (failed?.refused !== undefined) return refuses(failed.refused.code, id);
+  const { groups, continueWith } = history.payload;
+  const reply = sequence(...groups)(history);
+  return reply.kind === 'decides' && continueWith !== undefined ? responds({ end: { continueWith } }) : reply;
 }
 
 export class Family {

@@ -8,8 +8,8 @@ export const familyMutants = [
   {
     name: 'passes an action on to the children of a family, but not to its grandchildren',
     file: `${commands}/descendants.ts`,
-    original: 'visited === null ? [] : linksOf(visited, path)',
-    mutated: '[]',
+    original: '...linksOf(visited, link)',
+    mutated: '...[]',
   },
   {
     name: 'leaves the children of a family paused after a resume',

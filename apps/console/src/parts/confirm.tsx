@@ -86,10 +86,16 @@ interface ChangeFormProps extends Pick<PreviewProps, 'setNames'> {
 
 function ChangeForm({ change, setNames, isSending, error }: ChangeFormProps) {
   const { consequence, undo, verb, safety, withoutReason, fields, preview, curl } = change;
+  const [effect, ...warnings] = consequence.split(/ (?=Warning: )/);
   const [isRefused, setRefused] = useState(false);
   return (
     <>
-      <p>{consequence}</p>
+      <p>{effect}</p>
+      {warnings.map((warning) => (
+        <p key={warning}>
+          <b>{warning}</b>
+        </p>
+      ))}
       {fields}
       {preview !== undefined && <Preview preview={preview} setNames={setNames} setRefused={setRefused} />}
       <p className="undo">

@@ -2,7 +2,7 @@
  * Visits the descendants of a saga, and decides what an operator action does to each (docs/design.md#actions-on-families). Previews and
  * actions share this code, so they cannot disagree about which sagas are reached.
  */
-import { awaitsParent, isFinal, type Transaction, type TransactionView } from '@assent/protocol';
+import { awaitsParent, continuedAs, isFinal, type Transaction, type TransactionView } from '@assent/protocol';
 import type { ActionSpec } from './operator-action.js';
 import type { ActionPreview, CurrentState } from './previews.js';
 
@@ -33,30 +33,54 @@ export interface Walk {
 
 /** How many sagas are read with one query and then visited concurrently, so that their changes share a flush. */
 const AT_ONCE = 100;
+/** Each query counts as at least this many visits, because the sagas of a chain are read one at a time. */
+const VISITS_PER_QUERY = 25;
+/** How many predecessors of a continued saga are searched for detached children. */
+const MAX_PREDECESSORS = 1_000;
+
+/** A saga that has yet to be read. `parent` is the one that it must name, and `back` counts the predecessors on the way to it. */
+interface Link extends Omit<Descendant, 'state'> {
+  readonly gid: string;
+  readonly parent: string | undefined;
+  readonly back?: number;
+}
 
 /** Visits each saga before its children. Returns false if it stopped at `maxVisits`. */
 export async function walkDescendants(from: TransactionView, spec: ActionSpec, { read, visit, maxVisits }: Walk): Promise<boolean> {
   const only = spec.kind === 'retry' ? spec.branch : null;
-  const queue = linksOf({ view: from }, []).filter(({ path }) => only === null || path[0]!.step === only);
+  const start = { gid: from.gid, parent: from.code?.parent?.gid, path: [] };
+  const queue = linksOf({ view: from }, start).filter(({ path }) => only === null || path[0]?.step === only);
+  const seen = new Set([from.gid]);
   for (let visits = 0; queue.length > 0 && visits < (maxVisits ?? Number.POSITIVE_INFINITY); ) {
     const links = new Map(queue.splice(0, AT_ONCE).map((link) => [link.gid, link]));
-    visits += links.size;
+    visits += Math.max(links.size, VISITS_PER_QUERY);
     const visiting = (await read([...links.keys()])).map(async (state) => {
-      const { parent, path, exemption } = links.get(state.tx.gid)!;
+      const { gid, definition } = state.tx;
+      const link = links.get(gid)!;
       // Anyone can start a transaction under the gid that a child would get.
-      if (state.tx.definition.code?.parent?.gid !== parent) return [];
-      const visited = await visit({ state, path, exemption });
-      return visited === null ? [] : linksOf(visited, path);
+      if (seen.has(gid) || definition.code?.parent?.gid !== link.parent) return [];
+      seen.add(gid);
+      const visited = await visit({ ...link, state });
+      if (visited === null) return [];
+      const successor = link.back === undefined ? (definition.code?.latest?.gid ?? visited.view.continuedAs) : undefined;
+      return [...(successor === undefined ? [] : [{ ...link, gid: successor }]), ...linksOf(visited, link)];
     });
     for (const found of await Promise.all(visiting)) queue.push(...found);
   }
   return queue.length === 0;
 }
 
-function linksOf({ view, exemption }: Visited, path: Descendant['path']) {
-  return view.branches.flatMap(({ id: step, childGid: gid }) =>
+function linksOf({ view, exemption }: Visited, { path, parent, back = 0 }: Link): Link[] {
+  const children = view.branches.flatMap(({ id: step, childGid: gid }) =>
     gid === undefined ? [] : [{ gid, parent: view.gid, path: [...path, { step, gid }], exemption }],
   );
+  const previous = back < MAX_PREDECESSORS ? view.chain?.previous : undefined;
+  return previous === undefined ? children : [...children, { gid: previous, parent, path, exemption, back: back + 1 }];
+}
+
+/** False if the saga certainly has no descendants. */
+export function mayHaveDescendants({ branches, chain }: TransactionView): boolean {
+  return chain !== undefined || branches.some(({ kind }) => kind === 'child');
 }
 
 /** True if the action is passed on to descendants. Held children follow an abort without that. */
@@ -91,7 +115,7 @@ export type Treatment =
 /** `spec` is the result of `specForDescendants`, and `look` previews it for this descendant alone. */
 export function treatmentOf(descendant: Descendant, spec: ActionSpec, look: () => ActionPreview): Treatment {
   const { tx } = descendant.state;
-  if (isFinal(tx.status)) return { kind: 'none' };
+  if (isFinal(tx.status) || (continuedAs(tx) !== undefined && spec.kind !== 'retry')) return { kind: 'none' };
   if (spec.kind === 'abort') return treatmentOfAbort(descendant, spec, look);
   if (spec.kind === 'resume' && tx.paused !== null && hasOwnPause(descendant)) return { kind: 'exempt', why: 'own_pause' };
   const preview = look();

@@ -1,8 +1,11 @@
 /** Operator actions on a saga with children (docs/design.md#actions-on-families), while the family is running and while things fail. */
-import { Family, gidAt } from '../../test/family.js';
+import { MemoryTransactionSearch } from '../../../../test/stores/index.js';
+import { Family, gidAt, type Plan } from '../../test/family.js';
 import { byHand, step } from '../../test/sagas.js';
 import { many } from '../../test/troubled-world.js';
+import { descendantsOf } from '../family-search.js';
 import { StoreUnavailableError } from '../transaction-store.js';
+import type { ActionSpec } from './operator-action.js';
 
 const DAY_MS = 86_400_000;
 const held = (...groups: readonly object[]) => ({ child: 'order.part', payload: { groups } });
@@ -121,4 +124,30 @@ it('gives the result of a resolved inline step to the function and to the undo',
     { steps: { broken: { result: { id: 'ch_1' } } } },
     { forward: { result: { id: 'ch_1' } } },
   ]);
+});
+
+describe('a saga that has continued, and whose predecessor has a detached child that has continued too', () => {
+  const continued = (plan: Plan): Plan => ({ groups: [], continueWith: { groups: [], continueWith: plan } });
+  const kid = { child: 'order.part', detached: true, payload: continued({ groups: [waits] }) };
+  const plan = { groups: [{ kid }], continueWith: continued({ groups: [waits] }) };
+  const unfinished = ({ world }: Family) => [...world.database.transactions.values()].filter(({ finishedAtMs }) => finishedAtMs === null);
+
+  it('is paused, resumed and aborted together with that child', async () => {
+    const family = await Family.settled(plan);
+    const gid = await family.world.clock.settled(family.engine.currentGid('g'));
+    const pausesAfter = async (spec: ActionSpec) => {
+      await family.act(spec, gid);
+      return unfinished(family).map(({ paused }) => paused);
+    };
+    expect(await pausesAfter({ kind: 'pause' })).toEqual([true, true]);
+    expect(await pausesAfter({ kind: 'resume' })).toEqual([false, false]);
+    expect(await pausesAfter(abortAll)).toEqual([]);
+  });
+
+  it('has all sagas of that child as its descendants', async () => {
+    const family = await Family.settled(plan);
+    const gid = await family.world.clock.settled(family.engine.currentGid('g'));
+    const found = await descendantsOf(new MemoryTransactionSearch(family.world.database), [gid], { maxRows: 10_000 });
+    expect(found.map(({ path }) => path.join())).toEqual(['kid', 'kid', 'kid']);
+  });
 });

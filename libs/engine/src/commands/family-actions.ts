@@ -14,7 +14,7 @@ import { transactionOf } from '../rows.js';
 import { StoreUnavailableError, type TransactionStore } from '../transaction-store.js';
 import type { ActionEffect } from './action-effect.js';
 import { type CommandPorts, KeyedMutex } from './commands.js';
-import { exemptionBelow, isPassedOn, specForDescendants, treatmentOf, walkDescendants } from './descendants.js';
+import { exemptionBelow, isPassedOn, mayHaveDescendants, specForDescendants, treatmentOf, walkDescendants } from './descendants.js';
 import { type FamilyReader, familyChoicesOf, familyEffectOf, hasNothingToDo, withDescendants } from './family-previews.js';
 import { type ActionSpec, auditRowOf, type OperatorAction, readActionAudit } from './operator-action.js';
 import type { ActionResult, OperatorActions } from './operator-actions.js';
@@ -36,7 +36,7 @@ class Tally {
 /** How many descendants are changed concurrently. */
 const AT_ONCE = 100;
 /** Errors after which a descendant may still need the action. Any other means that it has moved on, or is quarantined and sends no calls. */
-const UNREACHED: ReadonlySet<string> = new Set(['outcome_unknown', 'store_unavailable', 'overloaded', 'older_node_alive']);
+const UNREACHED: ReadonlySet<string> = new Set(['outcome_unknown', 'store_unavailable', 'overloaded', 'handing_over']);
 
 export class FamilyActions {
   /** Keeps actions in their order of arrival, although only some of them first look for children. */
@@ -59,7 +59,7 @@ export class FamilyActions {
   async run(gid: string, action: OperatorAction): Promise<ActionResult> {
     const { store, time } = this.ports;
     const [state] = await this.arrivals.run(gid, () => this.read(isPassedOn(action.spec) ? [gid] : []));
-    if (!state?.storedView.branches.some(({ kind }) => kind === 'child')) return this.parentFirst(gid, action);
+    if (state === undefined || !mayHaveDescendants(state.storedView)) return this.parentFirst(gid, action);
     const own = previewOf(state, action, time.nowMs(), store);
     const isIdle = own.refusal === null ? own.unchanged !== null : hasNothingToDo(own.refusal);
     if (!isIdle && (own.refusal !== null || goesDownwards(action.spec))) return this.parentFirst(gid, action);
@@ -101,7 +101,7 @@ export class FamilyActions {
   private async passDown(from: TransactionView, action: OperatorAction, tally: Tally): Promise<void> {
     const spec = specForDescendants(from.gid, action.spec)!;
     await walkDescendants(from, spec, {
-      read: (gids) => this.read(gids),
+      read: (gids) => this.readForAction(gids, spec, tally),
       visit: async (descendant) => {
         // A change that is only in memory can still be lost, so it does not make the action unnecessary.
         const state = { ...descendant.state, tx: descendant.state.stored };
@@ -116,7 +116,8 @@ export class FamilyActions {
 
   private async passToChosen(state: CurrentState, action: OperatorAction, tally: Tally): Promise<void> {
     const from = state.tx.gid;
-    const { descendants } = await familyEffectOf(state, action.spec, this.reader());
+    const read = (gids: readonly string[]) => this.readForAction(gids, action.spec, tally);
+    const { descendants } = await familyEffectOf(state, action.spec, { ...this.reader(), read });
     const chosen = descendants.filter(({ treatment }) => treatment === 'changed').reverse();
     while (chosen.length > 0) {
       const passing = chosen.splice(0, AT_ONCE).map(async ({ gid, effect = null }) => {
@@ -169,6 +170,16 @@ export class FamilyActions {
     };
   }
 
+  /** A successor that is not stored yet would miss the action. A retry concerns the hand-over itself. */
+  private async readForAction(gids: readonly string[], { kind }: ActionSpec, tally: Tally): Promise<readonly CurrentState[]> {
+    const states = await this.read(gids);
+    for (const { gid, continuedAs, finishedAtMs } of states.map(({ storedView }) => storedView)) {
+      if (kind === 'retry' || continuedAs === undefined || finishedAtMs !== null) continue;
+      if ((await this.read([continuedAs])).length === 0) tally.failures.push(`${gid}: handing_over`);
+    }
+    return states;
+  }
+
   /** Reads sagas in the given order, from memory if this node drives them. Missing and unreadable ones, which send no calls, are left out. */
   private async read(gids: readonly string[]): Promise<readonly CurrentState[]> {
     const { driver, store, policies, self } = this.ports;
@@ -195,9 +206,10 @@ function goesDownwards({ kind }: ActionSpec): boolean {
   return kind === 'pause' || kind === 'abort' || kind === 'change-policy';
 }
 
-function isInForce(spec: ActionSpec, { paused, policy }: TransactionView): boolean {
+function isInForce(spec: ActionSpec, { paused, policy, finishedAtMs, continuedAs }: TransactionView): boolean {
   if (spec.kind === 'change-policy') return policy.name === spec.policy.name && policy.version === spec.policy.version;
-  return spec.kind === 'abort' || (spec.kind === 'pause' && paused);
+  // The response to a call in flight can finish a saga together with its pause, while its detached children go on.
+  return spec.kind === 'abort' || (spec.kind === 'pause' && (paused || finishedAtMs !== null || continuedAs !== undefined));
 }
 
 /** Names the sleeps that a wake ends, because the saga may be in a later one when the action arrives. */

@@ -1,7 +1,15 @@
 /** Extends the preview of an operator action, and the list of allowed actions, to the descendants of a saga. */
 import type { ActionEffect, DescendantEffect, FamilyEffect } from './action-effect.js';
 import { effectOf } from './action-effect.js';
-import { exemptionBelow, isPassedOn, specForDescendants, treatmentOf, type Walk, walkDescendants } from './descendants.js';
+import {
+  exemptionBelow,
+  isPassedOn,
+  mayHaveDescendants,
+  specForDescendants,
+  treatmentOf,
+  type Walk,
+  walkDescendants,
+} from './descendants.js';
 import type { ActionRefusal, ActionSpec } from './operator-action.js';
 import { type ActionPreview, type Choice, type CurrentState, choicesOf } from './previews.js';
 
@@ -66,7 +74,7 @@ const MAX_LISTED_VISITS = 300;
 /** Like `choicesOf`, but also allows the actions that change only descendants. */
 export async function familyChoicesOf(state: CurrentState, given: FamilyReader): Promise<readonly Choice[]> {
   const choices = choicesOf(state.tx, given.nowMs);
-  if (state.tx.definition.branches.every(({ child }) => child === undefined)) return choices;
+  if (!mayHaveDescendants(state.storedView)) return choices;
   const reader = { ...given, read: cached(given.read), maxVisits: MAX_LISTED_VISITS };
   const specs: readonly ActionSpec[] = [
     { kind: 'retry', branch: null },

@@ -22,7 +22,7 @@ export function offered(choice: ActionChoice, tx: Transaction): Offer {
     return { ...without(choice, 'children', 'force'), ...texts, legal: true, fixed: { children: true } };
   }
   if (name === 'resolve') return withForceTargets(tx.code === undefined ? without(choice, 'result') : choice, tx);
-  const fitted = tx.branches.some(({ kind }) => kind === 'child') ? choice : without(choice, 'children');
+  const fitted = tx.chain !== undefined || tx.branches.some(({ kind }) => kind === 'child') ? choice : without(choice, 'children');
   // Force is the only way to abort a child saga whose outcome its parent controls.
   if (name === 'abort' && why?.code === 'force_required')
     return { ...fitted, legal: true, title: 'Abort by force', consequence: why.detail };

@@ -113,7 +113,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
       'which means that its branches have different outcomes. ' +
       'To cancel a delayed reliable message, resolve its delivery as `failed`. ' +
       'If you resolve a `try` as `succeeded`, the participant has nothing to confirm, so you must resolve the `confirm` too.',
-    undo: 'Not possible: the participant never runs the operation again.',
+    undo: 'Not possible: the coordinator never calls the operation again.',
     safety: 'final',
     mayAbort: true,
     parameters: {

@@ -23,7 +23,7 @@ function planOf(pick: Pick, depth: number, isHeld: boolean): Plan {
       () => [`wait${place}`, { signal: `wait${place}`, ...pick([{}, { timeoutMs: DAY_MS }]) }],
     ];
     if (pick([0, 1, 2, 3]) <= depth) return pick([leaves[0]!, ...leaves])();
-    return [`part${place}`, child(pick([{}, {}, { compensate: 'none' }]))];
+    return [`part${place}`, child(pick([{}, {}, { compensate: 'none' }, { detached: true }]))];
   };
   const group = (name: string) => Object.fromEntries(['0', '1'].slice(pick([0, 0, 1])).map((place) => member(name + place)));
   const pivot = !isHeld && pick([false, false, false, true]) ? [{ pivot: step('shop', { pivot: true }) }] : [];

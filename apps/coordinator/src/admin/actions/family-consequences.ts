@@ -40,7 +40,7 @@ export function familyInWords({ family = [] }: ActionEffect): readonly string[] 
 }
 
 function descendantInWords(action: FamilyEffect['action'], { gid, path, effect, treatment }: DescendantEffect): string {
-  const name = path.join('/');
+  const name = path.join('/') || gid;
   if (treatment === 'follows') return gid;
   if (effect === undefined) return `${name} (${gid})`;
   if (action === 'retry') return `${name} (${listOf(effect.calls.map(callInWords))}${effect.isPaused ? ', once it is resumed' : ''})`;

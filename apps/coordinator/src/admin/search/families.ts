@@ -12,7 +12,7 @@ import { type Attention, recoveryOf } from '@assent/protocol';
 
 /** How many descendants are examined for one saga's own page or key, and for all rows of a list together. */
 export const MAX_FAMILY_ROWS = 25_000;
-const MAX_LISTED_ROWS = 3_000;
+const MAX_LISTED_ROWS = 5_000;
 
 /** A descendant with its attention rows, of which it may have none while a node is retrying it in memory. */
 export interface TroubledDescendant extends FoundDescendant {

@@ -252,9 +252,11 @@ async function findDescendants(search: TransactionSearch, request: SearchRequest
   const { filter, order, after, limit } = request;
   const byKey = { ...everyTransaction, pattern: 'saga', createdBy: filter.createdBy, term: { gids: [], businessKey } };
   const { items: sagas, asOfMs } = await search.page({ filter: byKey, order: 'newest', after: null, limit: LARGEST_LIMIT });
+  // All sagas of a chain have the key, and its first one leads to the others.
+  const firsts = sagas.filter(({ definition }, place) => place === 0 || !definition.includes('"chain":{'));
   const descendants = await descendantsOf(
     search,
-    sagas.map(({ gid }) => gid),
+    firsts.map(({ gid }) => gid),
     { maxRows: MAX_FAMILY_ROWS },
   );
   // The other parts of the search list those whose own key matches.
