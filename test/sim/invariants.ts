@@ -153,12 +153,20 @@ export function regressions(before: Transaction, after: Transaction): readonly V
   return [...violations, ...rewrittenJournal(before, after)];
 }
 
+interface Told {
+  readonly steps: Record<string, { failed?: true }>;
+  readonly journal: string[];
+  readonly history?: Told;
+}
+
 /** J: what the function has responded to is never told differently, no signal is lost, and a step that has failed is undone. */
 function rewrittenJournal(before: Transaction, after: Transaction): readonly Violation[] {
   if (before.journal === null) return [];
   const { seen } = before.journal;
   const told = (tx: Transaction) => {
-    const { steps, journal } = JSON.parse(historyOf(tx)) as { steps: Record<string, { failed?: true }>; journal: string[] };
+    // A later response may free a signal, and a corrected clock moves the ends of timers.
+    const body = JSON.parse(historyOf(tx), (key, value: unknown) => (key === 'freed' || key === 'endsAtMs' ? undefined : value)) as Told;
+    const { steps, journal } = body.history ?? body;
     return journal.slice(0, seen).map((id) => [id, steps[id]] as const);
   };
   const signalsOf = (tx: Transaction) => tx.definition.code?.signals?.length ?? 0;

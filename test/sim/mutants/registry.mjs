@@ -4,6 +4,7 @@
  */
 import { barrierMutants } from './barrier.mjs';
 import { byHandMutants } from './by-hand.mjs';
+import { chainMutants } from './chains.mjs';
 import { codeMutants } from './code.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
@@ -31,6 +32,7 @@ export const mutants = [
   ...machineMutants,
   ...codeMutants,
   ...journalMutants,
+  ...chainMutants,
   ...familyMutants,
   ...engineMutants,
   ...dispatchMutants,

@@ -105,7 +105,7 @@ function progressJsonOf(tx: Transaction): ProgressJson {
     ...(decision === null || decision.atMs === null ? {} : { decision: withoutKind(decision) }),
     ...(tx.paused === null ? {} : { paused: tx.paused }),
     ...(asked === null ? {} : { check: writeOpState(asked) }),
-    ...(tx.journal === null ? {} : { journal: writeJournal(tx.journal) }),
+    ...(tx.journal === null ? {} : { journal: writeJournal(tx) }),
     // Uses `fromEntries` instead of assignment, because a branch id may be `__proto__`.
     ...(branches.length > 0 ? { branches: Object.fromEntries(branches) } : {}),
     ...(times === null ? {} : { times }),

@@ -1,5 +1,6 @@
 /** The JSON format of the `progress` column, which holds the state that status and definition do not imply. Names suit manual queries. */
 import type { EpochMs } from '../model/definition.js';
+import { isFinal, isGuarded } from '../model/facts.js';
 import { freshOpState } from '../model/op-states.js';
 import { errorIn, type ParticipantError } from '../model/outcome.js';
 import type {
@@ -48,7 +49,9 @@ export interface BranchJson {
 
 /** The stored form of a journal. An entry that has only an id is stored as a plain string. */
 export interface JournalJson extends Omit<Journal, 'ended' | 'asked'> {
-  readonly ended: readonly (string | JournalEntry)[];
+  readonly ended?: readonly (string | JournalEntry)[];
+  /** Takes the place of `ended` in a saga that a node without format 5 would drive wrongly. Such a node then fails to read the row. */
+  readonly entries?: JournalJson['ended'];
 }
 
 export interface ProgressJson {
@@ -72,13 +75,25 @@ export interface ProgressJson {
   readonly unchangedSince?: number;
 }
 
-export function writeJournal({ ended, seen, wait, progress, orphanedAtMs, held }: Journal): JournalJson {
-  return { ended: ended.map((entry) => (entry.atMs === undefined ? entry.id : entry)), seen, wait, progress, orphanedAtMs, held };
+export function writeJournal(tx: Transaction): JournalJson {
+  const { ended, seen, wait, progress, orphanedAtMs, held } = tx.journal!;
+  const entries = ended.map((entry) => (entry.atMs === undefined ? entry.id : entry));
+  return needsFormat5(tx)
+    ? { entries, seen, wait, progress, orphanedAtMs, held }
+    : { ended: entries, seen, wait, progress, orphanedAtMs, held };
 }
 
-export function readJournal({ ended, seen, wait, progress, orphanedAtMs, held }: JournalJson): Journal {
+function needsFormat5(tx: Transaction): boolean {
+  if (isFinal(tx.status)) return false;
+  return (
+    isGuarded(tx) ||
+    tx.definition.branches.some(({ successor, isDetached, signalsFrom }) => (successor ?? isDetached ?? signalsFrom) !== undefined)
+  );
+}
+
+export function readJournal({ entries, ended = entries, seen, wait, progress, orphanedAtMs, held }: JournalJson): Journal {
   return {
-    ended: ended.map((entry) => (typeof entry === 'string' ? { id: entry } : entry)),
+    ended: ended!.map((entry) => (typeof entry === 'string' ? { id: entry } : entry)),
     seen,
     asked: seen,
     wait,

@@ -29,6 +29,7 @@ const repeatable: ReadonlySet<EngineErrorCode> = new Set([
   'draining',
   'not_ready',
   'too_many_waiters',
+  'handing_over',
 ]);
 
 export interface ApiContext {

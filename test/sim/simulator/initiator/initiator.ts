@@ -5,6 +5,7 @@ import type { AbortRequest, BeginRequest, CommandResult, Engine, RegisterResult 
 import type { BranchDefinition } from '@assent/protocol';
 import type { SimRandom, Timeline } from '../kernel/index.js';
 import type { Service } from '../participant/service.js';
+import { COMMAND } from '../participant/subscription.js';
 import type { Promises } from '../truth/index.js';
 import type { Api, Reply } from './api.js';
 import { Attendant, type AttendantContext } from './attendant.js';
@@ -28,6 +29,8 @@ const GIVES_UP = 0.1;
 const LOOKED_AFTER = 0.08;
 /** Of the transactions with an `Attendant`, the share that has two. */
 const TWO_HANDS = 0.4;
+/** Of the sagas as code, the share that continues. */
+const SUBSCRIBERS = 0.15;
 const WAIT_MS = 2_000;
 
 export interface InitiatorContext {
@@ -58,6 +61,7 @@ export class Initiator {
   async run(): Promise<void> {
     const { random } = this.context;
     // Separate random streams keep the rest of the run independent of these choices.
+    if (random.fork('subscription').chance(this.context.code * SUBSCRIBERS)) return this.subscribe();
     const isLying = random.fork('lies').chance(LIARS);
     const { xa } = this.context;
     const isXa = !isLying && random.fork('xa').chance(xa.share);
@@ -79,6 +83,19 @@ export class Initiator {
     const context = { api, promises, nowMs, random: this.context.random.fork('operator') };
     if (kind === 'family') return context.random.chance(0.4) ? new FamilyOperator(this.gid, context).run() : null;
     return context.random.chance(LOOKED_AFTER) ? new Operator(this.gid, context).run() : null;
+  }
+
+  /** Sends commands to the first gid of a chain, some of them twice, while its sagas hand over to each other. */
+  private async subscribe(): Promise<void> {
+    const { api, maker, promises, random } = this.context;
+    if (!(await this.begin(maker.workflow(this.gid, 'subscription')))) return;
+    for (const id of ['c1', 'c2', 'c3', 'c2', 'c4', 'c3']) {
+      await api.pause(random.between(0, 300));
+      const signal = { id, name: COMMAND, payload: JSON.stringify({ id }), by: 'local' };
+      const onAnswer = ({ view }: CommandResult) => promises.commanded(this.gid, id, view);
+      await api.persist({ name: `${this.gid} signal ${id}`, ask: (engine) => engine.signal(this.gid, signal), onAnswer }, COMMAND_TIMES);
+    }
+    await this.wait();
   }
 
   /** Signals arrive at any node and any time: before the begin, before or after their wait, and after the end. */

@@ -64,10 +64,10 @@ export class RequestMaker {
     });
   }
 
-  /** A saga with parallel chains, timeouts, undos, waits, inline steps and children. */
-  workflow(gid: string): BeginRequest {
+  /** A saga with parallel chains, timeouts, undos, waits, inline steps and children, or one that races and continues. */
+  workflow(gid: string, kind: 'plan' | 'subscription' = 'plan'): BeginRequest {
     const service = this.random.pick([...this.shelves.keys()]);
-    const plan = new WorkflowMaker(this.random, this.shelves).plan(service);
+    const plan = new WorkflowMaker(this.random, this.shelves)[kind](service);
     return requestOf(gid, {
       ...{ pattern: 'saga', driver: 'coordinator', policy: this.policy(['quick', 'hasty', 'slow', 'endless', 'parking']), stepwise: false },
       code: { endpoint: { contract: `${service}.checkout` }, payload: JSON.stringify(plan), notes: [] },

@@ -1,5 +1,6 @@
 /** Creates the plans of sagas that use their journal; `participant/workflow.ts` runs them. */
 import type { SimRandom } from '../kernel/index.js';
+import { type SubscriptionPlan } from '../participant/subscription.js';
 import { INLINE, type Member, type WorkflowPlan } from '../participant/workflow.js';
 import type { Shelves } from './requests.js';
 
@@ -27,6 +28,18 @@ export class WorkflowMaker {
       ['mail', this.step()],
     ];
     return { mood: 'runs chains', chains, last: depth === 0 && random.chance(0.3) ? last.slice(0, random.int(1, 3)) : [] };
+  }
+
+  subscription(service: string): SubscriptionPlan {
+    const child = { child: `${service}.checkout`, payload: this.plan(service, 2), detached: true };
+    return {
+      mood: 'subscribes',
+      rounds: this.random.int(2, 4),
+      timerMs: Math.ceil(this.timerMs() / 3),
+      step: this.step(),
+      child,
+      read: [],
+    };
   }
 
   private members(signal: string, id: string, service: string, depth: number): readonly Member[] {

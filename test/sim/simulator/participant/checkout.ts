@@ -4,6 +4,7 @@
  */
 import type { Outcome } from '@assent/protocol';
 import type { SimRandom } from '../kernel/index.js';
+import { type SubscriptionHistory, subscribe } from './subscription.js';
 import { runChains, type WorkflowHistory } from './workflow.js';
 
 /** By id, steps and sleeps as the function names them. */
@@ -23,12 +24,20 @@ interface History {
   readonly steps: Readonly<Record<string, { readonly refused?: { readonly code: string; readonly message: string } }>>;
 }
 
+type AnyHistory = History | WorkflowHistory | SubscriptionHistory;
+
 const MAX_RANDOM_STEPS = 5;
 
 export function answerNext(body: string, random: SimRandom): Outcome {
-  const history = JSON.parse(body) as History | WorkflowHistory;
+  const parsed = JSON.parse(body) as AnyHistory & { readonly history?: AnyHistory };
+  const history = parsed.history ?? parsed;
+  if (isSubscription(history)) return subscribe(history, random);
   if (usesJournal(history)) return runChains(history);
   return history.payload.mood === 'follows its plan' ? follow(history) : improvise(history, random);
+}
+
+function isSubscription(history: AnyHistory): history is SubscriptionHistory {
+  return history.payload.mood === 'subscribes';
 }
 
 function usesJournal(history: History | WorkflowHistory): history is WorkflowHistory {

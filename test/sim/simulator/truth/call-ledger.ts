@@ -72,9 +72,10 @@ export class CallLedger {
     if (known.calls !== attempt) return;
     const isPolled = outcome.kind === 'pending' || (outcome.kind === 'unknown' && known.isPolled);
     const silentFromMs = outcome.kind === 'unknown' && isUnanswered(outcome.code) ? known.silentFromMs : null;
+    const isOutdated = outcome.kind === 'unknown' && outcome.error?.code === 'saga_changed';
     // An answer that names steps renews the attempts.
     const isUseful = outcome.kind === 'pending' && outcome.named !== undefined;
-    const attempts = isUseful ? 0 : known.attempts;
+    const attempts = isUseful ? 0 : known.attempts - Number(isOutdated);
     this.note(gid, `${branch}/${op}`, { ...known, attempts, isPolled: isPolled && !isUseful, inAir: false, silentFromMs });
   }
 

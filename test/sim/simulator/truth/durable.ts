@@ -80,7 +80,7 @@ export class Durable {
     const parent = this.state(gid)?.definition.code?.parent;
     const isParkedFrom = (one: string): boolean =>
       this.isParked(one) || (this.state(one)?.definition.branches ?? []).some(({ child }) => child !== undefined && isParkedFrom(child));
-    return parent === undefined ? isParkedFrom(gid) : this.hasParkedRelative(parent.gid);
+    return parent === undefined || parent.isDetached ? isParkedFrom(gid) : this.hasParkedRelative(parent.gid);
   }
 
   /** True if the attention table says so. */
@@ -243,6 +243,8 @@ export class Durable {
     if (parent !== undefined && decision !== null) this.marks.reach(`child ${decision.kind}`);
     if (parent?.isHeld && decision?.kind === 'commit' && this.state(parent.gid)?.decision?.kind !== 'commit')
       this.findings.add('A', gid, 'it was committed before its parent');
+    if (journal?.ended.some(({ isFreed }) => isFreed)) this.marks.reach('signal freed');
+    if (definition.code?.chain !== undefined) this.marks.reach('continued');
     if (journal?.ended.some(({ signal }) => signal !== undefined)) this.marks.reach('signal taken');
     if (decision?.kind === 'commit' && branches.some(({ isUndone }) => isUndone)) this.marks.reach('committed with an undone step');
   }

@@ -1,5 +1,5 @@
 /** Checks the committed effects of all participants (I, E and S). */
-import { hasReturned, isFinal, patterns, type Transaction } from '@assent/protocol';
+import { type BranchDefinition, continuedAs, hasReturned, isFinal, patterns, type Transaction } from '@assent/protocol';
 import { type BranchObservation, contradictoryEffects, effectsTwice, rolledBackTooEarly } from '../../invariants.js';
 import type { CheckoutPlan } from '../participant/checkout.js';
 import type { WorkflowPlan } from '../participant/workflow.js';
@@ -101,8 +101,16 @@ export class Effects {
     }
   }
 
-  observe(gid: string, branches: readonly { readonly id: string; readonly child?: string }[]): readonly BranchObservation[] {
-    return branches.map(({ id, child }) => (child === undefined ? observation(id, this.seen(gid, id)) : this.observeChild(id, child)));
+  observe(
+    gid: string,
+    branches: readonly Pick<BranchDefinition, 'id' | 'child' | 'isDetached' | 'successor'>[],
+  ): readonly BranchObservation[] {
+    return branches.map(({ id, child, isDetached, successor }) => {
+      const started = isDetached ? child : successor;
+      if (started === undefined) return child === undefined ? observation(id, this.seen(gid, id)) : this.observeChild(id, child);
+      const count = this.durable.state(started) === null ? 0 : 1;
+      return { branch: id, forward: count, commit: isDetached ? 0 : count, rollback: 0, isRolledBack: false };
+    });
   }
 
   /** The effects of a child are judged as its own. For its parent it stands from the return of its function until it is aborted. */
@@ -137,6 +145,10 @@ export class Effects {
     if (index === undefined) return;
     const observed = this.observe(gid, tx.definition.branches);
     for (const { invariant, detail } of rolledBackTooEarly(tx, index, observed)) this.findings.add(invariant, gid, `${branch}: ${detail}`);
+    const second = observed[tx.graph.indexOf.get('second') ?? -1];
+    if (branch === 'first' && second !== undefined && second.forward > second.rollback)
+      this.findings.add('S', gid, 'the first loser of a race was rolled back while the second stands');
+    if (this.durable.state(continuedAs(tx) ?? '') !== null) this.findings.add('S', gid, `${branch} was rolled back after the hand-over`);
     // By the order in which a function has named its steps one by one, and not by the graph.
     const later = isNamedOneByOne(tx) ? observed.slice(index + 1).filter(({ forward, rollback }) => forward > rollback) : [];
     for (const { branch: other } of later) this.findings.add('S', gid, `${branch} was rolled back while the later ${other} stands`);
@@ -156,7 +168,7 @@ export class Effects {
 function isNamedOneByOne({ definition: { code } }: Transaction): boolean {
   if (code === undefined) return false;
   const plan = JSON.parse(code.payload) as CheckoutPlan | WorkflowPlan;
-  return plan.mood !== 'runs chains' && plan.answers.every((steps) => Object.keys(steps).length === 1);
+  return 'answers' in plan && plan.answers.every((steps) => Object.keys(steps).length === 1);
 }
 
 /** An operator has resolved the op as succeeded or, after a pivot, as failed. */

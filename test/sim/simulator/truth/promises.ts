@@ -1,5 +1,6 @@
 /** Checks the answers to initiators (L), against the durable state at that moment, and again at the end. */
 import { isFinal, type TransactionView } from '@assent/protocol';
+import { faultsOfChain } from './chains.js';
 import type { Durable } from './durable.js';
 import { Families } from './families.js';
 import type { Findings } from './findings.js';
@@ -14,6 +15,7 @@ interface Promised {
 export class Promises {
   readonly families: Families;
   private readonly byGid = new Map<string, Promised>();
+  private readonly commands = new Map<string, readonly string[]>();
 
   constructor(
     private readonly durable: Durable,
@@ -46,6 +48,13 @@ export class Promises {
     const signals = this.durable.state(gid)?.definition.code?.signals ?? [];
     if (signals.filter((signal) => signal.id === id).length !== 1)
       this.lost(gid, `the signal ${id} was acknowledged, but is not stored once`);
+    this.shown(view);
+  }
+
+  /** A signal to the first gid of a chain was acknowledged. */
+  commanded(gid: string, id: string, view: TransactionView): void {
+    this.commands.set(gid, [...(this.commands.get(gid) ?? []), id]);
+    this.judgeChain(gid);
     this.shown(view);
   }
 
@@ -84,6 +93,7 @@ export class Promises {
   }
 
   judge(): void {
+    for (const gid of this.commands.keys()) this.judgeChain(gid);
     for (const [gid, promised] of this.byGid) {
       const row = this.durable.row(gid);
       const tx = this.durable.state(gid);
@@ -98,6 +108,10 @@ export class Promises {
       }
       if (promised.final !== null && row.status !== promised.final) this.lost(gid, `it was ${promised.final}, and is ${row.status}`);
     }
+  }
+
+  private judgeChain(gid: string): void {
+    for (const fault of faultsOfChain(this.durable, gid, this.commands.get(gid)!)) this.lost(gid, fault);
   }
 
   private of(gid: string): Promised {

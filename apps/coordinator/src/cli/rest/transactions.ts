@@ -234,7 +234,8 @@ export async function act(terminal: Terminal, action: string, gid: string, optio
   const api = await CoordinatorApi.of(terminal, options);
   // The coordinator refuses the action if the transaction changes between these requests. A signal is valid in any version, and
   // the actions that stop or continue a busy saga must not fail because it makes progress.
-  const isForAnyVersion = ['signal', 'pause', 'resume', 'retry'].includes(action) || (action === 'abort' && options.children);
+  const isForAnyVersion =
+    ['signal', 'pause', 'resume', 'retry', 'lower-version'].includes(action) || (action === 'abort' && options.children);
   const presentEtag = async () => (isForAnyVersion ? null : (await api.get(`${pathOf(gid)}/actions`)).etag);
   const etag = ifVersion === undefined ? await presentEtag() : `"${ifVersion}"`;
   const body = {
