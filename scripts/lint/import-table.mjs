@@ -109,6 +109,7 @@ export const rooms = {
   'admin/approvals': [...heart, 'admin/actions'],
   'admin/audit': heart,
   'admin/console': heart,
+  'admin/erasure': heart,
   'admin/events': heart,
   'admin/jobs': [...heart, 'admin/actions', 'admin/search'],
   'admin/keys': heart,

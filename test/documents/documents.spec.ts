@@ -71,7 +71,7 @@ describe('The documentation of the API', () => {
 
   it('has examples that are accepted unchanged', async () => {
     const administered =
-      /^\/v1\/(keys|approvals|approval-rules|escalation-rules|alerts|reconciliations|findings|signals)\b|\/(retire|retry)$/;
+      /^\/v1\/(keys|approvals|approval-rules|escalation-rules|alerts|reconciliations|findings|signals)\b|\/(retire|retry|erase)$/;
     const all = [...apiDocument().matchAll(/curl -s localhost:4100(\S+) [^']*'content-type: application\/json'[^']*-d '([^']*)'/g)];
     // Examples of administration, and the signal that searches for its saga, are sent to a complete coordinator in other suites.
     const sent = all.filter(([, path = '']) => !administered.test(path));
@@ -79,7 +79,7 @@ describe('The documentation of the API', () => {
       ...['transactions', 'transactions', 'transactions', 'branches', 'submit', 'transactions', 'abort'],
       ...['transactions', 'signals', 'payloads', 'transactions'],
       ...['stop', 'policies', 'versions'],
-      ...['pause', 'resume', 'reset', 'wake', 'discard', 'run'],
+      ...['pause', 'resume', 'reset', 'wake', 'discard', 'run', 'transactions', 'abort'],
     ]);
     for (const [, url, payload] of sent) {
       api.use(scriptedEngine({}));

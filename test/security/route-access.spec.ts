@@ -92,6 +92,7 @@ const table: Readonly<Record<string, 'public' | readonly string[]>> = {
   'POST /v1/events/refused/:gid/:version/discard': operators,
   'GET /v1/retention': readers,
   'POST /v1/retention/run': ['admin'],
+  'POST /v1/transactions/:gid/erase': ['admin'],
   'GET /v1/registry': readers,
   // Asks for the signature of the participant instead.
   'POST /v1/registry/announcements': 'public',

@@ -4,6 +4,7 @@ import { alerts } from './admin/alerts/alerts.feature.js';
 import { approvals } from './admin/approvals/approvals.feature.js';
 import { audit } from './admin/audit/audit.feature.js';
 import { operatorConsole } from './admin/console/console.feature.js';
+import { erasure } from './admin/erasure/erasure.feature.js';
 import { events } from './admin/events/events.feature.js';
 import { jobs } from './admin/jobs/jobs.feature.js';
 import { keys } from './admin/keys/keys.feature.js';
@@ -51,6 +52,7 @@ export const features: readonly Feature[] = [
   recentTransactions,
   events,
   retention,
+  erasure,
   approvals,
   alerts,
   me,

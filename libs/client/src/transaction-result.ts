@@ -85,6 +85,7 @@ export function readTransaction<Results>(body: WireTransaction): TransactionResu
     branches,
     results: resultsOf(branches) as Partial<Results>,
     ...(body.code?.call?.outcome === 'succeeded' && body.continuedAs === undefined && { result: body.code.call.result }),
+    ...(body.erased && { erased: true, results: {}, result: undefined }),
     ...(body.progress !== undefined && { progress: body.progress }),
     ...(body.waitsFor && { waitsFor: body.waitsFor.map(readWait) }),
     ...(body.unreadSignals && { unreadSignals: body.unreadSignals.map(({ at, ...signal }) => ({ ...signal, atMs: Date.parse(at) })) }),

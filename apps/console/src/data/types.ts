@@ -370,6 +370,15 @@ export type Delivery = {
   readonly problem: string;
 };
 
+export type Erasure = {
+  readonly gid: string;
+  readonly outcome: 'done' | 'repeated' | 'dry_run';
+  /** Number of transactions that this request erases, including child sagas and successors. */
+  readonly transactions: number;
+  /** Gids of up to 20 related transactions that keep their data: its parent, and others with the same key. */
+  readonly notErased: readonly string[];
+};
+
 export type EscalationRule = {
   readonly name: string;
   readonly kind: 'parked' | 'stuck' | 'breaker_open' | 'mixed';
@@ -1029,6 +1038,8 @@ export type SignalledTransaction = {
   readonly waitsFor?: readonly Wait[];
   /** Only for sagas as code: the signals that have arrived, but that the saga function has not received yet. */
   readonly unreadSignals?: readonly Signal[];
+  /** An admin has erased the payloads, results, signals and key. */
+  readonly erased?: boolean;
   /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;
@@ -1213,6 +1224,8 @@ export type Transaction = {
   readonly waitsFor?: readonly Wait[];
   /** Only for sagas as code: the signals that have arrived, but that the saga function has not received yet. */
   readonly unreadSignals?: readonly Signal[];
+  /** An admin has erased the payloads, results, signals and key. */
+  readonly erased?: boolean;
   /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;

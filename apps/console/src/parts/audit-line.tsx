@@ -12,6 +12,7 @@ const VERBS: Readonly<Record<string, string>> = {
   abort: 'aborted',
   resolve: 'resolved an operation of',
   settle: 'settled',
+  erase: 'erased the data of',
   reset: 'reset the circuit breaker of',
   participant_wake: 'retried the waiting calls of',
   wake: 'woke',

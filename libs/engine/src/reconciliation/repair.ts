@@ -28,7 +28,7 @@ export interface RepairPlan {
 export function planRepair(row: StoredTransaction | undefined, branch: string, kind: DifferenceClass): RepairPlan {
   const tx = row === undefined ? null : readTransaction(row);
   const definition = tx?.definition.branches.find(({ id }) => id === branch);
-  return tx === null || definition === undefined
+  return tx === null || definition === undefined || tx.definition.isErased
     ? { ops: [], payload: null }
     : { ops: repairOps(tx, branch, kind), payload: definition.payload };
 }
@@ -42,6 +42,7 @@ export async function repairBranch(
   const tx = row === undefined ? null : readTransaction(row);
   const definition = tx?.definition.branches.find(({ id }) => id === branch);
   if (tx === null || definition === undefined) return failed('branch_gone', 'The coordinator no longer has the branch.', 'final');
+  if (tx.definition.isErased) return failed('branch_gone', 'An admin has erased the payload of the branch.', 'final');
   const ops = repairOps(tx, branch, kind);
   if (ops.length === 0) return failed('not_repairable', 'No operation of the transaction repairs this difference.', 'final');
   const { endpoint, payload } = definition;

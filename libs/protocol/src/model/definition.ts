@@ -200,6 +200,8 @@ export interface Definition {
   readonly trace?: string;
   /** Absent for initiators that speak Assent's own protocol. */
   readonly dialect?: Dialect;
+  /** Set once an admin has erased the data of the finished transaction (docs/design.md#erasure). */
+  readonly isErased?: true;
   readonly branches: readonly BranchDefinition[];
 }
 

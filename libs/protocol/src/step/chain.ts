@@ -15,6 +15,11 @@ import { exceedsBytes, MAX_HISTORY_BYTES } from './history.js';
 import { MAX_SIGNALS } from './limits.js';
 import { done, type EventOf, persistNow, refused, repeated, type StepResult, withCode } from './step-result.js';
 
+/** The gid of the saga that continues this one, if there is one. */
+export function successorGidOf(gid: string): string {
+  return childGidOf(gid, handOverBranch).replace('child', 'next');
+}
+
 /** Adds the hand-over to a saga whose function has ended with `continueWith`. A pause moves on to the successor. */
 export function withHandOver(tx: Transaction, payload: string, atMs: EpochMs): Transaction {
   const code = tx.definition.code!;
@@ -28,7 +33,7 @@ export function withHandOver(tx: Transaction, payload: string, atMs: EpochMs): T
     run: 'coordinator',
     namedAfter: tx.journal!.ended.length,
     atMs,
-    successor: childGidOf(tx.gid, handOverBranch).replace('child', 'next'),
+    successor: successorGidOf(tx.gid),
   };
   const steps = [...tx.definition.branches, step];
   const definition = { ...tx.definition, code: tx.paused === null ? code : { ...code, handedPause: tx.paused }, branches: steps };

@@ -103,6 +103,8 @@ export interface TransactionView extends CodeStatus {
   readonly code?: { readonly contract?: string; readonly call: OpView | null } & CodeRecord;
   /** Only for a dtm workflow. Its branches are the steps that its client has run, with their outcomes in `forward`. */
   readonly workflow?: { readonly name: string };
+  /** Set if an admin has erased the payloads, results, signals and key. */
+  readonly erased?: true;
   /** The W3C `traceparent` of the request that started the transaction. */
   readonly trace?: string;
 }
@@ -141,6 +143,7 @@ export function view(tx: Transaction, version: number, finishedAtMs: EpochMs | n
     branches:
       workflow === null ? branches : branches.map((branch, index) => workflowStepOf(branch, tx.definition.branches[index]!.payload)),
     ...(workflow === null ? {} : { workflow }),
+    ...(tx.definition.isErased && { erased: true }),
     ...(tx.definition.checkBack === undefined ? {} : { checkBack: checkBackView(tx, tx.definition.checkBack) }),
     ...(code === null ? {} : { code: { ...code, ...codeRecordOf(tx, includes) }, ...codeStatusOf(tx) }),
     ...(tx.definition.trace === undefined ? {} : { trace: tx.definition.trace }),
@@ -320,6 +323,7 @@ export function transactionBodyOf(view: TransactionView, isoTime: IsoTime, extra
     ...(view.checkBack === undefined ? {} : { checkBack: { ...view.checkBack, call: opBody(view.checkBack.call, isoTime) } }),
     ...(view.code === undefined ? {} : codeBody(view, view.code, isoTime)),
     workflow: view.workflow,
+    erased: view.erased,
     branches: view.branches.map((branch) => branchBody(branch, isoTime)),
     links: linksOf(view.gid),
   };

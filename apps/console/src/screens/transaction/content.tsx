@@ -4,12 +4,13 @@ import type { Transaction } from '../../data/types.js';
 import { withVisibleDirections } from '../../parts/json.js';
 import { Fact, Panel } from '../../parts/panels.js';
 import { IsolatedText, Moment } from '../../parts/text.js';
+import { EraseButton } from './erase-button.js';
 import { PayloadsButton } from './payloads-button.js';
 
 /** `asOf` is the time of the response. Times on the same day are shown without their date. */
 export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf: string | undefined }) {
   const { driver, deadlineAt, decision, finishedAt, branches, code } = tx;
-  const hasValues = branches.length > 0 || code !== undefined;
+  const hasValues = !tx.erased && (branches.length > 0 || code !== undefined);
   return (
     <Panel title="Content">
       <dl className="facts">
@@ -41,8 +42,14 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
           </Fact>
         )}
         {hasValues && <Fact term="Payloads and results">••••••</Fact>}
+        {tx.erased && <Fact term="Payloads and results">Erased by an admin</Fact>}
       </dl>
       {hasValues && <PayloadsButton tx={tx} />}
+      {typeof finishedAt === 'string' && !tx.erased && (
+        <p>
+          <EraseButton tx={tx} />
+        </p>
+      )}
     </Panel>
   );
 }

@@ -65,6 +65,16 @@ export function historyCommand(terminal: Terminal): Command {
     );
 }
 
+/** Defines `assent erase`, which removes the data of a finished transaction. */
+export function eraseCommand(terminal: Terminal): Command {
+  return restCommand(terminal, 'erase', ['assent erase order-77 --reason "erasure request 4711" --dry-run'])
+    .description('Permanently erase the payloads, results, signals and key of a finished transaction and of its child sagas')
+    .argument('<gid>', 'id of the transaction', bareId)
+    .requiredOption(...REASON)
+    .option('--dry-run', 'show the effect, and change nothing')
+    .action(async (gid: string, options: ActOptions) => (await import('../rest/transactions.js')).erase(terminal, gid, options));
+}
+
 interface ActionCommand {
   readonly name: string;
   readonly description: string;

@@ -1,6 +1,7 @@
 /** Implements the commands that find, show and change transactions over the REST API of a running coordinator. */
 import { durationInWords, firstUnsafeNumber } from '@assent/protocol';
 import type { actionResponse } from '../../admin/actions/actions.feature.js';
+import type { erasureSchema } from '../../admin/erasure/erasure.feature.js';
 import type { pageSchema } from '../../admin/search/search.feature.js';
 import type { timelineSchema } from '../../admin/timeline/timeline.feature.js';
 import type { transactionSchema } from '../../rest/api/response-schemas.js';
@@ -247,6 +248,17 @@ export async function act(terminal: Terminal, action: string, gid: string, optio
   const answer = await api.postOnce(`${pathOf(gid)}/actions/${action}`, body, etag === null ? {} : { 'if-match': etag });
   if (json) return terminal.print(answer.json);
   terminal.print(resultInWords(action, gid, options.reason, answer.body as Result));
+}
+
+export async function erase(terminal: Terminal, gid: string, options: ActOptions): Promise<void> {
+  const api = await CoordinatorApi.of(terminal, options);
+  const { body, json } = await api.post(`${pathOf(gid)}/erase`, { reason: options.reason, dryRun: options.dryRun });
+  if (options.json) return terminal.print(json);
+  const { outcome, transactions, notErased } = body as ResponseOf<typeof erasureSchema>;
+  const data = `the payloads, results, signals and keys of ${transactions} ${transactions === 1 ? 'transaction' : 'transactions'}`;
+  if (transactions === 0) terminal.print(`Nothing to change: transaction ${gid} is already erased.`);
+  else terminal.print(outcome === 'done' ? `Erased ${data}.` : `Nothing was changed. Without --dry-run, this erases ${data}.`);
+  if (notErased.length > 0) terminal.print(`These related transactions keep their data: ${notErased.join(', ')}`);
 }
 
 /** Formats a status change, as in `active -> aborting` or `stays active`. */

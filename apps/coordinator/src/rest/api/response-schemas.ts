@@ -167,6 +167,7 @@ export const transactionSchema = {
       'waitsFor',
       'unreadSignals',
       'workflow',
+      'erased',
     ],
     {
       gid: text,
@@ -239,6 +240,7 @@ export const transactionSchema = {
           "Only for sagas as code, whose steps are chosen by a function. `call` is the coordinator's last call to that function: `call.result` is the function's return value, and `call.nextAt` is the time at which a sleep ends.",
       },
       ...codeStatusProperties,
+      erased: { type: 'boolean', description: 'An admin has erased the payloads, results, signals and key.' },
       workflow: {
         ...partialObject([], { name: text }),
         description:
