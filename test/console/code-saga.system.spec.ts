@@ -53,6 +53,24 @@ describeInBrowser('A saga as code in the console', () => {
     await context.close();
   });
 
+  it('leads from Now to the error of an inline step, and lets an admin erase the saga once it has finished', async () => {
+    const thrown = { name: 'ProviderError', message: 'PSP: 401 the API key has expired' };
+    stage.payment.on('payment.staged', 'run', () => ({ status: 500, body: { code: 'internal', thrown } }));
+    await stage.post('/v1/transactions', { ...stagedSaga('stuck', { card: { inline: true } }), policy: 'brief' });
+    const { page, context, complaints } = await stage.signedIn(stage.keys.root);
+    await page.getByRole('link', { name: /The step card in payment.staged throws an error/ }).click();
+    await page.getByRole('region', { name: 'The chosen cause' }).getByText(thrown.message).waitFor();
+    await open(page, '/stuck');
+    await state(page).getByText(`ProviderError: ${thrown.message}`).waitFor();
+    stage.payment.on('payment.staged', 'run', () => ({ status: 204 }));
+    await stage.post('/v1/transactions/stuck/actions/retry', { reason: 'the key was renewed' });
+    await act(page, 'Erase', '1 transaction');
+    await page.getByText('Erased by an admin').waitFor();
+    await page.getByText(thrown.message).first().waitFor({ state: 'detached' });
+    expect(complaints).toEqual([]);
+    await context.close();
+  });
+
   it('does not show a rejection as the cause when the function fails after it', async () => {
     await stage.post(
       '/v1/transactions',

@@ -77,6 +77,8 @@ it.each(['', '?include=attempts', '/timeline', '/wait?timeoutMs=1'])('masks the 
   expect(JSON.stringify(await read(`transactions/flows.checkout${path}`, keys.eve))).not.toMatch(/PSP|ProviderError/);
 });
 
+it('names the step that a deployment has inserted', async () => expect(await story('flows.changed')).toContain('"fraud-check"'));
+
 it('tells the history in the order in which it happened', async () => {
   expect(await story('flows.refund')).toMatch(/requested card.*card run succeeded.*decided: abort.*card undo attempt 1/s);
   expect(await story('flows.parcels')).toMatch(/requested child saga p300, child saga p1.*p1 action succeeded.*requested card/s);

@@ -94,7 +94,7 @@ function erasedOp(op: OpStateJson): OpStateJson {
 }
 
 function erasedJournal({ ended, seen, wait }: JournalJson): JournalJson {
-  const entries = ended.map((entry) => {
+  const entries = ended?.map((entry) => {
     if (typeof entry === 'string') return entry;
     return {
       ...only(entry, 'id', 'atMs', 'isClosed'),
