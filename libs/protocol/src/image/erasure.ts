@@ -93,7 +93,7 @@ function erasedOp(op: OpStateJson): OpStateJson {
   return op.result === undefined ? kept : { ...kept, resultLeftOut: true };
 }
 
-function erasedJournal({ ended, seen, wait }: JournalJson): JournalJson {
+function erasedJournal({ entries: stored, ended = stored, seen, wait }: JournalJson): JournalJson {
   const entries = ended?.map((entry) => {
     if (typeof entry === 'string') return entry;
     return {
