@@ -5,6 +5,7 @@
 import {
   askOf,
   askStateOf,
+  hasReturned,
   initiatorBranch,
   type Op,
   type Policy,
@@ -57,7 +58,9 @@ export function previewOf(
   const effect = effectOf(tx, next, atMs);
   // An early check-back is all that `abort` does to a transactional message.
   const mayAbort = givesUpSooner(next.policy, tx.policy) || effect.code?.fails !== undefined || (effect.asksEarly && !effect.isWorkflow);
-  const aborts = !isAborted(afterWake(tx, atMs)) && (isAborted(next) || (next.status === 'active' && mayAbort));
+  // After its pivot, a saga can still start children, which inherit its policy but have no deadline.
+  const mayAbortChildren = next.journal !== null && !hasReturned(next) && givesUpSooner({ ...next.policy, deadlineMs: null }, tx.policy);
+  const aborts = !isAborted(afterWake(tx, atMs)) && (isAborted(next) || mayAbortChildren || (next.status === 'active' && mayAbort));
   return {
     refusal,
     before: storedView,

@@ -21,16 +21,16 @@ export function useChildSign(step: string): Sign | null {
   return isRetrying ? attentionSigns.retrying : null;
 }
 
-/** Offers `resolve` for a parked descendant, because that action is not passed on by its ancestors. */
+/** Offers the repairs for a parked descendant that its ancestors do not pass on. */
 export function ParkedChild({ child: { gid, path } }: { readonly child: ChildSaga }) {
   const tx = useLive<Transaction>(`v1/transactions/${gid}`, 10_000).data;
   const listed = useLive<{ readonly actions: readonly ActionChoice[] }>(`v1/transactions/${gid}/actions`, 10_000).data;
-  const resolve = listed?.actions.find(({ name }) => name === 'resolve');
-  if (tx === undefined || resolve === undefined) return null;
+  const repairs = listed?.actions.filter(({ name }) => name === 'resolve' || name === 'lower-version');
+  if (tx === undefined || repairs === undefined) return null;
   const subject = path.join('/');
   return (
     <Panel title={`Child saga ${subject}`}>
-      <ActionList choices={[offered(resolve, tx)]} changeOf={(choice) => ({ ...changeOf(tx, choice), subject })} />
+      <ActionList choices={repairs.map((choice) => offered(choice, tx))} changeOf={(choice) => ({ ...changeOf(tx, choice), subject })} />
     </Panel>
   );
 }

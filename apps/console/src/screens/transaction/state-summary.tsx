@@ -174,7 +174,11 @@ function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {
         )}
         {waits.length > 1 && <>; {waits.length - 1} more</>}
       </span>
-      {first.child !== undefined && <Link href={`/transactions/${first.child.gid}`}>Open the child saga {first.child.path.join('/')}</Link>}
+      {first.child !== undefined && (
+        <span>
+          <Link href={`/transactions/${first.child.gid}`}>Open the child saga {first.child.path.join('/')}</Link>
+        </span>
+      )}
       {participant !== null && <Link href={`/participants/${encodeURIComponent(participant)}`}>Open {participant}</Link>}
     </Cell>
   );

@@ -47,6 +47,7 @@ async function specOf(family: Family, gid: string, pick: Pick): Promise<ActionSp
     { kind: 'abort', code: 'x', message: '', ...reach, ...pick([{}, { force: true }] as const) },
     { kind: 'change-policy', policy: pick(family.policies), ...reach },
     { kind: 'wake', sleep: null, ...reach },
+    { kind: 'lower-version', to: 0 },
     { kind: 'signal', name, id: name, payload: '{}' },
     { kind: 'edit-payload', branch, payload: '{"groups":[]}' },
   ]);

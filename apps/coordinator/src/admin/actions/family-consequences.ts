@@ -7,8 +7,8 @@ export const MAX_NAMED = 5;
 
 const CHANGES: Readonly<Partial<Record<FamilyEffect['action'], string>>> = {
   retry: 'Retried in child sagas, with the retry limit reset',
-  pause: 'These child sagas are paused',
-  resume: 'These child sagas are resumed',
+  pause: 'This pauses the child sagas',
+  resume: 'This resumes the child sagas',
   abort: 'These child sagas abort now',
   wake: 'These child sagas are woken',
   'change-policy': 'These child sagas get the policy',
@@ -28,7 +28,7 @@ export function familyInWords({ family = [] }: ActionEffect): readonly string[] 
   return family.flatMap(({ action, descendants, isComplete }) => {
     const openings = { changed: CHANGES[action], ...OTHERS, ...(action === 'abort' && { not_included: GOING_ON }) };
     const sentences = Object.entries(openings).flatMap(([treatment, opening]) => {
-      const named = descendants.filter((one) => one.treatment === treatment).map((one) => descendantInWords(action, one));
+      const named = descendants.filter((one) => one.treatment === treatment).map((one) => descendantInWords({ action, descendants }, one));
       return named.length === 0 ? [] : [`${opening}: ${listOf(named)}.`];
     });
     const kept = descendants.flatMap(({ path, effect }) =>
@@ -39,9 +39,12 @@ export function familyInWords({ family = [] }: ActionEffect): readonly string[] 
   });
 }
 
-function descendantInWords(action: FamilyEffect['action'], { gid, path, effect, treatment }: DescendantEffect): string {
+function descendantInWords(
+  { action, descendants }: Omit<FamilyEffect, 'isComplete'>,
+  { gid, path, effect, treatment }: DescendantEffect,
+): string {
   const name = path.join('/') || gid;
-  if (treatment === 'follows') return gid;
+  if (treatment === 'follows') return descendants.length === 1 ? gid : name;
   if (effect === undefined) return `${name} (${gid})`;
   if (action === 'retry') return `${name} (${listOf(effect.calls.map(callInWords))}${effect.isPaused ? ', once it is resumed' : ''})`;
   const woken = effect.code?.woken.map(({ id, earlyByMs }) => `"${id}" ends ${durationInWords(earlyByMs)} early`) ?? [];
