@@ -81,7 +81,9 @@ export class SimInvoker implements BranchInvoker {
       });
     };
     const timer = process.after(call.timeoutMs, () => end(unknown('timeout', 'no answer in time')));
-    if (faults.strikes('unfit')) {
+    const isUnfit = faults.strikes('unfit');
+    if (isUnfit && call.attempt % 2 === 0) process.after(1, () => end(unknown('participant_unknown', 'only a newer version knows it')));
+    else if (isUnfit) {
       this.unfit.add(call.gid);
       process.after(1, () => end(unknown('http_404', 'answered 404: contract_unknown'), { isUnfit: true }));
     } else network.send(process.name, call, participantOf(call.endpoint), end);
