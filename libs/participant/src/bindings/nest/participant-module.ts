@@ -31,6 +31,7 @@ import { openNats } from '../../transports/nats/open-nats.js';
 import { findContracts, findUnprovided } from './contracts.js';
 import { serveOn } from './http-server.js';
 import { findChecks } from './invariants.js';
+import { nestLog } from './logger.js';
 import { findRecorders } from './on-movement.js';
 import { withoutStack } from './providers.js';
 import { ShutdownOrder } from './shutdown-order.js';
@@ -91,7 +92,7 @@ function openService(
     owner: 'ParticipantModule',
     transports,
     coordinator,
-    logger: new Logger('Participant'),
+    logger: nestLog('Participant'),
   });
 }
 
