@@ -59,7 +59,7 @@ it.each([
 });
 
 it('every line of code in docs/database-clients.md is in a file that these suites run', () => {
-  const folders = ['test/clients', 'test/clients/support', 'examples/hono-drizzle/src', 'examples/nest-prisma/src'];
+  const folders = ['test/clients', 'test/clients/support', 'test/clients/latest', 'examples/hono-drizzle/src', 'examples/nest-prisma/src'];
   const files = folders.flatMap((folder) => readdirSync(folder).map((file) => join(folder, file))).filter((file) => file.endsWith('.ts'));
   const linesOf = (text: string) => text.split('\n').map((line) => line.trim());
   const tested = new Set(files.flatMap((file) => linesOf(readFileSync(file, 'utf8'))));

@@ -2,6 +2,7 @@
  * Tests the invariant of docs/design.md#no-write-after-a-rollback: generates handlers, runs them on a database client, and compares the
  * table with a reference. HANDLERS and HANDLER_SEED choose a larger or different sample.
  */
+import assert from 'node:assert/strict';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { BusinessRejection } from '@assent/context';
 import fc from 'fast-check';
@@ -169,7 +170,7 @@ export async function checkGeneratedHandlers<Tx>(target: HandlerTarget<Tx>): Pro
     const mustSucceed = !throws && namesOf('escape', 'overrun').length === 0;
     const expected = mustSucceed ? namesOf('write', 'locked', 'afterReturn', 'afterResponse').sort() : [];
     const text = JSON.stringify(program);
-    expect({ text, isSuccess, rows }).toEqual({ text, isSuccess: mustSucceed, rows: expected });
+    assert.deepEqual({ text, isSuccess, rows: [...rows] }, { text, isSuccess: mustSucceed, rows: expected });
   };
   const worker = async () => {
     for (const [index, program] of queue) await check(program, String(index));

@@ -51,7 +51,7 @@ export class TestedDatabase {
   }
 
   /** Replaces the participant with a new one that has these options. */
-  async restart(options: { readonly workMs?: number; readonly database?: Database<unknown> }): Promise<void> {
+  async restart(options: { readonly workMs?: number; readonly lockWaitMs?: number; readonly database?: Database<unknown> }): Promise<void> {
     const { lockWaitMs } = LIMITS;
     const participant = createParticipant({
       name: 'check',

@@ -1,7 +1,9 @@
 -- The tables of assent/participant, schema version 7.
 -- After an upgrade of Assent, this prints what is new: assent schema postgres --from 7
 --
--- Prisma proposes to drop these tables unless prisma.config.ts has:
+-- In Prisma 8, "prisma db update" proposes to drop these tables unless they have a schema of their own (--schema).
+--
+-- Prisma 7 proposes to drop these tables unless prisma.config.ts has:
 --   experimental: { externalTables: true },
 --   tables: { external: ["public.branch_barrier", "public.outcome_inbox", "public.outcome_newest", "public.dead_letter", "public.outbox_message", "public.outbox_relay", "public.outbox_used_id"] },
 --

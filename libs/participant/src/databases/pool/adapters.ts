@@ -32,9 +32,22 @@ export interface Database<Tx> {
   beforeHandler?(tx: Tx, call: HandledCall): PromiseLike<unknown> | undefined;
 }
 
+interface Prisma7<Tx> {
+  $transaction(work: Work<Tx>, options?: object): Promise<unknown>;
+}
+
+interface Prisma8<Tx> {
+  transaction(work: Work<Tx>, options?: { timeout: null }): Promise<unknown>;
+}
+
+/** In Prisma 7, `transaction` can be the name of a model. */
+function isPrisma7<Tx>(prisma: Prisma7<Tx> | Prisma8<Tx>): prisma is Prisma7<Tx> {
+  return typeof (prisma as Partial<Prisma7<Tx>>).$transaction === 'function';
+}
+
 /**
- * Creates the adapter through which a participant uses Prisma with `@prisma/adapter-pg` or `@prisma/adapter-mariadb`. The participant's
- * `workMs` option (the time limit for a handler) replaces Prisma's transaction timeouts.
+ * Creates the adapter through which a participant uses Prisma 8 on PostgreSQL, or Prisma 7 with `@prisma/adapter-pg` or
+ * `@prisma/adapter-mariadb`. The participant's `workMs` option (the time limit for a handler) replaces Prisma's transaction timeouts.
  *
  * @example
  * ```ts
@@ -42,10 +55,8 @@ export interface Database<Tx> {
  * const database = prismaDatabase(new PrismaClient({ adapter: new PrismaPg(pool) }), pool);
  * ```
  */
-export function prismaDatabase<Tx>(
-  prisma: { $transaction(work: Work<Tx>, options?: object): Promise<unknown> },
-  pool: object,
-): Database<Tx> {
+export function prismaDatabase<Tx>(prisma: Prisma7<Tx> | Prisma8<Tx>, pool: object): Database<Tx> {
+  if (!isPrisma7(prisma)) return { pool, transaction: (work) => prisma.transaction(work, { timeout: null }) };
   return { pool, transaction: (work) => prisma.$transaction(work, { maxWait: MAX_TIMER_MS, timeout: MAX_TIMER_MS }) };
 }
 

@@ -40,6 +40,8 @@ export interface Driver {
   readonly senders: readonly string[];
   /** The driver's API style. With `callbacks`, no method returns a promise, and a callback receives several results. */
   readonly style: 'promises' | 'callbacks';
+  /** Set once the database client turns out to track connections by the events of the pool (`prisma-checkout.ts`). */
+  isTrackedByClient?: true;
   /** The maximum number of connections, if the pool reveals it. */
   readonly size: number | undefined;
   /** Returns a stub response for a statement that was intercepted instead of sent. */

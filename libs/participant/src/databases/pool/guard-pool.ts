@@ -9,6 +9,7 @@ import type { Driver, Method, Methods } from './driver.js';
 import { type MariadbPool, mariadbDriver, mysql2Driver } from './mysql-drivers.js';
 import { readOnlySender, readOnlyStandIn } from './outside-reads.js';
 import { type PgPool, pgDriver } from './pg-driver.js';
+import { announce } from './prisma-checkout.js';
 import { DatabaseComparison } from './same-database.js';
 import { type Guard, newGuard } from './shared-pool.js';
 import { inCallersStyle, isStreaming, overlay } from './stand-in.js';
@@ -110,7 +111,7 @@ function guardedMethods(pool: Methods, guard: Guard): Methods {
   };
   const end: Method = (...parameters) => pool.end?.(...parameters);
   const own: Methods = {
-    [driver.checkout]: guarded(driver.checkout, (attempt, [done]) => checkOut(guard, attempt, done as Method | undefined)),
+    [driver.checkout]: guarded(driver.checkout, (attempt, [done]) => checkOut(pool, guard, attempt, done as Method | undefined)),
     end: (...parameters) =>
       beforeEnd.length === 0 ? end(...parameters) : callAfter(Promise.allSettled(beforeEnd.map((stop) => stop())), end, parameters),
   };
@@ -136,11 +137,12 @@ function inCallersContext(parameter: unknown): unknown {
   return typeof parameter === 'function' ? AsyncResource.bind(parameter as Method) : parameter;
 }
 
-function checkOut(guard: Guard, attempt: Attempt | undefined, done: Method | undefined): Promise<object> | undefined {
+function checkOut(pool: Methods, guard: Guard, attempt: Attempt | undefined, done: Method | undefined): Promise<object> | undefined {
   const work = guard.inside.value ?? {};
   const { offer } = work;
   work.offer = undefined;
-  const connection = offer === undefined ? readOnlyStandIn(guard, attempt) : Promise.resolve(offer);
+  const taken = offer === undefined ? readOnlyStandIn(guard, attempt) : Promise.resolve(offer);
+  const connection = taken.then((one) => announce(guard.driver, pool, one));
   if (done === undefined) return connection;
   // pg also passes the function that releases the connection.
   connection.then((one) => done(null, one, (one as Methods).release), done);

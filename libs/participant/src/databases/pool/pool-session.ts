@@ -6,6 +6,7 @@
 import { type Attempt, currentAttempt, noteFailure } from '@assent/context';
 import {
   type Gate,
+  isPlainRead,
   type Session,
   StatementForbiddenError,
   TransactionOverError,
@@ -51,7 +52,11 @@ export class PoolSession<Tx> implements Session<Tx> {
     pool.handlers.add(attempt);
     current.attempt = attempt;
     this.loan = loan;
-    current.offer = standIn(guard.driver, this.connection, loan.gate);
+    // Before its first transaction, a client may inspect the database and release the connection, which is then on offer again.
+    const offer = () => {
+      if (loan.isNew) current.offer = standIn(guard.driver, this.connection, loan.gate, offer);
+    };
+    offer();
     return loan.run(database);
   }
 
@@ -81,9 +86,6 @@ export class PoolSession<Tx> implements Session<Tx> {
   }
 }
 
-/** Knex sends this on the first connection that it gets. */
-const READ_VERSION = /^\s*SELECT\s+version\(\)\s*;?\s*$/i;
-
 const TRANSACTION_OPTIONS = /^\s*SET\s+(?:(?:SESSION|LOCAL)\s+)?TRANSACTION/i;
 
 const CLIENT_ROLLED_BACK =
@@ -109,6 +111,10 @@ class Loan<Tx, T> {
     readonly attempt: Attempt,
   ) {
     this.committed.promise.catch(() => undefined);
+  }
+
+  get isNew(): boolean {
+    return this.phase === 'new';
   }
 
   /** Runs the work in the client's transaction. Resolves at the client's COMMIT, or rejects with the work's original, unwrapped error. */
@@ -153,7 +159,7 @@ class Loan<Tx, T> {
   private async pass(sql: string, parameters: unknown, send: () => Promise<unknown>): Promise<unknown> {
     if (this.phase === 'over') throw new TransactionOverError();
     // Reject transaction options, because ignoring one such as an isolation level would silently weaken the transaction.
-    if ((this.phase === 'new' && !READ_VERSION.test(sql)) || (this.phase === 'begun' && TRANSACTION_OPTIONS.test(sql))) {
+    if ((this.phase === 'new' && !isPlainRead(sql, this.driver.database)) || (this.phase === 'begun' && TRANSACTION_OPTIONS.test(sql))) {
       const error = new StatementForbiddenError(
         `"${sql}"`,
         'Open the transaction without options, and set database.isolationLevel instead.',

@@ -3,6 +3,7 @@
 import { noteRefusal } from '@assent/context';
 import { type Gate, StatementForbiddenError } from '../../core/local/index.js';
 import { type Connection, type Driver, type Method, type Methods, throwAsDriverError, viaCallback } from './driver.js';
+import { judgedText } from './prisma-checkout.js';
 
 /** The object form of a statement in any of the drivers. `submit` marks a pg cursor or stream. */
 interface StatementOptions {
@@ -32,15 +33,24 @@ const TRANSACTION_METHODS = { beginTransaction: 'BEGIN', commit: 'COMMIT', rollb
 /** These methods would bypass the gate, or change the session. */
 const FORBIDDEN_METHODS = ['prepare', 'queryStream', 'importFile', 'changeUser', 'reset'];
 
-/** Returns a connection proxy whose statements pass through `gate`. Releasing or closing it only calls `released`. */
+/** Returns a connection proxy whose statements pass through `gate`. Releasing or closing it removes its listeners and calls `released`. */
 export function standIn(driver: Driver, connection: Connection, gate: Gate, released?: () => void): object {
   const send = senderOn(driver, connection, gate);
+  const raw = connection.raw as Methods;
+  // A client adds its listeners to every new stand-in, so they would pile up on the connection.
+  const listeners: unknown[][] = [];
+  const on: Method = (...listener) => {
+    listeners.push(listener);
+    raw.on?.(...listener);
+    return proxy;
+  };
   const release = (callback?: unknown) => {
+    for (const listener of listeners.splice(0)) raw.off?.(...listener);
     released?.();
     if (typeof callback === 'function') (callback as Method)();
     return Promise.resolve();
   };
-  const own: Methods = { release, end: release, destroy: release, close: release };
+  const own: Methods = { on, release, end: release, destroy: release, close: release };
   for (const method of driver.senders) own[method] = (...call) => inCallersStyle(driver, method, call, send, released);
   for (const [method, sql] of Object.entries(TRANSACTION_METHODS))
     own[method] = (...call) => inCallersStyle(driver, 'query', [sql, ...call], send);
@@ -50,13 +60,14 @@ export function standIn(driver: Driver, connection: Connection, gate: Gate, rele
       throw noteRefusal(new StatementForbiddenError(`${method}()`, 'Use query() or execute().'));
     };
   }
-  return overlay(connection.raw, own);
+  const proxy = overlay(connection.raw, own);
+  return proxy;
 }
 
 export function senderOn(driver: Driver, connection: Connection, gate: Gate): Sender {
   const raw = connection.raw as Methods;
   return (method, { sql, values, call }) =>
-    gate(sql, values, async () => {
+    gate(judgedText(driver, sql, values), values, async () => {
       connection.beforeStatement?.(sql, method);
       const response = driver.style === 'callbacks' ? viaCallback((done) => raw[method]?.(...call, done)) : raw[method]?.(...call);
       return (response as Promise<unknown>).catch(throwAsDriverError);

@@ -62,7 +62,10 @@ async function headerOf({ database, from = 0, schema }: SchemaOptions): Promise<
     `The tables of assent/participant, schema version ${SCHEMA_VERSION}${from === 0 ? '' : ` (upgrade from version ${from})`}.`,
     `After an upgrade of Assent, this prints what is new: ${command}`,
     '',
-    'Prisma proposes to drop these tables unless prisma.config.ts has:',
+    ...(isPostgres
+      ? ['In Prisma 8, "prisma db update" proposes to drop these tables unless they have a schema of their own (--schema).', '']
+      : []),
+    'Prisma 7 proposes to drop these tables unless prisma.config.ts has:',
     '  experimental: { externalTables: true },',
     `  tables: { external: ${listOf(isPostgres ? `${schema ?? 'public'}.` : '')} },`,
     '',
