@@ -65,7 +65,7 @@ export const movementMutants = [
   {
     name: 'finds a row by a key that only its collation takes for equal',
     file: `${movements}/table.ts`,
-    original: ` AND \${bytes(column)} = \${bytes(text)}`,
+    original: ` AND \${bytes(stored)} = \${bytes(text)}`,
     mutated: '',
     suite: `${movements}/movements.db.spec.ts`,
   },
