@@ -12,7 +12,8 @@ import { replay, type SagaHistory } from './released-saga-runner.js';
 type Runner = (code: SagaFunction, body: string) => Promise<{ readonly status: number; readonly body: string }>;
 
 const call = { gid: 'g1', begunAtMs: 0, remainingMs: 20_000 };
-const current: Runner = (code, body) => answerNext(code, body, call);
+/** A saga under rules 2 never goes back to an older library. */
+const current: Runner = (code, body) => answerNext(code, body, { ...call, rules: 1 });
 const released: Runner = async (code, body) => {
   const answer = await replay(code, JSON.parse(body) as SagaHistory, call);
   if (answer.kind === 'next') return { status: 202, body: `{"steps":${answer.steps}}` };

@@ -119,6 +119,7 @@ const data: readonly SagaCase[] = [
   },
   {
     name: 'aborts when its results exceed the size of the history',
+    policy: 'standard',
     code: async (saga) => {
       for (let n = 0; n < 20; n += 1) await step(saga, `s${n}`, { resultBytes: 60_000 });
     },

@@ -248,7 +248,7 @@ export class Reference {
     for (const task of this.open) if (task.kind === 'sleep' || (task.kind === 'wait' && !Array.isArray(result))) this.drop(task);
     for (const { work, at, isStray } of this.open)
       if (work && at === NEVER && (isStray || (work.mode === 'pivot' && this.isLosers(work)))) this.forbidden.add(work.path);
-    return [...this.open].every(({ kind }) => kind === 'wait');
+    return [...this.open].every((task) => task.kind === 'wait' && !(this.hasSignal(task) && this.choose([true, false])));
   }
 
   /** Starts the steps that may start, and ends the next task. Returns false if there is none. */
@@ -260,10 +260,10 @@ export class Reference {
     if (this.exit !== undefined && this.afterReturn(this.exit.result)) return false;
     const open = [...this.open];
     const value = open.find(({ kind }) => kind === 'value');
-    if (value !== undefined) return this.finish(value);
+    const due = () => open.filter((task) => this.dueAt(task) <= this.now);
+    if (value !== undefined) return this.finish(this.choose([value, ...due().filter(({ kind }) => kind !== 'value')]));
     if (open.filter(({ work }) => work?.mode === 'pivot').length > 1) this.error = 'handler_invalid';
     if (this.error !== undefined) return false;
-    const due = () => open.filter((task) => this.dueAt(task) <= this.now);
     const ready = open.filter((task) => task.work && task.at === NEVER && this.mayStart(task));
     // An event that is already due may reach the function before the steps are sent, and always does if it competes with a pivot.
     const isPreceded = ready.some((step) => step.work!.mode === 'pivot' && due().some((task) => areRivals(task, step)));
@@ -285,6 +285,10 @@ export class Reference {
 
   private signalFor(task: Task) {
     return this.signals.find(({ name, at, reader }) => name === task.name && reader === undefined && at <= task.at);
+  }
+
+  private hasSignal(task: Task): boolean {
+    return (this.signalFor(task)?.at ?? NEVER) <= this.now;
   }
 
   private dueAt(task: Task): number {
