@@ -100,7 +100,7 @@ export function movementDeclarations(discovery: DiscoveryService, tables: Moveme
   return { tables, recorders: () => findRecorders(discovery), warn: (message) => new Logger('Participant').warn(message) };
 }
 
-/** How long calls wait for the application's `onModuleDestroy` hooks, in milliseconds. A hook may itself be waiting for a saga. */
+/** How long new calls wait for the running ones, and then for the application's hooks, which may await a saga, in milliseconds. */
 const HOLD_MS = 1_000;
 
 export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
@@ -150,8 +150,12 @@ export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstra
       await Promise.all([service.leaveDatabase(limitMs), this.onModuleDestroy()]);
       await this.onApplicationShutdown();
     });
+    // Leave NATS and withdraw the announcement now, so that new calls go to other instances. Nest awaits the result later.
+    this.onModuleDestroy().catch(() => undefined);
     service.admission.hold();
+    const rejecting = setInterval(() => service.admission.rejectHeld(), HOLD_MS);
     await service.admission.idle(limitMs);
+    clearInterval(rejecting);
     this.holdTimer = setTimeout(() => this.resume(), HOLD_MS);
   }
 

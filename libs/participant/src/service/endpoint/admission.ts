@@ -7,8 +7,8 @@ export class Admission {
   /** The calls that are running or held. */
   private admitted = 0;
   private running = 0;
-  /** The functions that start the held calls, or `null` if calls start at once. */
-  private held: (() => void)[] | null = null;
+  /** The functions that decide the held calls, or `null` if calls start at once. */
+  private held: ((mayStart: boolean) => void)[] | null = null;
   private isClosed = false;
   private readonly whenIdle: (() => void)[] = [];
 
@@ -21,10 +21,10 @@ export class Admission {
   async admit<T>(source: 'local' | 'remote', call: () => Promise<T>): Promise<T> {
     if (this.admitted >= this.maxCalls) throw new ProblemError('overloaded');
     this.admitted += 1;
-    if (this.held !== null) await new Promise<void>((start) => this.held?.push(start));
+    const mayStart = this.held === null || (await new Promise<boolean>((decide) => this.held?.push(decide)));
     this.running += 1;
     try {
-      if ((this.isClosed && source === 'remote') || this.isDatabaseClosed())
+      if (!mayStart || (this.isClosed && source === 'remote') || this.isDatabaseClosed())
         throw new ProblemError('overloaded', 'The participant is stopping');
       // The timers of a coordinator in this process may carry the async context of a handler that once sent it a request.
       return await (currentAttempt() === undefined ? call() : withoutScopes(call));
@@ -40,8 +40,13 @@ export class Admission {
     this.held ??= [];
   }
 
+  /** Rejects the calls that are being held, so that the coordinator can send them to another instance. */
+  rejectHeld(): void {
+    for (const decide of this.held?.splice(0) ?? []) decide(false);
+  }
+
   resume(): void {
-    for (const start of this.held ?? []) start();
+    for (const decide of this.held ?? []) decide(true);
     this.held = null;
   }
 
