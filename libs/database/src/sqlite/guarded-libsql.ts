@@ -75,7 +75,8 @@ export function guardLibsql(libsql: LibsqlDriver): SqliteDriver {
     }
 
     prepare(sql: string): SqliteStatement {
-      return guardStatement(this.opened().prepare(sql), () => this.opened());
+      const statement = guardStatement(this.opened().prepare(sql), () => this.opened());
+      return /^\s*EXPLAIN\b/i.test(sql) ? resetAfterAll(statement) : statement;
     }
 
     exec(sql: string): this {
@@ -118,6 +119,18 @@ function guardStatement(inner: LibsqlStatement, mustBeOpen: () => unknown): Sqli
       return withBuffers(columns);
     },
     all: (...values) => inner.all(bound(values)).map(withBuffers),
+  };
+}
+
+/** An EXPLAIN stays active until it is reset, and meanwhile the connection keeps reading one snapshot. Only libsql's `get` resets it. */
+function resetAfterAll(statement: SqliteStatement): SqliteStatement {
+  return {
+    ...statement,
+    all(...values) {
+      const rows = statement.all(...values);
+      statement.get(...values);
+      return rows;
+    },
   };
 }
 

@@ -15,6 +15,16 @@ describe.each(sqliteDrivers)('SQLite by %s', (name) => {
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
+  it('sees the commits of other connections after an EXPLAIN', () => {
+    const [writer, reader] = [open(), open()];
+    writer.exec('PRAGMA journal_mode = WAL; CREATE TABLE t (n)');
+    reader.prepare('EXPLAIN QUERY PLAN SELECT n FROM t').all();
+    reader.prepare('SELECT n FROM t').all();
+    writer.exec('INSERT INTO t VALUES (1)');
+    expect(reader.prepare('SELECT n FROM t').all()).toEqual([{ n: 1 }]);
+    for (const database of [writer, reader]) database.close();
+  });
+
   it.each([
     ['a boolean', true],
     ['a date', new Date(0)],
