@@ -1,4 +1,5 @@
 /** A participant with declared movements: a tea shop with stock (whole numbers), accounts (DECIMAL) and rooms (a key of two columns). */
+
 import type { Provider } from '@nestjs/common';
 import {
   Column,
@@ -12,6 +13,7 @@ import {
   VersionColumn,
 } from 'typeorm';
 import { z } from 'zod';
+import { Groups } from '../../src/features/movements/groups.js';
 import {
   Action,
   type BranchContext,
@@ -202,20 +204,24 @@ export function asTeaShop(service: RunningService): TeaShop {
 type Call = () => ReturnType<RunningService['call']>;
 
 /**
- * Sends calls that form one group: while a first call, for one unit of the SKU `first`, has its turn, the others wait for the next.
+ * Sends a call for the SKU `first`, and then these calls as one group. They are held back before the queue until all have arrived. Making
+ * them queue behind a blocked group would fail on a slow machine, because that group times out.
  */
 export async function inOneGroup(shop: TeaShop, calls: readonly (readonly [gid: string, op: string, call: Call])[]): Promise<Answered[]> {
+  expect((await shop.order('action', newGid(), ['first', 1])).status).toBe(204);
   const goOn = new Latch();
-  const { before } = shop.log;
-  shop.log.before = () => goOn.opened;
-  const { begun } = shop.log;
-  const first = shop.order('action', newGid(), ['first', 1]);
-  await until('the first call has its turn', () => shop.log.begun > begun);
+  const { answer } = Groups.prototype;
+  const held = jest.spyOn(Groups.prototype, 'answer').mockImplementation(async function (this: Groups, ...args) {
+    await goOn.opened;
+    return answer.apply(this, args);
+  });
   const answers = calls.map(([, , call]) => call());
-  await until('the others wait', () => calls.every(([gid, op]) => shop.barrier.isRunning({ gid, branch: 'b' }, op)));
-  shop.log.before = before;
-  goOn.open();
-  expect((await first).status).toBe(204);
+  try {
+    await until('all calls have arrived', () => calls.every(([gid, op]) => shop.barrier.isRunning({ gid, branch: 'b' }, op)));
+  } finally {
+    held.mockRestore();
+    goOn.open();
+  }
   return Promise.all(answers);
 }
 

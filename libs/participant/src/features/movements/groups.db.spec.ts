@@ -187,19 +187,20 @@ describeOnEachServerOfParticipants('a group', (open, database) => {
   // SQLite never has two calls at once on a busy machine.
   it('needs fewer statements than calls if a SKU is sold out, and partly returned again and again', async () => {
     const { dataSource: data } = shop;
+    await data.manager.update(StockItem, { sku: 'first' }, { available: 100 });
     let statements = 0;
     const { logger } = data;
     Object.assign(data, { logger: { ...logger, logQuery: () => (statements += 1), logQueryError: () => undefined } });
     let calls = 0;
-    const caller = async () => {
-      while (calls < 300) {
-        const gid = newGid();
-        const { status } = await shop.order('try', gid, ['cup', 1]);
-        if (status === 204) await shop.order('cancel', gid, ['cup', 1]);
-        calls += status === 204 ? 2 : 1;
-      }
-    };
-    await Promise.all(Array.from({ length: 60 }, caller));
+    let holders: string[] = [];
+    const call = (op: string) => (gid: string) => [gid, op, () => shop.order(op, gid, ['cup', 1])] as const;
+    // The test forms the groups, because on a busy machine concurrent calls arrive one by one.
+    while (calls < 300 || holders.length > 0) {
+      const buyers = Array.from({ length: calls < 300 ? 55 : 0 }, () => newGid());
+      const answers = await inOneGroup(shop, [...buyers.map(call('try')), ...holders.map(call('cancel'))]);
+      holders = buyers.filter((_, at) => answers[at]?.status === 204);
+      calls += answers.length;
+    }
     Object.assign(data, { logger });
     expect(await shop.stock('cup')).toEqual([5, 0, 0]);
     expect(statements).toBeLessThan(calls);
