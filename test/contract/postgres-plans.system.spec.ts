@@ -181,6 +181,10 @@ describeOnPostgres('the plans', (server) => {
       expect(await database.costlyStatementsOf(({ search }) => search.count(everyTransaction), WINDOW_PAGES)).toEqual([]);
     });
 
+    it('let the causes of the first screen read few pages', async () => {
+      expect(await database.costlyStatementsOf(({ search }) => search.attentionCounts(), FEW_PAGES)).toEqual([]);
+    });
+
     it.each(cheap)('let %s read few pages', async (_name, use) => {
       expect(await database.costlyStatementsOf(use, FEW_PAGES)).toEqual([]);
     });

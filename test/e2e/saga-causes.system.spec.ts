@@ -1,4 +1,6 @@
 /** How operators learn why sagas as code are stuck, and who may read the errors of a service's own code. */
+import { formatMessageId } from '@assent/protocol';
+import { Webhook } from 'standardwebhooks';
 import type { Overview, Timeline, TransactionPage } from '../../apps/console/src/data/types.js';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
@@ -102,4 +104,18 @@ it('reports requests that were rejected because too many are waiting', async () 
   await until('it is a problem', async () => (await read<Overview>('now')).problems.some(({ title }) => title.startsWith('Too many')));
   await post('/v1/transactions/flows.buggy/actions/abort', { reason: 'ends the waits' });
   await Promise.all(waits);
+});
+
+it.each([
+  ['sent', true],
+  [undefined, false],
+] as const)('tells a caller that is not in development mode of the error, with errorDetails %s: %s', async (errorDetails, isTold) => {
+  const service = await startStuckSagas('live', errorDetails);
+  services.push(service);
+  const id = formatMessageId({ gid: 'g', branch: '_initiator', contract: 'live.buggy', op: 'next', attempt: 1 });
+  const [body, now] = ['{"payload":{},"steps":{}}', new Date()];
+  const signed = { 'webhook-id': id, 'webhook-timestamp': `${Math.floor(now.getTime() / 1_000)}`, 'webhook-signature': new Webhook(service.key).sign(id, now, body) };
+  const headers = { ...signed, 'assent-begun': `${now.getTime()}`, 'assent-development': 'unsigned' };
+  const response = await fetch(`${service.url}/assent/live.buggy/next`, { method: 'POST', headers, body });
+  expect([response.status, (await response.text()).includes('TypeError')]).toEqual([500, isTold]);
 });

@@ -1,6 +1,7 @@
 /** Loads the separately stored payloads and results (texts) that rows of `global_transaction` refer to (docs/design.md#large-sagas). */
 import type { StoredTransaction } from '@assent/engine';
-import { referencesIn, type StoredText } from '@assent/protocol';
+import { referencesIn, SEGMENT_MARK, type StoredText, segmentedSizeOf, withSegments } from '@assent/protocol';
+import type { EntityManager } from 'typeorm';
 
 export interface TextReads {
   /** All texts of one transaction. */
@@ -13,7 +14,7 @@ export interface TextReads {
 export async function withTexts(rows: readonly StoredTransaction[], reads: TextReads): Promise<readonly StoredTransaction[]> {
   const joined: StoredTransaction[] = [];
   for (const row of rows) {
-    const complete = referencesIn(row).length === 0 ? row : await joinedOrReread(row, reads);
+    const complete = isComplete(row) ? row : await joinedOrReread(row, reads);
     if (complete !== undefined) joined.push(complete);
   }
   return joined;
@@ -23,7 +24,27 @@ export async function withTexts(rows: readonly StoredTransaction[], reads: TextR
 async function joinedOrReread(row: StoredTransaction, reads: TextReads): Promise<StoredTransaction | undefined> {
   const texts = await reads.textsOf(row.gid);
   const found = new Set(texts.map(({ hash }) => hash));
-  if (referencesIn(row).every((hash) => found.has(hash))) return { ...row, texts };
+  const whole = withSegments(row, texts);
+  if (segmentedSizeOf(whole) === null && referencesIn(whole).every((hash) => found.has(hash))) return { ...whole, texts };
   const again = await reads.rowOf(row.gid);
-  return again === undefined || referencesIn(again).length === 0 ? again : { ...again, texts: await reads.textsOf(row.gid) };
+  if (again === undefined || isComplete(again)) return again;
+  const reread = await reads.textsOf(row.gid);
+  return { ...withSegments(again, reread), texts: reread };
+}
+
+function isComplete(row: StoredTransaction): boolean {
+  return segmentedSizeOf(row) === null && referencesIn(row).length === 0;
+}
+
+/** Puts the segments back into rows that were read without the store, with one query for all of them. Index: primary. */
+export async function withStoredSegments<Row extends Pick<StoredTransaction, 'gid' | 'definition' | 'progress'>>(
+  manager: Pick<EntityManager, 'query'>,
+  rows: readonly Row[],
+): Promise<readonly Row[]> {
+  const gids = rows.filter((row) => segmentedSizeOf(row) !== null).map(({ gid }) => gid);
+  if (gids.length === 0) return rows;
+  const sql = `SELECT gid, hash, body FROM transaction_text WHERE gid IN (${gids.map(() => '?').join(', ')}) AND hash > '${SEGMENT_MARK}'`;
+  const texts = new Map<string, StoredText[]>(gids.map((gid) => [gid, []]));
+  for (const text of await manager.query<(StoredText & { gid: string })[]>(sql, gids)) texts.get(text.gid)?.push(text);
+  return rows.map((row) => withSegments(row, texts.get(row.gid) ?? []));
 }

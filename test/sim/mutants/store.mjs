@@ -10,6 +10,20 @@ const commandsSuite = 'test/contract/commands.db.spec.ts';
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const storeMutants = [
   {
+    name: 'leaves segments in the definition of a finished transaction',
+    file: 'libs/engine/src/driver/images.ts',
+    original: ' && !storedTexts?.some(isSegment);',
+    mutated: ';',
+    suite: 'libs/engine/src/driver/large-saga.spec.ts',
+  },
+  {
+    name: 'loads a row although one of its segments is missing',
+    file: 'libs/protocol/src/image/segments.ts',
+    original: '? row : { ...row, ...columns }',
+    mutated: '? { ...row, ...columns } : { ...row, ...columns }',
+    suite: 'test/contract/segments.db.spec.ts',
+  },
+  {
     name: 'flushes without a fence',
     file: `${memory}/memory-database.ts`,
     original: "if (node === undefined || node.state !== 'alive' || node.flushes !== flushes) return { kind: 'fenced'",

@@ -13,6 +13,7 @@ import {
   ParticipantEntity,
   RefusedEventEntity,
   TransactionTextEntity,
+  withStoredSegments,
 } from '@assent/store';
 import { type DataSource, type EntityManager, In, Like } from 'typeorm';
 import { LOCAL_ADDRESS } from '../calling/local-participants.js';
@@ -116,7 +117,7 @@ async function runningCoordinator(dataSource: DataSource): Promise<string | null
 /** Pauses the transactions that cannot be repeated safely, and deletes the others. Returns the paused gids. */
 async function setAside(manager: EntityManager, gids: readonly string[]): Promise<readonly string[]> {
   const sagas = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), definition: Like('%"journal":true%') });
-  const kept = sagas.filter(({ definition }) => isUnrepeatable(JSON.parse(definition) as Definition));
+  const kept = (await withStoredSegments(manager, sagas)).filter(({ definition }) => isUnrepeatable(JSON.parse(definition) as Definition));
   const nowMs = Math.round(await databaseNow(manager));
   for (const saga of kept) if (!saga.paused) await pause(manager, saga, nowMs);
   const paused = kept.map(({ gid }) => gid);

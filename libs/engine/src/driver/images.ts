@@ -14,10 +14,13 @@ import {
   imageOf,
   initiatorBranch,
   isFinal,
+  isSegment,
+  isWorthSegments,
   type Plan,
   type ProtocolEvent,
   planFor,
   type StoredText,
+  segmented,
   step,
   type Transaction,
   type Uptime,
@@ -42,6 +45,7 @@ interface ImageContext {
   readonly dispatch: Pick<Dispatch<ActiveTransaction>, 'isHolding' | 'longHoldsOf' | 'keepAsProbe' | 'noteResting'>;
   readonly events: 'written' | 'none';
   readonly rowBytes: number;
+  readonly allReadFormat5: () => boolean;
 }
 
 /** Who drives a transaction after a write: this node, or no node until `dueAtMs`. */
@@ -63,7 +67,7 @@ const YOUNGEST_EXPIRED_MS = 86_400_000;
 
 /** Adds the transaction's rows to the batch. False if the store has them already. Throws the errors of the state machine. */
 export function writeImage(active: ActiveTransaction, batch: Batch, context: ImageContext): boolean {
-  const image = active.current === active.durable ? null : storableImage(active, batch, context);
+  const image = active.current === active.durable ? null : inSegments(storableImage(active, batch, context), active, context);
   const tx = active.current;
   const { plan, owner, dueAtMs, holds } = heldDispositionOf(active, context) ?? dispositionOf(tx, active.isLeaving, context);
   const isBegin = active.durable === null;
@@ -171,6 +175,13 @@ function storableImage(active: ActiveTransaction, batch: Batch, { nowMs, machine
   return imageOf(fitted);
 }
 
+/** Moves the earlier entries of a growing transaction out of its row. A final row is complete again, so history has only one form. */
+function inSegments(image: Image, { current, durable, storedTexts }: ActiveTransaction, { allReadFormat5 }: ImageContext): Image {
+  if (durable === null || isFinal(image.status) || !isWorthSegments(current.definition, image.definition)) return image;
+  const write = current.definition === durable.definition ? 'same' : 'grown';
+  return (write === 'grown' || storedTexts?.some(isSegment)) && allReadFormat5() ? segmented(image, storedTexts ?? [], write) : image;
+}
+
 function writeBegin(active: ActiveTransaction, image: Image, batch: Batch, owner: Incarnation | null, dueAtMs: number | null): void {
   const tx = active.current;
   batch.begin({
@@ -209,10 +220,11 @@ function writeUpdate(
   });
 }
 
-/** The columns to update. The definition, which is by far the largest column, is omitted if it has not changed. */
-function changedColumnsOf(image: Image, { current, durable }: ActiveTransaction): UpdatedImage {
+/** The columns to update. The definition, which is by far the largest column, is omitted if it has not changed and has no segments. */
+function changedColumnsOf(image: Image, { current, durable, storedTexts }: ActiveTransaction): UpdatedImage {
   const { status, mixed, paused, definition, progress } = image;
-  return current.definition === durable?.definition ? { status, mixed, paused, progress } : { status, mixed, paused, definition, progress };
+  const isStored = current.definition === durable?.definition && !storedTexts?.some(isSegment);
+  return isStored ? { status, mixed, paused, progress } : { status, mixed, paused, definition, progress };
 }
 
 /** Writes the separately stored payloads and results that the store does not have yet. */

@@ -1,5 +1,5 @@
 /** The payloads and results of a large saga as code are written once, beside its row (docs/design.md#large-sagas). */
-import { codeSaga, under } from '../../test/requests.js';
+import { branch, codeSaga, initiatorTcc, under } from '../../test/requests.js';
 import { aTroubledWorld } from '../../test/troubled-world.js';
 import { PolicyCache } from '../rows.js';
 import { summaryOf } from '../transaction-search.js';
@@ -39,6 +39,33 @@ it('writes less than three times the payloads of 199 steps of 60 KiB, and each o
   expect(new Set(hashes).size).toBe(hashes.length);
 });
 
+it.each([0, 1_000])('writes hardly more per step for 190 steps than for 19, with payloads of %i characters', async (chars) => {
+  const perStep = async (steps: number) => JSON.stringify((await waitingAfter(steps, chars)).batches()).length / steps;
+  expect((await perStep(190)) / (await perStep(19))).toBeLessThan(1.5);
+});
+
+it('writes about three times the payloads of 50 registered branches, and confirms each with its own', async () => {
+  const world = aTroubledWorld();
+  const { engine, store } = await world.start('a');
+  const flush = jest.spyOn(store, 'flush');
+  const confirmed = new Map<string, string>();
+  world.branches.otherwise(({ branch: id, payload }) => {
+    confirmed.set(id, payload);
+    return { kind: 'succeeds' };
+  });
+  await world.clock.settled(engine.begin(initiatorTcc('g')));
+  const payloads = new Map(Array.from({ length: 50 }, (_, at) => [`b${at}`, JSON.stringify(payloadOf(at, 10_000))]));
+  for (const [id, payload] of payloads)
+    await world.clock.settled(
+      engine.register('g', { branch: branch(id, { payload, run: 'self', hash: id }), waitMs: 0, maxBranches: 200 }),
+    );
+  await world.clock.settled(engine.submit('g', { branches: [...payloads.keys()], by: 'local' }));
+  await world.allFinal(['g']);
+  expect(confirmed).toEqual(payloads);
+  expect(JSON.stringify(flush.mock.calls).length).toBeLessThan(3.5 * 50 * 10_000);
+  expect(flush.mock.calls.flatMap(([{ updates }]) => updates).at(-1)?.image?.definition).toContain('xxx49');
+});
+
 it('keeps the texts of a small saga in its row', async () => {
   const { batches } = await waitingAfter(5, 500);
   expect(batches().filter(({ texts }) => texts !== undefined)).toEqual([]);
@@ -57,6 +84,13 @@ it('compensates with the original payloads after loading the saga, and writes no
       .flatMap(({ texts = [] }) => texts),
   ).toEqual([]);
   expect((await world.clock.settled(engine.get('g'))).branches[0]?.forward?.result).toMatchObject({ branch: 's0' });
+});
+
+it('compensates every step of a saga with segments in reverse order after loading it', async () => {
+  const { world, engine, payloads, abort } = await waitingAfter(70, 20);
+  await world.clock.settled(engine.runAction('g', abort));
+  await world.allFinal(['g']);
+  expect(payloads.slice(70)).toEqual(payloads.slice(0, 70).toReversed());
 });
 
 it('lists the saga without its texts, but never drives it without one of them', async () => {

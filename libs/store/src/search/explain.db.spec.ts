@@ -7,7 +7,7 @@ import { mysqlDialect } from '../dialect.js';
 import { begin } from '../mysql/sql/transactions.js';
 import { openTransactionStore } from '../open.js';
 import { inChunks } from '../rows.js';
-import { readAttentionOf } from './attention.js';
+import { groupAttention, readAttentionOf } from './attention.js';
 import { countByStatus, countUnfinished, countWindow, readEndOfWindow, readFirstKeyFrom, readPage, type Statement } from './statements.js';
 
 const after = { createdAtMs: 700, gid: 'tx-00700' };
@@ -59,6 +59,7 @@ const statements: readonly (readonly [string, Statement, Readonly<Record<string,
   ['a page of what was aborted', readPage(pageOf(aborted, after), mysqlDialect), { k: 'by_aborted_at', ...keyOrder }],
   ['the end of a window of it', readEndOfWindow(pageOf(aborted, after), mysqlDialect), { k: 'by_aborted_at' }],
   ['how much was looked at', countWindow({ filter: statusOnly }, mysqlDialect), { k: 'by_created_at' }],
+  ['the causes, without reading a transaction', groupAttention(mysqlDialect, 100), { a: 'PRIMARY', l: 'PRIMARY' }],
   ['the attention of a page', readAttentionOf(['tx-00003', 'tx-00004'], mysqlDialect, 100), { a: 'PRIMARY' }],
 ];
 

@@ -1,7 +1,7 @@
 /** The sagas that retention treats differently from other old transactions, because they wait on purpose or another saga needs them. */
 import { readTransaction } from '@assent/engine';
 import { continuedAs, type Transaction, view, withoutReferences } from '@assent/protocol';
-import { GlobalTransactionEntity } from '@assent/store';
+import { GlobalTransactionEntity, withStoredSegments } from '@assent/store';
 import { type EntityManager, type FindOptionsWhere, In, IsNull, Like } from 'typeorm';
 
 /** Returns the child sagas whose parent is unfinished. The parent's next call would restart a purged child. Index: primary. */
@@ -54,7 +54,7 @@ export async function waitingOnPurpose(manager: EntityManager, gids: readonly st
 async function sagasAmong(manager: EntityManager, gids: readonly string[], containing = '"code":{"'): Promise<readonly Transaction[]> {
   if (gids.length === 0) return [];
   const rows = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), pattern: 'saga', definition: Like(`%${containing}%`) });
-  return rows.flatMap((row) => readTransaction(withoutReferences({ ...row, contentHash: '' })) ?? []);
+  return (await withStoredSegments(manager, rows)).flatMap((row) => readTransaction(withoutReferences({ ...row, contentHash: '' })) ?? []);
 }
 
 function unfinishedAmong(manager: EntityManager, gids: readonly string[]): Promise<ReadonlySet<string>> {
