@@ -114,7 +114,11 @@ it.each([
   services.push(service);
   const id = formatMessageId({ gid: 'g', branch: '_initiator', contract: 'live.buggy', op: 'next', attempt: 1 });
   const [body, now] = ['{"payload":{},"steps":{}}', new Date()];
-  const signed = { 'webhook-id': id, 'webhook-timestamp': `${Math.floor(now.getTime() / 1_000)}`, 'webhook-signature': new Webhook(service.key).sign(id, now, body) };
+  const signed = {
+    'webhook-id': id,
+    'webhook-timestamp': `${Math.floor(now.getTime() / 1_000)}`,
+    'webhook-signature': new Webhook(service.key).sign(id, now, body),
+  };
   const headers = { ...signed, 'assent-begun': `${now.getTime()}`, 'assent-development': 'unsigned' };
   const response = await fetch(`${service.url}/assent/live.buggy/next`, { method: 'POST', headers, body });
   expect([response.status, (await response.text()).includes('TypeError')]).toEqual([500, isTold]);

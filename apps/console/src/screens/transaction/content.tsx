@@ -46,7 +46,7 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
       </dl>
       {hasValues && <PayloadsButton tx={tx} />}
       {typeof finishedAt === 'string' && !tx.erased && (
-        <p>
+        <p className="hint">
           <EraseButton tx={tx} />
         </p>
       )}

@@ -38,7 +38,7 @@ class ErasureController {
 
   @Route('POST /v1/transactions/{gid}/erase', {
     name: 'erase',
-    summary: 'Erases the payloads, results, signals and key of a finished transaction and of its child sagas',
+    summary: 'Erases the payloads, results, signals and key of a finished transaction and its children',
     notes:
       'The request covers all sagas of a chain, cannot be undone, and is safe to repeat. Each erased transaction gets an audit record ' +
       'with the action `erase`, and keeps its gid, its branches and their outcomes.',
