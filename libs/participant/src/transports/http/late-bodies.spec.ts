@@ -12,7 +12,8 @@ describe.each([
 ])('a participant on %s without limits of its own', (_name, listen) => {
   it('closes the connection of a call whose body does not arrive in time', async () => {
     const unexpected: unknown[] = [];
-    const endpoint = { answer: () => Promise.reject(new Error('The test scripted no call')) } as unknown as BranchEndpoint;
+    const answer = () => Promise.reject(new Error('The test scripted no call'));
+    const endpoint = { answer, disclosed: () => undefined } as unknown as BranchEndpoint;
     const onUnexpected = (error: unknown) => unexpected.push(error);
     const server = await listen(responderOf(endpoint, { maxBodyBytes: 10_000, onUnexpected, bodyTimeoutMs: 50 }));
     const socket = connect(server.port, '127.0.0.1');
