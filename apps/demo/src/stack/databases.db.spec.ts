@@ -38,7 +38,7 @@ describeOnPostgres('the databases of the demo', (server) => {
     const url = await server.start();
     const rejection = (words: string) => ({ name: 'DatabasesError', message: expect.stringContaining(words) as string });
     await expect(databasesOf(`${url}/missing`, '.assent')).rejects.toMatchObject(rejection('CREATE DATABASE "missing"'));
-    await expect(databasesOf(`${url}/postgres?ssl=1`, '.assent')).rejects.toMatchObject(rejection('"ssl" is unknown'));
+    await expect(databasesOf(`${url}/postgres?tls=1`, '.assent')).rejects.toMatchObject(rejection('"tls" is unknown'));
   });
 
   it('are described by their hosts, without the password', () => {
