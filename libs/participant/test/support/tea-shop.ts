@@ -139,13 +139,10 @@ class HoldTea {
 /** Keeps what it was told. A test can let it wait or fail. */
 export class StockLog {
   readonly seen: Movement<StockItem, OrderLines>[][] = [];
-  /** How often it was called. */
-  begun = 0;
   before: (movements: readonly Movement<StockItem, OrderLines>[], manager: EntityManager) => Promise<void> = async () => undefined;
 
   @OnMovement(StockItem)
   async record(movements: readonly Movement<StockItem, OrderLines>[], manager: EntityManager): Promise<void> {
-    this.begun += 1;
     await this.before(movements, manager);
     this.seen.push([...movements]);
   }
