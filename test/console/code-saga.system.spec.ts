@@ -71,6 +71,28 @@ describeInBrowser('A saga as code in the console', () => {
     await context.close();
   });
 
+  it('leads from a saga to its successor, whose version an operator can lower', async () => {
+    stage.payment.on('payment.monthly', 'next', ({ body }) => {
+      const waits = { steps: { go: { signal: 'go' } }, held: [{ id: 'ship', reason: 'waits for pack' }] };
+      const next = body.includes('"month":2') ? waits : { steps: {}, end: { continueWith: { month: 2 } } };
+      return { status: 202, body: { ...next, wait: 'any', rules: 2, version: 3 } };
+    });
+    const code = { contract: 'payment.monthly' };
+    await stage.post('/v1/transactions', { gid: 'monthly', pattern: 'saga', policy: 'patient', code, wait: 'suspended' });
+    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
+    await open(page, '/monthly');
+    await page.getByRole('link', { name: /^next-/ }).click();
+    await page.getByText('ship: waits for pack').waitFor();
+    await page.getByRole('button', { name: 'Lower the version…' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('spinbutton').fill('2');
+    await dialog.getByLabel('Reason').fill('rolled back');
+    await dialog.getByRole('button', { name: 'Lower the version', exact: true }).click();
+    await page.getByText('Version 2 or later').waitFor();
+    expect(complaints).toEqual([]);
+    await context.close();
+  });
+
   it('does not show a rejection as the cause when the function fails after it', async () => {
     await stage.post(
       '/v1/transactions',

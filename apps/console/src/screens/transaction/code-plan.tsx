@@ -112,7 +112,7 @@ function NoteCard({ note, asOf }: { readonly note: Note; readonly asOf: string }
 }
 
 /** Lists the signals that the saga has received. One that the function never read has had no effect, and may need an operator. */
-export function Signals({ tx: { code, unreadSignals = [] }, asOf }: PlanProps) {
+export function Signals({ tx: { code, continuedAs, unreadSignals = [] }, asOf }: PlanProps) {
   if (code?.signals === undefined) return null;
   return (
     <Panel title="Signals">
@@ -137,7 +137,9 @@ export function Signals({ tx: { code, unreadSignals = [] }, asOf }: PlanProps) {
                 <td>
                   <Moment at={at} asOf={asOf} />
                 </td>
-                <td>{unreadSignals.some((unread) => unread.id === id) ? <b>No</b> : 'Yes'}</td>
+                <td>
+                  {unreadSignals.some((unread) => unread.id === id) ? <b>No</b> : continuedAs === undefined ? 'Yes' : 'Yes, or passed on'}
+                </td>
               </tr>
             ))}
           </tbody>
