@@ -139,7 +139,7 @@ export class FamilyActions {
   /** Returns the state of the descendant afterwards, or `null` if the action may still be applied to it later. */
   private async passOn(gid: string, action: OperatorAction, tally: Tally): Promise<TransactionView | null> {
     try {
-      const result = await this.ports.single.run(gid, action);
+      const result = await this.ports.single.run(gid, action, action.spec.kind === 'wake' ? 'maybe resent' : 'fresh');
       if (result.kind !== 'repeated') tally.changed.add(gid);
       tally.isRecorded ||= result.kind === 'recorded';
       return result.kind === 'recorded' ? null : result.view;

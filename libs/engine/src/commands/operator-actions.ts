@@ -65,6 +65,9 @@ type Attempt =
       readonly outcome: Promise<FlushOutcome> | null;
     };
 
+/** An id that this node has just created has no audit row, which saves a read for each descendant of a saga. */
+type IdAge = 'fresh' | 'maybe resent';
+
 /** How long to wait for the node that drives the transaction. It is short because an operator is waiting for the response. */
 const WAIT_FOR_OTHER_NODE_MS = 3_000;
 
@@ -72,9 +75,9 @@ export class OperatorActions {
   constructor(private readonly ports: OperatorActionPorts) {}
 
   /** Runs an operator action. If it is rejected, writes the rejection to the audit log and then throws it as an `EngineError`. */
-  async run(gid: string, action: OperatorAction): Promise<ActionResult> {
+  async run(gid: string, action: OperatorAction, idAge: IdAge = 'maybe resent'): Promise<ActionResult> {
     for (let tries = 0; tries < MAX_TRIES; tries += 1) {
-      const attempted = await this.ports.loading.run(gid, () => this.applyHere(gid, action));
+      const attempted = await this.ports.loading.run(gid, () => this.applyHere(gid, action, idAge));
       if (attempted === null) continue;
       if (attempted.kind === 'audited') return this.answerFromAudit(attempted.row);
       if (attempted.kind === 'elsewhere') return this.answerForOtherNode(attempted.row, action);
@@ -91,11 +94,12 @@ export class OperatorActions {
   }
 
   /** Loads the transaction and applies the action in memory. Returns `null` if the transaction was evicted in between. */
-  private async applyHere(gid: string, action: OperatorAction): Promise<Attempt | null> {
+  private async applyHere(gid: string, action: OperatorAction, idAge: IdAge): Promise<Attempt | null> {
     const { loader, driver } = this.ports;
     const found = await loader.acquire(gid);
     // A client that lost the first response resends the action with the same id, and it must not be applied twice.
-    const row = await findActionAudit(this.ports.store, driver, action, found.kind === 'elsewhere' ? null : found.active);
+    const row =
+      idAge === 'fresh' ? null : await findActionAudit(this.ports.store, driver, action, found.kind === 'elsewhere' ? null : found.active);
     if (row !== null) return { kind: 'audited', row };
     if (found.kind === 'elsewhere') return found;
     const { active } = found;
