@@ -20,7 +20,8 @@ function orderOf(index: number): Order {
     { id: 'mariadb', contract: 'mariadb.sell', payload },
     { id: 'postgres', contract: 'postgres.sell', payload, after: ['mariadb'] },
   ] as const;
-  return { ...{ pattern: 'saga', wait: 'final', timeoutMs: 300_000 }, gid: `order-${index}`, branches };
+  // The only instance is down during each restart, which on a slow machine outlasts the default deadline.
+  return { ...{ pattern: 'saga', wait: 'final', timeoutMs: 5_000, deadlineMs: 300_000 }, gid: `order-${index}`, branches };
 }
 
 async function restartUnderLoad(warehouses: Warehouses, restarts: number): Promise<Findings> {
@@ -36,7 +37,7 @@ async function restartUnderLoad(warehouses: Warehouses, restarts: number): Promi
       const order = orderOf(orders++);
       const { body } = await client.post(`${warehouses.coordinator.baseUrl}/v1/transactions`, order.gid, order);
       if (body.status === 'committed') committed.push(order);
-      else aborted.push(`${order.gid} was not committed: ${JSON.stringify(body)}`);
+      else aborted.push(`${order.gid} was not committed: ${JSON.stringify(body.decision)}`);
     }
   };
   const deploy = async () => {
