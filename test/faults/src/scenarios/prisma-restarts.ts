@@ -12,7 +12,7 @@ import { type Order, stockOf, wrongStock } from './three-databases.js';
 const customers = 16;
 const skus = ['tea', 'coffee', 'cocoa', 'milk'];
 /** The service is under load again once it has completed this many orders. */
-const ordersBetweenRestarts = customers;
+const ordersBetweenRestarts = 3 * customers;
 
 function orderOf(index: number): Order {
   const payload = { sku: skus[index % skus.length]!, quantity: 1 };
