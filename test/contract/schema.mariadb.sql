@@ -276,6 +276,14 @@ CREATE TABLE `late_end` (
   PRIMARY KEY (`gid`)
 ) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 
+CREATE TABLE `lock_ticket` (
+  `gid` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  `id` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  `ticket` bigint(20) NOT NULL,
+  PRIMARY KEY (`gid`,`id`),
+  KEY `by_ticket` (`id`,`ticket`,`gid`)
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
+
 CREATE TABLE `minute` (
   `at` bigint(20) NOT NULL,
   `node` bigint(20) NOT NULL,
@@ -464,6 +472,12 @@ CREATE TABLE `shared_secret` (
   `name` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
   `value` varchar(128) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
   PRIMARY KEY (`name`)
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
+
+CREATE TABLE `transaction_lock` (
+  `id` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  `holder` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  PRIMARY KEY (`id`)
 ) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 
 CREATE TABLE `transaction_text` (

@@ -286,6 +286,15 @@ CREATE TABLE late_end (
   PRIMARY KEY (gid)
 ) STRICT;
 
+CREATE TABLE lock_ticket (
+  gid TEXT NOT NULL,
+  id TEXT NOT NULL,
+  ticket INTEGER NOT NULL,
+  PRIMARY KEY (gid, id)
+) STRICT;
+
+CREATE INDEX lock_ticket_by_ticket ON lock_ticket (id, ticket, gid);
+
 CREATE TABLE minute (
   at INTEGER NOT NULL,
   node TEXT NOT NULL,
@@ -480,6 +489,12 @@ CREATE TABLE shared_secret (
   name TEXT NOT NULL CHECK (length(name) <= 64 AND name NOT GLOB '*[^!-~]*'),
   value TEXT NOT NULL CHECK (length(value) <= 128),
   PRIMARY KEY (name)
+) STRICT;
+
+CREATE TABLE transaction_lock (
+  id TEXT NOT NULL,
+  holder TEXT NOT NULL,
+  PRIMARY KEY (id)
 ) STRICT;
 
 CREATE TABLE transaction_text (

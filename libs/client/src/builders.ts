@@ -5,6 +5,7 @@
 
 import type { ContractMap, ContractName, PayloadOf, ResultOf, SignalName } from '@assent/context';
 import { isRepeatable } from '@assent/context';
+import type { LockOption } from '@assent/protocol';
 import {
   type BeginRequest,
   type BranchRequest,
@@ -29,6 +30,11 @@ export interface TransactionOptions {
    * waiting for signals counts towards the deadline.
    */
   readonly deadlineMs?: number;
+  /**
+   * Runs the sagas and TCC transactions that this service starts with the same lock one at a time, including their compensations. With
+   * `ifHeld: 'reject'`, the transaction aborts with `lock_held` instead of waiting. The deadline includes the wait.
+   */
+  readonly lock?: LockOption;
 }
 
 /** The base class of the builders for all patterns. `Results` maps branch ids to their result types. */

@@ -1,5 +1,6 @@
 /** The bodies of the client's requests to the coordinator's REST API, and the interface of the commands that send them. */
 import { newId, refuseInRepeatableWork } from '@assent/context';
+import type { LockOption } from '@assent/protocol';
 import { type BranchView, checkOptions, MAX_TIMER_MS, numberFrom, type Op, oneOf } from '@assent/protocol';
 import type { TransactionResult } from './transaction-result.js';
 
@@ -42,6 +43,8 @@ export interface BeginRequest {
   readonly delayMs?: number;
   /** Overrides the policy's deadline, in milliseconds from the start of the transaction. */
   readonly deadlineMs?: number;
+  /** See `TransactionOptions.lock`. */
+  readonly lock?: LockOption;
   /** For sagas only. The saga function that chooses the steps, and its input. If this is set, `branches` must be empty. */
   readonly code?: {
     readonly contract: string;

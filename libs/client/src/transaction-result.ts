@@ -92,6 +92,7 @@ export function readTransaction<Results>(body: WireTransaction): TransactionResu
     ...(body.continuedAs !== undefined && { continuedAs: body.continuedAs }),
     ...(body.chain && { chain: body.chain }),
     ...(body.timedOut && { timedOut: true }),
+    ...(body.lock && { lock: body.lock }),
     ...(rejection && { rejection }),
     ...(body.joinToken !== undefined && { joinToken: body.joinToken }),
   };
@@ -126,6 +127,8 @@ function readTime(text: string | null | undefined): number | null {
 
 function rejectionOf(decision: DecisionView | null): Rejection | undefined {
   const reason = decision?.reason;
+  // To its caller, a held lock is like the rejection of a first step.
+  if (reason?.code === 'lock_held') return { branch: '_lock', ...reason };
   if (decision?.kind !== 'abort' || reason?.branch === undefined) return undefined;
   return { branch: reason.branch, code: reason.code, message: reason.message, ...(reason.step !== undefined && { step: reason.step }) };
 }

@@ -86,6 +86,8 @@ export interface SignalSenders {
 
 /** A command whose sender needs no response, because it checks the transaction again later. */
 export type Notice =
+  /** Tells a transaction who holds its lock. */
+  | { readonly kind: 'lock'; readonly lock: string; readonly holder: string }
   /** A pending branch has finished its work and should be polled now. */
   | { readonly kind: 'poll'; readonly branch: string }
   /** A parent saga tells its child saga whether to commit or abort, or that it will never decide. */

@@ -243,7 +243,7 @@ export class Engine {
 
   /** The transaction as stored. `resultsOf`: the branches whose results are included; default: all. */
   get(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
-    return withEngineErrors(this.follower.get(gid, resultsOf));
+    return withEngineErrors(this.follower.getWithLock(gid, resultsOf));
   }
 
   /** Like `get`, for the saga that has taken the place of this one. Throws `handing_over` if there is none yet. */

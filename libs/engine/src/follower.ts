@@ -8,6 +8,7 @@ import {
   hasReached,
   isFinal,
   isSignalRead,
+  lockIdOf,
   suspensionOf,
   type Transaction,
   type TransactionView,
@@ -47,6 +48,8 @@ const MAX_FORWARDS = 10;
 /** While a wait watches a child saga, its ancestors can change unnoticed for this long. A child's start changes no version at all. */
 const [CHILD_RECHECK_MS, START_RECHECK_MS] = [500, 20];
 
+const MAX_LISTED_WAITERS = 100;
+
 export class Follower {
   constructor(private readonly ports: FollowerPorts) {}
 
@@ -55,6 +58,15 @@ export class Follower {
     const here = this.ports.drivenHere(gid);
     if (here !== null) return view(here.durable, here.version, here.finishedAtMs, resultsOf);
     return viewOfRow((await this.ports.store.read(gid)) ?? notFound(gid), this.ports.policies, resultsOf);
+  }
+
+  /** Like `get`, with the present holder and the waiters of the transaction's lock. */
+  async getWithLock(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
+    const shown = await this.get(gid, resultsOf);
+    if (shown.lock === undefined || isFinal(shown.status)) return shown;
+    const [{ locks }, id] = [this.ports.store, lockIdOf(((await this.stored(gid)) ?? notFound(gid)).durable)];
+    const [{ holder }, queue] = await Promise.all([locks.read(id), locks.readWaiters(id, MAX_LISTED_WAITERS)]);
+    return { ...shown, lock: { ...shown.lock, holder, ...queue } };
   }
 
   /** The saga that has taken the place of this one, which may itself be handing over. For other transactions, it is their own gid. */
@@ -67,7 +79,7 @@ export class Follower {
 
   getCurrent(gid: string): Promise<TransactionView> {
     return this.forwarded(gid, async (to) => {
-      const stored = await this.get(to);
+      const stored = await this.getWithLock(to);
       if (stored.continuedAs !== undefined) throw handingOver(to);
       return stored;
     });

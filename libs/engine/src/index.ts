@@ -39,6 +39,7 @@ export {
 } from './dispatch/index.js';
 export { Engine } from './engine.js';
 export * from './family-search.js';
+export type { LockState, LockStore } from './lock-store.js';
 export { defaultEngineOptions, type EngineOptions } from './options.js';
 export * from './ports.js';
 export * from './reconciliation/index.js';

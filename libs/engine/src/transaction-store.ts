@@ -3,6 +3,7 @@
  * and tests; one test suite (`test/contract`) runs against all. An `Image` is the stored form of a transaction's state.
  */
 import type { Attention, Image, ParticipantError, Policy, Status, StoredText } from '@assent/protocol';
+import type { LockStore } from './lock-store.js';
 
 /**
  * Identifies one run of a node, and is the owner of its transactions. 63 random bits drawn at boot, as a decimal string because JavaScript
@@ -212,6 +213,7 @@ export class StoreUnavailableError extends Error {
 }
 
 export interface TransactionStore {
+  readonly locks: LockStore;
   /** The maximum combined size of a transaction's `definition` and `progress` columns, in bytes as encoded in an SQL statement. */
   readonly rowBytes: number;
   /**

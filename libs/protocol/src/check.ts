@@ -56,6 +56,10 @@ function checkWhole(definition: Definition, policy: Policy, problems: Definition
   if (definition.delayMs !== undefined && pattern.forwardOp !== null) {
     problems.push(problem('delay_on_pattern', '/delayMs', delayOnPattern(definition)));
   }
+  if (definition.lock !== undefined && (driver !== 'coordinator' || (name !== 'saga' && name !== 'tcc'))) {
+    const detail = `Only a saga or a TCC transaction that the coordinator drives can have a "lock", and this is a ${name} driven by its ${driver}.`;
+    problems.push(problem('lock_not_allowed', '/lock', detail));
+  }
   if (pattern.deadlineRequired && deadlineMsOf({ definition, policy }) === null) {
     const detail = `Branches of a ${name} hold resources until the decision, but policy "${policy.name}" has no deadline. Choose a policy with a deadline.`;
     problems.push(problem('deadline_required', '/policy', detail));

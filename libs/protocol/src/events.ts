@@ -97,6 +97,8 @@ export type ProtocolEvent =
   | { readonly kind: 'versionLowered'; readonly version: number; readonly atMs: EpochMs }
   /** Tells the first saga of a chain about a successor that has been stored. */
   | { readonly kind: 'chainGrew'; readonly gid: Gid; readonly number: number; readonly atMs: EpochMs }
+  /** The lock with this id is held by `holder`, which may be the transaction itself. */
+  | { readonly kind: 'lockHeld'; readonly lock: string; readonly holder: Gid; readonly atMs: EpochMs }
   /** An operator pauses all calls of the transaction, or resumes them. `via` is the ancestor that has passed the action on. */
   | { readonly kind: 'paused'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs }
   | { readonly kind: 'resumed'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs };

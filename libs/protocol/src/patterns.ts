@@ -160,8 +160,8 @@ export const JOURNAL_VERSION = 5;
  * Returns the oldest state machine version that can drive this transaction. During a rolling update, an older node may take over any
  * transaction, so new transactions that it could not drive are rejected while it is running.
  */
-export function stateMachineVersionFor({ pattern, code, dialect, deadlineMs }: Definition): number {
-  if (code?.maxEntries !== undefined) return FORMAT_5_VERSION;
+export function stateMachineVersionFor({ pattern, code, dialect, deadlineMs, lock }: Definition): number {
+  if (code?.maxEntries !== undefined || lock !== undefined) return FORMAT_5_VERSION;
   if (code?.journal || deadlineMs !== undefined) return JOURNAL_VERSION;
   if (dialect !== undefined) return 4;
   if (code !== undefined) return 3;

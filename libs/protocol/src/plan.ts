@@ -21,6 +21,7 @@ import {
   tookEffect,
 } from './model/facts.js';
 import { asleepUntilMs, isFunctionDue, isRecording, laterLosersOf, nextTimerMs } from './model/journal.js';
+import { lacksLock, mustRequestLock } from './model/lock.js';
 import { askRefOf, isByHand, type OpRef, timeoutMsOf } from './model/op-states.js';
 import type { BranchState, OpState, Transaction } from './model/transaction.js';
 import type { Op } from './patterns.js';
@@ -85,7 +86,7 @@ export function planFor(tx: Transaction, durable: Transaction | null, nowMs: Epo
     flush: flushFor(tx, durable),
     // A freshly loaded transaction may be ready to finish. `step` then finishes it at the next `woke` event.
     wakeAtMs: isReadyToEnd(tx) ? nowMs : earliestWakeMs(tx, outstanding, nowMs),
-    idle: !hasCallInFlight && !isDue,
+    idle: !hasCallInFlight && !isDue && !mustRequestLock(tx),
     waitsFor: waitsFor(tx, hasCallInFlight || outstanding.length > 0),
   };
 }
@@ -153,6 +154,8 @@ function waitsFor(tx: Transaction, hasCalls: boolean): Plan['waitsFor'] {
   if (hasCalls) return 'time';
   if (isFinal(tx.status)) return 'final';
   if (tx.paused !== null || someOpState(tx, isParked)) return 'person';
+  // The waiter for a lock gives up its owner at once, so that the node that ends the holder can continue it.
+  if (lacksLock(tx)) return 'initiator';
   // A held child saga waits for its parent, and a saga that has no timer running waits for a signal.
   if (awaitsParent(tx) || (isRecording(tx) && nextTimerMs(tx) === null)) return 'initiator';
   return tx.status === 'active' && isDrivenByInitiator(tx) ? 'initiator' : 'time';

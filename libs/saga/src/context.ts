@@ -1,5 +1,6 @@
 /** The context that a saga function receives as its second argument (docs/code-sagas.md). */
 import type { AnyContracts, ContractMap, ContractName, PayloadOf, ResultOf, SignalsOf } from '@assent/context';
+import type { LockOption } from '@assent/protocol';
 
 /**
  * Limits for a single step. A step that exceeds a limit throws `StepFailedError` and is compensated. You cannot set limits on a pivot (the
@@ -33,6 +34,8 @@ export interface ChildOptions extends CodeStepOptions {
   readonly signalsFrom?: Readonly<Record<string, readonly string[] | undefined>>;
   /** Makes the child independent of this saga. The step succeeds as soon as the child is stored, and is never compensated. */
   readonly detached?: boolean;
+  /** The lock that a detached child takes before its first step. */
+  readonly lock?: LockOption;
 }
 
 export type ErrorClass = abstract new (...parameters: never[]) => Error;

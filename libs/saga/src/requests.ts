@@ -109,11 +109,13 @@ export class Requests {
     const { member, name, prefix } = target;
     if (typeof name !== 'string') throw misuse(`a step needs the name of a contract, and not ${String(name)}`);
     const id = this.claim(options.id ?? this.numbered(name, prefix));
-    const { key, signalsFrom, detached, ...common } = options;
+    const { key, signalsFrom, detached, lock, ...common } = options;
+    if (lock !== undefined && (member !== 'child' || detached !== true))
+      throw misuse(`"${id}" has a "lock", which only a detached child can take`);
     if (member === 'contract') return this.call(id, target, payload, common);
     if (key !== undefined || signalsFrom !== undefined || detached === true) this.requireSupport(`an option of "${id}"`);
     checkChild(id, options);
-    const own: GivenOptions = { ...common, key, signalsFrom, ...(detached === true && { detached, compensate: 'none' }) };
+    const own: GivenOptions = { ...common, key, signalsFrom, ...(detached === true && { detached, lock, compensate: 'none' }) };
     return { ...this.call(id, target, payload, own), isChild: true };
   }
 
@@ -198,7 +200,7 @@ export class Requests {
    * timeout and attempts are not part of the fingerprint (`check`), so that a deployment can change them.
    */
   private withOptions(id: string, members: string | undefined, check: string, options: GivenOptions): Request {
-    const { compensate, pivot, attempts, callTimeoutMs, key, signalsFrom, detached } = options;
+    const { compensate, pivot, attempts, callTimeoutMs, key, signalsFrom, detached, lock } = options;
     if ((compensate ?? 'none') !== 'none') throw misuse(`the option "compensate" of "${id}" can only be 'none'`);
     if (pivot === true && this.committedBy !== null)
       throw misuse(`the pivot "${this.committedBy}" has committed the saga, so "${id}" cannot be another. Remove its option "pivot"`);
@@ -215,7 +217,7 @@ export class Requests {
         throw misuse(`the option "callTimeoutMs" of "${id}" must be a whole number from 1 to ${MAX_CALL_MS}`);
       this.requireSupport(`the option "callTimeoutMs" of "${id}"`);
     }
-    const fields = { compensate, pivot, timeoutMs, attempts, callTimeoutMs, key, signalsFrom, detached, check };
+    const fields = { compensate, pivot, timeoutMs, attempts, callTimeoutMs, key, signalsFrom, detached, lock, check };
     const text = members && withinDepth(id, `{${members},${JSON.stringify(fields).slice(1)}`);
     const isIrreversible = compensate === 'none' && this.committedBy === null;
     return { id, kind: pivot === true ? 'pivot' : isIrreversible ? 'irreversible' : 'step', text, check };

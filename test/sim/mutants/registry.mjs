@@ -10,6 +10,7 @@ import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
 import { familyMutants } from './families.mjs';
 import { journalMutants } from './journal.mjs';
+import { lockMutants } from './locks.mjs';
 import { machineMutants } from './machine.mjs';
 import { movementMutants } from './movements.mjs';
 import { orderMutants } from './orders.mjs';
@@ -35,6 +36,7 @@ export const mutants = [
   ...chainMutants,
   ...familyMutants,
   ...engineMutants,
+  ...lockMutants,
   ...dispatchMutants,
   ...barrierMutants,
   ...storeMutants,

@@ -50,6 +50,8 @@ interface Size {
   readonly xa: number;
   /** The share of sagas as code. A shop has them all as code, or none. */
   readonly code: number;
+  /** The share of sagas and TCC transactions that take one of two locks. */
+  readonly locks: number;
   /** Whether it compares the records of coordinators and participants meanwhile. */
   readonly reconciles: boolean;
   /** What is restored from a backup after all transactions have ended. Only a shop can tell whether that is right. */
@@ -63,6 +65,7 @@ const LOST_COMMITS_SHARE = 0.03;
 const MESSAGES_SHARE = 0.25;
 const XA_SHARE = 0.25;
 const CODE_SHARE = 0.25;
+const LOCKS_SHARE = 0.2;
 const RECONCILING_SHARE = 0.25;
 const MAX_CALLS = 500;
 /** A node knows the database's clock to the accuracy of a flush. */
@@ -179,6 +182,7 @@ export class World {
         nowMs: () => this.database.nowMs(),
         messages: this.size.messages,
         code: this.size.code,
+        locks: this.size.locks,
         xa: { share: this.size.xa, maker: new RequestMaker(own.fork('xa requests'), xaShelves, null) },
         attendance,
       });
@@ -307,6 +311,7 @@ function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: WorldOp
     messages: random.fork('messages').chance(MESSAGES_SHARE) ? 0.4 : 0,
     xa: random.fork('xa').chance(XA_SHARE) ? 0.5 : 0,
     code: random.fork('code').chance(CODE_SHARE) ? 0.6 : 0,
+    locks: random.fork('locks').chance(LOCKS_SHARE) ? 0.8 : 0,
     reconciles: random.fork('reconciliation').chance(RECONCILING_SHARE),
     restores: traffic === 'orders' ? random.fork('restores').pick(['nothing', 'participant', 'coordinators'] as const) : 'nothing',
   };

@@ -51,7 +51,7 @@ curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
     'bad_branch_id',
     'bad_contract',
     'after_on_pattern',
-    'driver_not_allowed',
+    'driver_not_allowed', 'lock_not_allowed',
     'run_not_allowed',
     'after_unknown',
     'cycle',

@@ -150,6 +150,7 @@ export class Commands {
     kind: BeginResult['kind'],
   ): Promise<BeginResult> {
     if (outcome.kind === 'existing') return this.answerFromRow(outcome.row, request);
+    if (request.definition.lock !== undefined) await this.ports.driver.calls.locks.requested(active);
     return { kind, view: active.storedView };
   }
 

@@ -175,6 +175,8 @@ export function eventOfCommand(command: Command, atMs: number): ProtocolEvent {
       return { ...command, kind: 'abortRequested', atMs };
     case 'signal':
       return { kind: 'signalled', signal: command.signal, atMs };
+    case 'lock':
+      return { ...command, kind: 'lockHeld', atMs };
     case 'poll':
       return { kind: 'pollRequested', branch: command.branch, atMs };
     case 'chain':
@@ -204,6 +206,7 @@ export function rowOfCommand(gid: string, command: Command, nowMs: number, rando
       return { ...row, body: JSON.stringify(command), principal: command.signal.by, reason: '' };
     case 'poll':
     case 'chain':
+    case 'lock':
     case 'parent':
       return { ...row, body: JSON.stringify(command), principal: '', reason: '' };
   }
@@ -234,6 +237,7 @@ export function commandOf({ kind, body, principal: by }: CommandRow): Command | 
     }
     case 'poll':
     case 'chain':
+    case 'lock':
     case 'parent':
       return { ...(JSON.parse(body) as Notice), kind } as Notice;
     default:

@@ -18,6 +18,7 @@ import { type BeginRequest, EngineError, type Notice } from '../api.js';
 import { StoreUnavailableError } from '../transaction-store.js';
 import type { ActiveTransaction } from './active-transaction.js';
 import type { Driver, DriverPorts } from './driver.js';
+import type { Locks } from './locks.js';
 
 /** The operations through which parent and child sagas communicate. They throw `EngineError` or `StoreUnavailableError`. */
 export interface Relatives {
@@ -43,6 +44,7 @@ export class Children {
   constructor(
     private readonly ports: DriverPorts,
     private readonly host: Pick<Driver, 'stepOnly' | 'advance'>,
+    private readonly locks: Locks,
   ) {}
 
   /** Runs a planned call of a step that is a child saga. It bypasses the gates, because no participant is called. */
@@ -115,6 +117,7 @@ export class Children {
     if (existing === null) await relatives.begin(request);
     else if (existing.definition.code?.chain?.previous !== tx.gid)
       return rejected('gid_conflict', `Another transaction has the gid ${gid} of the successor.`);
+    if (tx.definition.lock !== undefined && !(await this.locks.handOver(tx, gid))) return { kind: 'pending' };
     await relatives.notify(first, { kind: 'chain', gid, number });
     const isPointedTo = ((await relatives.read(first))?.definition.code?.latest?.number ?? 1) >= number;
     return { kind: isPointedTo ? 'succeeded' : 'pending' };

@@ -2,7 +2,7 @@
  * Brings transactions from the store into this node's memory: for a command, when they are due, or when their node is dead. Each gid is
  * loaded at most once at a time, so that no transaction is driven from an outdated row.
  */
-import { type Attention, type Transaction, withTrueTimes } from '@assent/protocol';
+import { type Attention, lockIdOf, type Transaction, withTrueTimes } from '@assent/protocol';
 import { EngineError } from '../api.js';
 import { type ActiveTransaction, type Driver, type DriverPorts, outcomeUnknown } from '../driver/index.js';
 import { type PolicyCache, transactionOf } from '../rows.js';
@@ -213,7 +213,10 @@ export class TransactionLoader {
     let active: ActiveTransaction;
     try {
       const tx = await transactionOf(row, policies);
+      // A waiter is loaded at its deadline, and the reason of its abort must name the present holder.
+      const lock = tx.definition.lock?.queuedBehind === undefined ? null : await this.ports.store.locks.read(lockIdOf(tx));
       active = driver.adopt(row, tx, was);
+      if (lock?.holder) driver.step(active, { kind: 'lockHeld', lock: lock.id, holder: lock.holder, atMs: time.nowMs() });
     } catch (error) {
       if (error instanceof StoreUnavailableError) throw error;
       driver.refuseRow(row.gid, String(error));

@@ -39,6 +39,11 @@ export const transactionMetrics = {
     'phase',
     'outcome',
   ),
+  lockWait: histogram(
+    'assent_lock_wait_seconds',
+    'Time that finished transactions waited for their lock, which they `acquired` or `missed`',
+    'outcome',
+  ),
   held: histogram(
     'assent_branch_held_seconds',
     'Time that a branch held a reservation or row locks, from acquiring them until its commit or rollback succeeded',

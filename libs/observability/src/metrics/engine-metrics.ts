@@ -41,6 +41,7 @@ export class EngineMetrics {
   readonly #alarms = new Tally(nodeMetrics.alarms, this.registry);
   readonly #durations = new SeriesHistogram(transactionMetrics.duration, TRANSACTION_SECONDS, this.registry);
   readonly #phases = new SeriesHistogram(transactionMetrics.phase, TRANSACTION_SECONDS, this.registry);
+  readonly #lockWait = new SeriesHistogram(transactionMetrics.lockWait, TRANSACTION_SECONDS, this.registry);
   readonly #held = new SeriesHistogram(transactionMetrics.held, TRANSACTION_SECONDS, this.registry);
   readonly #calls = new SeriesHistogram(callMetrics.calls, CALL_SECONDS, this.registry);
   readonly #flushSeconds = new SeriesHistogram(storeMetrics.flushSeconds, FLUSH_SECONDS, this.registry).series();
@@ -75,6 +76,7 @@ export class EngineMetrics {
     if (view.mixed) this.#mixed.add(pattern);
     if (status === 'aborted') this.#countAbort(view.decision?.reason?.code ?? 'other');
     for (const branch of view.branches) this.#observeHeld(pattern, branch);
+    if (view.lock) this.#lockWait.series(view.lock.state === 'missed' ? 'missed' : 'acquired').observe((view.lock.waitedMs ?? 0) / 1_000);
     if (finishedAtMs === null) return;
     const ends = this.#endsOf(pattern, status);
     ends.duration.observe((finishedAtMs - createdAtMs) / 1_000);

@@ -172,7 +172,7 @@ describe('the page about metrics', () => {
     monitor.flushed(1, 1);
     monitor.takenUp('rest', 1);
     monitor.alarm('node_dead', 'by another');
-    monitor.finished(aView({ mixed: true, branches: [aBranch] }), 1_020);
+    monitor.finished(aView({ mixed: true, branches: [aBranch], lock: { name: 'k', state: 'released', waitedMs: 5 } }), 1_020);
     const entries = metricSections.flatMap(([, of]) => Object.values(of));
     const scraped = await metrics.registry.getMetricsAsJSON();
     const documented = entries.map(({ name, kind, labels }) => [name, kind, [...labels].sort()]);

@@ -3,6 +3,7 @@
  * This file also defines the types of ids and timestamps.
  */
 import type { Op, PatternName } from '../patterns.js';
+import type { Lock } from './lock.js';
 import type { PolicyRef } from './policy.js';
 
 /** Where the calls of a branch are sent: to a participant's contract, or to one URL per op. */
@@ -42,6 +43,8 @@ export interface BranchDefinition {
   readonly key?: string;
   readonly signalsFrom?: Code['signalsFrom'];
   readonly isDetached?: true;
+  /** The lock of a detached child saga. */
+  readonly lock?: Lock;
   /** Replaces the policy's timeout for each call of this step and of its compensation. */
   readonly callTimeoutMs?: number;
   /** Set for the last step of a saga that continues: the gid of the saga that it starts with `payload` (docs/design.md#continuing). */
@@ -196,6 +199,7 @@ export interface Definition {
   readonly checkBack?: Endpoint;
   /** Only for a saga as code. `branches` then grows as the saga function requests steps. */
   readonly code?: Code;
+  readonly lock?: Lock | undefined;
   /** The W3C `traceparent` of the start request. All calls continue this trace. A retry of the start request may carry a different one. */
   readonly trace?: string;
   /** Absent for initiators that speak Assent's own protocol. */

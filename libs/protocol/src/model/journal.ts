@@ -4,6 +4,7 @@
  */
 import type { CodeNote, Definition, EpochMs, Signal } from './definition.js';
 import { continuedAs, hasEnded, hasReturned } from './facts.js';
+import { lacksLock } from './lock.js';
 import type { JournalEntry, Transaction } from './transaction.js';
 
 /** The steps and notes that the saga function has requested but that are not in the journal yet. `steps` holds branch indexes. */
@@ -59,6 +60,7 @@ export function hasStepEnded(tx: Transaction, index: number): boolean {
 
 /** True if the saga function's wait condition is met. A saga without a journal must additionally wait until `asleepUntilMs`. */
 export function isFunctionDue(tx: Transaction): boolean {
+  if (lacksLock(tx)) return false;
   if (tx.journal === null) return tx.branches.every((_, index) => hasStepEnded(tx, index));
   const { wait, ended, seen } = tx.journal;
   if (wait === 'none' || (wait === 'any' && ended.length > seen)) return !isPivotOpen(tx);

@@ -2,6 +2,7 @@
 import type { Op } from '../patterns.js';
 import type { BranchId, EpochMs } from './definition.js';
 import { askOf, askStateOf, coordinatorRuns, endOpOf, forwardOpOf, hasBarrier, initiatorBranch, isCode, presentEndOpOf } from './facts.js';
+import { lacksLock } from './lock.js';
 import { RESOLVED_BY_HAND } from './outcome.js';
 import type { Policy } from './policy.js';
 import {
@@ -169,7 +170,7 @@ export function freshBranch(tx: Pick<Transaction, 'definition' | 'graph'>, index
   const startedElsewhere = !coordinatorRuns(tx, index) && !tx.graph.isAfterPivot[index];
   return {
     id: branch.id,
-    inHorizon: !waits,
+    inHorizon: !waits && !lacksLock(tx),
     forward: freshOpState(startedElsewhere ? 'maybe' : 'no'),
     end: freshOpState(),
   };

@@ -64,7 +64,8 @@ export function successorBeginOf(tx: Transaction): Omit<Origin, 'createdAtMs'> &
     chain: { first: chain?.first ?? tx.gid, previous: tx.gid, number: (chain?.number ?? 1) + 1, known, progress, paused: handedPause },
   };
   const { name, businessKey, createdBy } = tx;
-  return { gid: successor!, name, businessKey, createdBy, definition: { ...tx.definition, code, branches: [] } };
+  const lock = tx.definition.lock && ({ name: tx.definition.lock.name, ifHeld: 'wait', queuedBehind: tx.gid } as const);
+  return { gid: successor!, name, businessKey, createdBy, definition: { ...tx.definition, code, lock, branches: [] } };
 }
 
 /** True if a successor would be beyond its limits from the start. Awaited signals may exceed `MAX_SIGNALS`, by at most as many again. */

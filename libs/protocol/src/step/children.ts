@@ -29,7 +29,7 @@ export function childGidOf(parent: Gid, step: BranchId): Gid {
 /** Builds the origin and definition with which the child saga of this step is started. */
 export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 'createdAtMs'> & { readonly definition: Definition } {
   const index = parent.graph.indexOf.get(step)!;
-  const { endpoint, payload, child, key = null, signalsFrom, isDetached } = parent.definition.branches[index]!;
+  const { endpoint, payload, child, key = null, signalsFrom, isDetached, lock } = parent.definition.branches[index]!;
   const { policy, trace, code } = parent.definition;
   const isHeld = endOpOf(parent, index, 'abort') !== null;
   const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1, ...(isDetached && { isDetached }) };
@@ -42,6 +42,7 @@ export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 
     deadlineMs: null,
     code: { endpoint, payload, notes: [], journal: true, parent: origin, ...senders, maxEntries: code?.maxEntries },
     ...(trace !== undefined && { trace }),
+    ...(lock && { lock }),
     branches: [],
   };
   const name = 'contract' in endpoint ? endpoint.contract : parent.name;

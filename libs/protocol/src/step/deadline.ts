@@ -5,6 +5,7 @@
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import { deadlineAtMs, hasSlidingDeadline, isPastPivot, patternOf } from '../model/facts.js';
 import { hasStepEnded, openOf } from '../model/journal.js';
+import { lacksLock, lockInWords } from '../model/lock.js';
 import { failureOf, freshOpState, isWaiting, renewed } from '../model/op-states.js';
 import { missedDeadline } from '../model/outcome.js';
 import { type BranchState, type Transaction, withChanges } from '../model/transaction.js';
@@ -33,7 +34,11 @@ export function applyDeadline(tx: Transaction, atMs: EpochMs): Transaction {
   if (patternOf(tx).askOp !== null) return withChanges(tx, { check: freshOpState() });
   return decideAbort(
     tx,
-    missedDeadline(tx.policy, tx.definition.deadlineMs, (problemOfCode(tx) + openInCode(tx)).slice(0, MAX_PROBLEM_LENGTH)),
+    missedDeadline(
+      tx.policy,
+      tx.definition.deadlineMs,
+      (waitForLock(tx) + problemOfCode(tx) + openInCode(tx)).slice(0, MAX_PROBLEM_LENGTH),
+    ),
     atMs,
   );
 }
@@ -46,6 +51,11 @@ export function slideDeadline(tx: Transaction, atMs: EpochMs): Transaction {
   if (check?.state.kind !== 'retrying' && check?.state.kind !== 'pending') return withChanges(tx, { timing });
   const notBeforeMs = Math.max(check.state.notBeforeMs, momentAfter(atMs, tx.policy.deadlineMs ?? 0));
   return withChanges(tx, { timing, check: { ...check, state: { ...check.state, notBeforeMs } } });
+}
+
+function waitForLock(tx: Transaction): string {
+  const { name = '', queuedBehind } = tx.definition.lock ?? {};
+  return lacksLock(tx) ? `; it was waiting for ${lockInWords(name, queuedBehind)}` : '';
 }
 
 /** Describes the last failed call to the saga function for the abort reason, because no branch shows that failure. */

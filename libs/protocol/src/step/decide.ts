@@ -16,6 +16,7 @@ import {
   tookEffect,
 } from '../model/facts.js';
 import { isFunctionDue, isRecording, openOf, sleepsAfter } from '../model/journal.js';
+import { lacksLock } from '../model/lock.js';
 import { freshOpState, rollbackStateOf, skippedOpState, unparked } from '../model/op-states.js';
 import { missedDeadline } from '../model/outcome.js';
 import { type BranchState, type Decision, type OpState, type Transaction, withChanges } from '../model/transaction.js';
@@ -170,7 +171,7 @@ function allForwardDone(tx: Transaction): boolean {
 export function moveHorizon(tx: Transaction): Transaction {
   const enters = (branch: BranchState, index: number) =>
     !branch.inHorizon && !tx.graph.isAfterPivot[index] && tx.graph.predecessors[index]!.every((before) => tookEffect(tx.branches[before]!));
-  if (!tx.branches.some(enters)) return tx;
+  if (lacksLock(tx) || !tx.branches.some(enters)) return tx;
   return persistNow(tx, {
     branches: tx.branches.map((branch, index) => (enters(branch, index) ? { ...branch, inHorizon: true } : branch)),
   });

@@ -1,5 +1,6 @@
 /** Turns the entries that a saga function requests into the steps and notes of its saga's definition (docs/design.md#code-sagas). */
 import { type BranchDefinition, type Code, type CodeNote, type EpochMs, momentAfter } from '../model/definition.js';
+import { lockOf } from '../model/lock.js';
 import type { Transaction } from '../model/transaction.js';
 import { childGidOf } from './children.js';
 import { type FunctionResponse, isStep, type Named } from './response.js';
@@ -38,6 +39,7 @@ export function stepOf({ id, json, content }: Named, { tx, code, atMs, after, na
     if (json.key !== undefined) step.key = json.key;
     if (json.signalsFrom !== undefined) step.signalsFrom = json.signalsFrom;
     if (json.detached) step.isDetached = true;
+    if (json.lock !== undefined) step.lock = lockOf(json.lock);
   }
   if (json.callTimeoutMs !== undefined) step.callTimeoutMs = Math.ceil(json.callTimeoutMs);
   if (json.timeoutMs !== undefined) step.untilMs = momentAfter(atMs, Math.ceil(json.timeoutMs));

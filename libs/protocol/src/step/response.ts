@@ -5,6 +5,7 @@
 import { depthOf, harmfulContentIn, MAX_RESULT_DEPTH, memberTexts } from '../json/json-text.js';
 import { type Code, type EpochMs, isLegalId } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
+import type { LockOption } from '../model/lock.js';
 import { type Outcome } from '../model/outcome.js';
 import type { Journal } from '../model/transaction.js';
 import { isLine, lineOf } from '../text.js';
@@ -41,6 +42,7 @@ export interface NamedJson {
   readonly attempts?: number;
   readonly callTimeoutMs?: number;
   readonly key?: string;
+  readonly lock?: LockOption;
   readonly signalsFrom?: Code['signalsFrom'];
   readonly detached?: boolean;
   readonly loser?: boolean;
@@ -167,6 +169,12 @@ function optionProblem(json: Readonly<Partial<Record<keyof NamedJson, unknown>>>
     isLegalId(signal) && Array.isArray(names) && names.length <= MAX_SENDERS && names.every(isName);
   if (!isWithin(json.callTimeoutMs, 1, MAX_CALL_TIMEOUT_MS)) return `must have a "callTimeoutMs" from 1 to ${MAX_CALL_TIMEOUT_MS}`;
   if (typeof detached !== 'boolean' || typeof loser !== 'boolean') return 'must have true or false as "detached" and "loser"';
+  if (json.lock !== undefined) {
+    const { name, ifHeld = 'wait' } = isObject(json.lock) ? json.lock : { name: json.lock };
+    if (json.child === undefined || !detached) return 'has a "lock", which only a detached child saga can take';
+    if (!isName(name) || (ifHeld !== 'wait' && ifHeld !== 'reject'))
+      return `must have a "lock" whose name is one line of at most ${MAX_NAME_LENGTH} characters, and whose "ifHeld" is "wait" or "reject"`;
+  }
   if (json.child === undefined) return null;
   if (detached && (json.pivot === true || (json.timeoutMs ?? json.attempts) !== undefined))
     return 'is detached, so it accepts none of "pivot", "timeoutMs" and "attempts"';

@@ -19,6 +19,7 @@ import { abort, coordinatorDriven, register, registerAgain, submit } from './com
 import { applyDeadline, pendingDeadlineMs } from './deadline.js';
 import { decideCommit, finishIfDone, isReadyToEnd, moveHorizon, settle } from './decide.js';
 import { lowerVersion, offerRules } from './deployments.js';
+import { learnHolder } from './lock.js';
 import { changePolicy, editPayload, pause, resolve, resume, retryNow, settleMixed } from './operators.js';
 import { endSleep, receive } from './signals.js';
 import { done, type EventOf, ignored, refused, repeated, run, type StepResult, type Transitions } from './step-result.js';
@@ -61,6 +62,7 @@ const active: Transitions = {
   upgraded: offerRules,
   versionLowered: lowerVersion,
   chainGrew: pointToLatest,
+  lockHeld: learnHolder,
   resolvedByHand: resolve,
   settledByHand: settleMixed,
   policyChanged: changePolicy,

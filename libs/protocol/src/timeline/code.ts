@@ -1,13 +1,14 @@
 /** The timeline entries that only sagas as code have: values, sleeps, waits, signals, child sagas and failed steps. */
 import type { EpochMs } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
+import { lockInWords } from '../model/lock.js';
 import type { NoteView, WaitView } from '../view/code.js';
 import type { BranchView, TransactionView } from '../view/transaction.js';
 import { durationInWords, timeInWords } from './times.js';
 
 /** A timeline event of a saga as code that is not a call. `id` is the id of the note or step, or the name of the signal. */
 export interface CodeEvent {
-  readonly kind: NoteView['kind'] | 'received' | 'given_up';
+  readonly kind: NoteView['kind'] | 'received' | 'given_up' | 'lock';
   readonly id: string;
   readonly words: string;
 }
@@ -39,7 +40,14 @@ export function codeEventsOf(view: TransactionView): readonly PlacedEvent[] {
     const atMs = failure.code === 'timed_out' ? timeoutAtMs : (end?.times?.startedAtMs ?? null);
     return [{ event: { kind: 'given_up', id, words: `${id} was given up (${failure.code})` }, atMs, position: endOf(id) }];
   });
-  return [...ofNotes, ...ofSignals, ...ofSteps];
+  return [...lockEventsOf(view), ...ofNotes, ...ofSignals, ...ofSteps];
+}
+
+function lockEventsOf({ lock, createdAtMs }: TransactionView): readonly PlacedEvent[] {
+  if (lock?.waitedMs === undefined || lock.state === 'missed') return [];
+  return [
+    { event: { kind: 'lock', id: lock.name, words: `lock "${lock.name}" acquired` }, atMs: createdAtMs + lock.waitedMs, position: -0.5 },
+  ];
 }
 
 function namingInWords({ createdAtMs }: TransactionView, { id, kind, signal, step, namedAtMs, untilMs }: NoteView): string {
@@ -87,7 +95,7 @@ export function isHandledRejection({ code, decision }: TransactionView, { id, fo
 /** An intentional wait of a saga: a sleep, or a wait for a signal, a child saga or its parent. Ordinary steps are not included. */
 export interface IntendedWait {
   readonly id: string;
-  readonly code: 'asleep' | 'signal' | 'child' | 'parent';
+  readonly code: 'asleep' | 'signal' | 'child' | 'parent' | 'lock';
   /** `words` is a phrase for the headline, and `message` is a sentence for the summary. */
   readonly words: string;
   readonly message: string;
@@ -98,6 +106,11 @@ export interface IntendedWait {
 }
 
 export function intendedWaitsOf(view: TransactionView, nowMs: EpochMs): readonly IntendedWait[] {
+  if (view.lock?.state === 'waiting') {
+    const what = lockInWords(view.lock.name, view.lock.holder);
+    const described = { words: `waiting for ${what}`, message: `The transaction waits for ${what}.`, endsWhen: 'it gets the lock' };
+    return [{ id: '', code: 'lock', ...described, sinceMs: view.createdAtMs, untilMs: null }];
+  }
   return (view.waitsFor ?? []).flatMap((wait) => {
     const { id, kind, untilMs = null } = wait;
     const described = kind === 'sleep' && (untilMs ?? 0) <= nowMs ? null : describe(wait, view.createdAtMs);

@@ -111,7 +111,15 @@ function waitsOnPurpose(view: TransactionView, nowMs: EpochMs, attention: readon
     return [{ branch: null, participant: null, kind: 'parked', code: orphaned.code, message, sinceMs: orphaned.sinceMs, nextAtMs: null }];
   }
   return intendedWaitsOf(view, nowMs).map(({ id, code, message, sinceMs, untilMs }) => {
-    return { branch: code === 'parent' ? null : id, participant: null, kind: 'delayed', code, message, sinceMs, nextAtMs: untilMs };
+    return {
+      branch: code === 'parent' || code === 'lock' ? null : id,
+      participant: null,
+      kind: 'delayed',
+      code,
+      message,
+      sinceMs,
+      nextAtMs: untilMs,
+    };
   });
 }
 
@@ -173,7 +181,7 @@ function withoutAction(view: TransactionView, waits: readonly Wait[], nowMs: Epo
   if (finishedAtMs !== null && !mixed && view.continuedAs !== undefined) return stays('Its successor has taken over.');
   if (finishedAtMs !== null) return stays(mixed ? 'It stays mixed.' : 'Nothing remains to be done.');
   if (first?.kind === 'paused') return stays('It stays paused until an operator resumes it.');
-  if (first?.kind === 'delayed' && view.code === undefined) return { message: 'It is delivered when it is due.', atMs: first.nextAtMs };
+  if (first?.kind === 'delayed' && view.pattern === 'message') return { message: 'It is delivered when it is due.', atMs: first.nextAtMs };
   const [intended] = first?.kind === 'delayed' ? intendedWaitsOf(view, nowMs) : [];
   const abortsAtMs = decision === null ? deadlineAtMs : null;
   if (intended !== undefined && (abortsAtMs === null || (intended.untilMs ?? abortsAtMs) < abortsAtMs))
@@ -317,6 +325,7 @@ function functionInWords(view: TransactionView, nowMs: EpochMs): { readonly word
 
 /** Describes the ops that are ready to be called and have no outcome yet. The stored state does not show whether a call was sent. */
 function unsentOf(view: TransactionView, holds: Holds): readonly string[] {
+  if (view.lock?.state === 'waiting') return [];
   const done = new Set(view.branches.filter(({ forward }) => forward === null || DONE.has(forward.outcome)).map(({ id }) => id));
   return view.branches.flatMap((branch) => {
     const op = awaitedOp(view, branch);

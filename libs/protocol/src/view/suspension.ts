@@ -2,6 +2,7 @@
 import type { EpochMs, Gid } from '../model/definition.js';
 import { hasReached, initiatorBranch, isFinal, type Milestone } from '../model/facts.js';
 import { asleepUntilMs, nextTimerMs, signalsNotRead } from '../model/journal.js';
+import { lacksLock } from '../model/lock.js';
 import { allOpStatesOf, opRefOf, opStateAt } from '../model/op-states.js';
 import { type OpState, type Transaction, withChanges } from '../model/transaction.js';
 import { planFor } from '../plan.js';
@@ -21,7 +22,7 @@ export function isWaitOver(view: WaitedView, until: Milestone): boolean {
 /** Returns `null` if the stored transaction has work to do. Otherwise it is suspended as soon as all the returned child sagas are. */
 export function suspensionOf(stored: Transaction, nowMs: EpochMs): readonly Gid[] | null {
   if (isFinal(stored.status) || allOpStatesOf(stored).some(({ state }) => state.kind === 'parked')) return [];
-  if ((nextTimerMs(stored) ?? Number.POSITIVE_INFINITY) <= nowMs) return null;
+  if (lacksLock(stored) || (nextTimerMs(stored) ?? Number.POSITIVE_INFINITY) <= nowMs) return null;
   // Calls in flight and calls that a pause holds back are still to be made.
   const unsent = (opState: OpState): OpState => ({ ...opState, inFlight: null });
   const branches = stored.branches.map((branch) => ({ ...branch, forward: unsent(branch.forward), end: unsent(branch.end) }));

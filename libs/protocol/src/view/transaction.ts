@@ -18,6 +18,7 @@ import type { PolicyRef } from '../model/policy.js';
 import type { AbortReason, BranchState, CallTimes, OpState, Status, Transaction } from '../model/transaction.js';
 import type { Op, PatternName } from '../patterns.js';
 import { type CodeRecord, type CodeStatus, type CodeStepView, codeRecordOf, codeStatusOf, codeStepOf } from './code.js';
+import { type LockView, lockViewOf } from './lock.js';
 import { workflowOf, workflowStepOf } from './workflow.js';
 
 /** The state of one operation of a branch, such as its `try` or its `compensate`. */
@@ -105,6 +106,7 @@ export interface TransactionView extends CodeStatus {
   readonly workflow?: { readonly name: string };
   /** Set if an admin has erased the payloads, results, signals and key. */
   readonly erased?: true;
+  readonly lock?: LockView;
   /** The W3C `traceparent` of the request that started the transaction. */
   readonly trace?: string;
 }
@@ -144,6 +146,7 @@ export function view(tx: Transaction, version: number, finishedAtMs: EpochMs | n
       workflow === null ? branches : branches.map((branch, index) => workflowStepOf(branch, tx.definition.branches[index]!.payload)),
     ...(workflow === null ? {} : { workflow }),
     ...(tx.definition.isErased && { erased: true }),
+    ...(tx.definition.lock && { lock: lockViewOf(tx) }),
     ...(tx.definition.checkBack === undefined ? {} : { checkBack: checkBackView(tx, tx.definition.checkBack) }),
     ...(code === null ? {} : { code: { ...code, ...codeRecordOf(tx, includes) }, ...codeStatusOf(tx) }),
     ...(tx.definition.trace === undefined ? {} : { trace: tx.definition.trace }),
@@ -324,6 +327,7 @@ export function transactionBodyOf(view: TransactionView, isoTime: IsoTime, extra
     ...(view.code === undefined ? {} : codeBody(view, view.code, isoTime)),
     workflow: view.workflow,
     erased: view.erased,
+    lock: view.lock,
     branches: view.branches.map((branch) => branchBody(branch, isoTime)),
     links: linksOf(view.gid),
   };

@@ -2,7 +2,7 @@
  * The store of global transactions in an embedded SQLite file. It has its own connection, separate from TypeORM's. `flush` runs
  * synchronously from BEGIN to COMMIT, so database transactions cannot interleave, and the commit is on disk when it returns.
  */
-import type { SqliteDatabase } from '@assent/database/sqlite';
+import type { SqliteDatabase, SqliteValue } from '@assent/database/sqlite';
 import {
   type AuditRow,
   type CommandRow,
@@ -17,6 +17,8 @@ import {
 } from '@assent/engine';
 import type { Failpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
+import { sqliteDialect } from '../dialect.js';
+import { SqlLockStore } from '../lock-store.js';
 import { type StoredRow, StoreReads, storedTransaction } from '../reads.js';
 import { columnLimits, commitStatusOf, UnstorableError } from '../rows.js';
 import { withTexts } from '../texts.js';
@@ -41,6 +43,10 @@ function unavailable(cause: unknown): StoreUnavailableError {
 
 export class SqliteTransactionStore extends StoreReads implements TransactionStore {
   readonly rowBytes: number = columnLimits.documentBytes;
+  readonly locks = new SqlLockStore(sqliteDialect, {
+    rows: async (sql, values) => this.reading(() => this.database.prepare(sql).all(...(values as SqliteValue[]))),
+    change: async (sql, values) => this.transaction(() => this.database.prepare(sql).run(...(values as SqliteValue[])).changes),
+  });
   private database: SqliteDatabase;
   private statements: SqliteStatements;
   private closed = false;

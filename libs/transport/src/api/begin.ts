@@ -78,6 +78,23 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
     maximum: MAX_DEADLINE_MS,
     description: 'Time within which the transaction must be decided, in milliseconds from its start. Overrides the deadline of the policy.',
   },
+  lock: {
+    ...nameSchema,
+    type: ['string', 'object'],
+    additionalProperties: false,
+    required: ['name'],
+    properties: {
+      name: { ...nameSchema, description: `Name of the lock: ${LINE}.` },
+      ifHeld: {
+        type: 'string',
+        enum: ['wait', 'reject'],
+        description: '`wait` (default) queues the transaction, and `reject` aborts it with `lock_held`.',
+      },
+    },
+    description:
+      'Sagas and TCC transactions that the coordinator drives: a name, or an object with `name` and `ifHeld`. The transactions that one ' +
+      'principal starts with the same lock run one at a time. The deadline includes the wait.',
+  },
   delayMs: delaySchema,
   checkBack: {
     type: 'object',

@@ -9,6 +9,7 @@ import {
   type Definition,
   type DefinitionProblem,
   type Endpoint,
+  lockOf,
   type Policy,
   patterns,
 } from '@assent/protocol';
@@ -54,6 +55,7 @@ export function definitionOf(body: BeginBody, policy: Policy, rules: AllowedBran
     ...(body.delayMs === undefined ? {} : { delayMs: body.delayMs }),
     ...(body.checkBack === undefined ? {} : { checkBack: endpointOf(body.checkBack, '/checkBack', rules) }),
     ...(body.code === undefined ? {} : { code: codeOf(body.code, rules) }),
+    ...(body.lock !== undefined && { lock: lockOf(body.lock) }),
     branches: branchesOf(body, rules),
   };
   const problems = checkDefinition(definition, policy);

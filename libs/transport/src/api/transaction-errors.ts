@@ -132,6 +132,11 @@ export const definitionErrors = {
     title: 'Only messages can be delayed',
     help: 'Remove `delayMs`, or use the message pattern. Other patterns cannot be delayed, because they hold resources until they commit.',
   },
+  lock_not_allowed: {
+    status: 422,
+    title: 'This transaction cannot take a lock',
+    help: 'Remove `lock`, or use a saga or a TCC transaction whose branches the coordinator calls.',
+  },
   driver_not_allowed: {
     status: 422,
     title: 'This pattern does not support the given driver',

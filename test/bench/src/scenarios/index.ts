@@ -10,6 +10,7 @@ import { drain } from './drain.js';
 import { embedded } from './embedded.js';
 import { growth } from './growth.js';
 import { latency } from './latency.js';
+import { locks } from './locks.js';
 import { memory } from './memory.js';
 import { nats } from './nats.js';
 import { open } from './open.js';
@@ -43,6 +44,7 @@ export const scenarios: readonly Scenario[] = [
   aborting,
   code,
   workflows,
+  locks,
   embedded,
   secured,
   checkout,

@@ -15,6 +15,7 @@ import { isolatedNode } from './isolated-node.js';
 import { lastMoment } from './last-moment.js';
 import { lateCoordinator } from './late-coordinator.js';
 import { lockedRow } from './locked-row.js';
+import { lockScenarios } from './locks.js';
 import { lostAcknowledgementsScenario } from './lost-acknowledgements.js';
 import { orderLifeScenarios } from './order-life.js';
 import { orderServiceKilled } from './order-service-killed.js';
@@ -48,6 +49,7 @@ export const scenarios: readonly Scenario[] = [
   prismaRestarts,
   ...embeddedScenarios,
   ...travelScenarios,
+  ...lockScenarios,
   ...brokerScenarios,
   databaseCluster,
   lastMoment,

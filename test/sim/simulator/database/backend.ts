@@ -21,10 +21,16 @@ export function prepareSqlite(): Promise<OpenBackend> {
 
 export const openMemory: OpenBackend = (nowMs) => {
   const database = new MemoryDatabase(nowMs);
-  const tables = [database.transactions, database.nodes, database.attention, database.attempts, database.audit, database.commands] as Map<
-    string,
-    unknown
-  >[];
+  const tables = [
+    database.transactions,
+    database.nodes,
+    database.attention,
+    database.attempts,
+    database.audit,
+    database.commands,
+    database.lockHolders,
+    database.lockTickets,
+  ] as Map<string, unknown>[];
   return {
     store: new MemoryTransactionStore(database),
     delete: (gids) => {

@@ -11,6 +11,7 @@ import {
   type FlushBatch,
   type FlushResult,
   type Incarnation,
+  type LockStore,
   type NodeRow,
   type ParticipantControl,
   type ParticipantControlStore,
@@ -83,6 +84,19 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
   private readonly open = new Set<() => void>();
 
   constructor(private readonly context: StoreContext) {}
+
+  readonly locks: LockStore = {
+    read: (...query) => this.ask(() => this.context.database.store.locks.read(...query)),
+    // An empty sweep draws no random numbers, so that the known seeds keep showing what they have shown.
+    readQueued: async (...query) => {
+      const read = () => this.context.database.store.locks.readQueued(...query);
+      return (await read()).length === 0 ? [] : this.ask(read);
+    },
+    readWaiters: (...query) => this.ask(() => this.context.database.store.locks.readWaiters(...query)),
+    move: (...change) => this.write(() => this.context.database.store.locks.move(...change)),
+    enqueue: (...change) => this.write(() => this.context.database.store.locks.enqueue(...change)),
+    dequeue: (...change) => this.write(() => this.context.database.store.locks.dequeue(...change)),
+  };
 
   breakConnections(): void {
     for (const breaks of [...this.open]) breaks();
@@ -205,6 +219,13 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
     const fault = !faults.strikes('read-error') ? 'none' : faults.between('read-error', 0, 1) < 0.5 ? 'lost' : 'unanswered';
     const fail = ({ reject }: Settle<T>) => reject(new StoreUnavailableError('the connection broke'));
     return this.deliver({ run, broken: fail, refused: fail, fault });
+  }
+
+  /** For writes that no fence protects, and that may therefore take effect long after they have failed. */
+  private write<T>(run: () => Promise<T>): Promise<T> {
+    if (this.context.process.isGone || !this.context.faults.strikes('late-packet')) return this.ask(run);
+    const fail = ({ reject }: Settle<T>) => reject(new StoreUnavailableError('the connection broke'));
+    return this.deliver({ run, broken: fail, refused: fail, fault: 'late' });
   }
 
   private answerOnly(result: FlushResult): Promise<FlushResult> {

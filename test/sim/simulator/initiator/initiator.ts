@@ -46,6 +46,8 @@ export interface InitiatorContext {
   readonly messages: number;
   /** The share of sagas as code. */
   readonly code: number;
+  /** The share of sagas and TCC transactions with a lock. */
+  readonly locks: number;
   /** The share of XA transactions, and their requests. */
   readonly xa: { readonly share: number; readonly maker: RequestMaker };
   /** The context of an `Attendant`; `null`: none. */
@@ -128,7 +130,15 @@ export class Initiator {
     else await this.drive(maker.initiated(this.gid));
   }
 
-  private async leaveItToTheCoordinator(request: BeginRequest): Promise<void> {
+  private perhapsLocked(request: BeginRequest): BeginRequest {
+    const random = this.context.random.fork('lock');
+    if (!['saga', 'tcc'].includes(request.definition.pattern) || !random.chance(this.context.locks)) return request;
+    const lock = { name: random.pick(['one', 'one', 'other']), ifHeld: random.chance(0.2) ? 'reject' : 'wait' } as const;
+    return { ...request, definition: { ...request.definition, lock } };
+  }
+
+  private async leaveItToTheCoordinator(plain: BeginRequest): Promise<void> {
+    const request = this.perhapsLocked(plain);
     const { random, maker } = this.context;
     if (random.chance(0.05)) void this.begin(maker.conflicting(request));
     if (random.chance(0.08)) void this.begin(request);

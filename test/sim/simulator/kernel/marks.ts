@@ -88,6 +88,8 @@ const reached = {
   'aborted by refusal': 'a transaction was aborted by a rejection',
   'delivered behind a pivot': 'a delivery took effect',
   'signal taken': 'a signal ended the wait of a saga',
+  'lock passed on': 'a transaction got a lock after another one',
+  'engine lock_visit_failed': 'a node failed to move a lock or to wake its waiter',
   'signal freed': 'the loser of a race gave its signal back',
   continued: 'a saga continued another one',
   handing_over: 'a request for a saga outlasted its hand-over',

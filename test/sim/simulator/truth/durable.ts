@@ -6,6 +6,7 @@ import type { Marks } from '../kernel/index.js';
 import { type Change, judgeEvents } from './events.js';
 import type { Fences } from './fences.js';
 import type { Findings } from './findings.js';
+import { LockTurns } from './locks.js';
 
 const COMMITS: ReadonlySet<string> = new Set(['confirm', 'commit', 'deliver']);
 const ROLLBACKS: ReadonlySet<string> = new Set(['cancel', 'compensate', 'rollback']);
@@ -14,6 +15,7 @@ export class Durable {
   private rows = new Map<string, StoredTransaction>();
   private states = new Map<string, Transaction>();
   private finals = 0;
+  private readonly locks = new LockTurns((gid) => this.state(gid), this.findings, this.marks);
   /** The last owner of each transaction, and how often the owner has changed. */
   private readonly tenures = new Map<string, { readonly owner: Incarnation; readonly count: number }>();
   /** Whether the attention table lists something as parked. */
@@ -75,8 +77,10 @@ export class Durable {
     return tx !== null && !isFinal(tx.status) && planFor(tx, tx, 0).waitsFor === 'person';
   }
 
-  /** True if it waits for a parent or a child, at any distance, that only an operator can continue. */
+  /** True if it waits for a parent, a child or the holder of its lock, at any distance, that only an operator can continue. */
   hasParkedRelative(gid: string): boolean {
+    const blocker = this.rows.has(gid) ? this.locks.blockerOf(this.state(gid)!) : undefined;
+    if (blocker !== undefined && blocker !== gid && this.hasParkedRelative(blocker)) return true;
     const parent = this.state(gid)?.definition.code?.parent;
     const isParkedFrom = (one: string): boolean =>
       this.isParked(one) || (this.state(one)?.definition.branches ?? []).some(({ child }) => child !== undefined && isParkedFrom(child));
@@ -144,6 +148,7 @@ export class Durable {
       this.findings.add('D', gid, `${op} of ${branch} left before its transaction was durable`);
       return;
     }
+    if (isOwner) this.locks.calls(durable);
     for (const { invariant, detail } of calledTooEarly({ branch, op, needs: needsOf(op) }, presentBy(op, durable, isOwner), durable)) {
       this.findings.add(invariant, gid, detail);
     }

@@ -132,6 +132,7 @@ const WAIT_TITLES: Readonly<Record<string, string>> = {
   signal: 'Waits for a signal',
   child: 'Waits for a child saga',
   parent: 'Waits for its parent',
+  lock: 'Waits for a lock',
 };
 
 function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {

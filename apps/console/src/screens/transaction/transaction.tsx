@@ -15,6 +15,7 @@ import { CodePlan, Signals } from './code-plan.js';
 import { Content } from './content.js';
 import { ParkedChild, ShownTimeline } from './family.js';
 import { History } from './history.js';
+import { LockPanel } from './lock.js';
 import { Plan } from './plan.js';
 import { StateSummary } from './state-summary.js';
 import { Urls } from './urls.js';
@@ -35,6 +36,7 @@ export function TransactionScreen({ gid }: { readonly gid: string }) {
           <div className="detail acting">
             <Answer query={timeline}>{({ summary, asOf }) => <StateSummary tx={tx} summary={summary} asOf={asOf} />}</Answer>
             <div className="stack">
+              <LockPanel tx={tx} />
               <Answer query={timeline}>{(found) => <TimelinePanels tx={tx} timeline={found} />}</Answer>
             </div>
             <aside className="stack">

@@ -24,6 +24,7 @@ import {
 import { ParticipantService } from '../participants/participant.service.js';
 import { type ClockJump, readClockJump } from '../retention/clock-jump.js';
 import { causeBody } from '../search/list-body.js';
+import { readLockProblems } from './lock-problems.js';
 import { alertOf, type KnownAlert, type Problem, problemsOf, type Situation } from './problems.js';
 
 const MINUTES = 60;
@@ -81,7 +82,7 @@ export class OverviewService {
     ]);
     const [oldest, eventsSinceMs] = await Promise.all([this.oldest(unfinished), this.eventsSinceMs(others)]);
     const { probeEveryMs } = this.configuration.breaker;
-    const problems = problemsOf({
+    const situation = {
       nowMs: asOfMs,
       causes,
       refusals,
@@ -94,7 +95,9 @@ export class OverviewService {
       eventsSinceMs,
       clockJump,
       wrongClocks: this.wrongClocks(nodes, others),
-    });
+    };
+    const needsOperator = causes.some(({ kind }) => kind === 'parked' || kind === 'paused');
+    const problems = problemsOf(situation, needsOperator ? await readLockProblems(this.store.get()) : []);
     const alerts = problems.length === 0 ? [] : await this.alerts();
     const body = {
       node,

@@ -19,6 +19,7 @@ export const problemKinds = [
   'breaker_open',
   'overloaded',
   'parked',
+  'lock_blocked',
   'mixed',
   'failing',
   'paused',
@@ -76,8 +77,9 @@ const REFUSING_MS = 15_000;
 const MAX_PROBLEMS = 20;
 
 /** At most 20 problems, critical ones first, then by kind and count. */
-export function problemsOf(situation: Situation): readonly Problem[] {
+export function problemsOf(situation: Situation, ofLocks: readonly Problem[] = []): readonly Problem[] {
   const found = [
+    ...ofLocks,
     ...goneNodes(situation),
     ...infrastructureProblems(situation),
     ...silentParticipants(situation),

@@ -183,6 +183,7 @@ export class RetentionTask implements OnApplicationBootstrap, OnModuleDestroy {
     });
     await this.inBatches(async () => (await this.store.table(IdempotencyKeys).forget(nowMs - KEEP_IDEMPOTENCY_KEYS_MS, BATCH)) === BATCH);
     await this.inBatches(async () => (await this.store.table(Minutes).forget(nowMs - KEEP_MINUTES_MS, BATCH)) === BATCH);
+    await this.inBatches(() => this.store.get().store.locks.forgetFinished(BATCH));
     await this.inBatches(async () => (await forgetAlerts(this.store.table(AlertTables), nowMs, ALERT_BATCH)) === ALERT_BATCH);
     return totals;
   }

@@ -80,7 +80,7 @@ const entry = {
       type: 'string',
       enum: ['accepted', 'call', 'action', 'decided', 'finished', 'code'],
       description:
-        '`code`: an event in a saga as code. Its `op` is `value`, `sleep`, `signal` (a wait), `received` (a signal), `undo` or `given_up`.',
+        '`code`: an event in a saga as code, or the acquisition of a lock. Its `op` is `lock`, `value`, `sleep`, `signal` (a wait), `received` (a signal), `undo` or `given_up`.',
     },
     words: text,
     branch: text,

@@ -125,6 +125,14 @@ interface Actions {
   }[];
 }
 
+function printLock(terminal: Terminal, { lock }: Transaction): void {
+  if (lock === undefined) return;
+  const { name, state, holder, waiting = 0, waiters = [] } = lock;
+  terminal.print('');
+  terminal.print(`Lock "${name}": ${state}${state === 'waiting' && holder ? `, held by ${holder}` : ''}`);
+  if (waiting > 0) terminal.print(`Waiters (${waiting}): ${waiters.join(', ')}${waiting > waiters.length ? ', ...' : ''}`);
+}
+
 /** Prints the state of a transaction, its branches, its timeline, and which operator actions are possible now. */
 export async function show(terminal: Terminal, gid: string, options: RestOptions): Promise<void> {
   const api = await CoordinatorApi.of(terminal, options);
@@ -141,6 +149,7 @@ export async function show(terminal: Terminal, gid: string, options: RestOptions
   terminal.print(`${gid}  ${kindOf(shown)}, ${shown.status}, version ${shown.version}${shown.key === null ? '' : `, key ${shown.key}`}`);
   printBranches(terminal, shown, attention);
   printFamily(terminal, family);
+  printLock(terminal, shown);
   printCode(terminal, shown);
   printUrls(terminal, shown);
   printTimeline(terminal, entries, Date.parse(shown.createdAt));

@@ -3,6 +3,7 @@
  * causes for which transactions need attention.
  */
 import { codeRecordProperties, codeStatusProperties, codeStepProperties } from './code-schemas.js';
+import { lockSchema } from './lock-schema.js';
 import { count, orNull, partialObject, text, textOrNull, time, timeOrNull } from './schemas.js';
 
 export const participantErrorSchema = {
@@ -168,6 +169,7 @@ export const transactionSchema = {
       'unreadSignals',
       'workflow',
       'erased',
+      'lock',
     ],
     {
       gid: text,
@@ -241,6 +243,7 @@ export const transactionSchema = {
       },
       ...codeStatusProperties,
       erased: { type: 'boolean', description: 'An admin has erased the payloads, results, signals and key.' },
+      lock: lockSchema,
       workflow: {
         ...partialObject([], { name: text }),
         description:

@@ -1,0 +1,52 @@
+/** Mutants of locks. The simulator detects overlaps and lost wake-ups, and suites check the order and the SQL. */
+const locks = 'libs/engine/src/driver/locks.ts';
+const suite = 'libs/engine/src/driver/locks.spec.ts';
+
+/** @type {readonly import('./registry.mjs').Mutant[]} */
+export const lockMutants = [
+  {
+    name: 'takes a lock from a holder that is still running',
+    file: locks,
+    original: "state.holderIs !== 'ended' ||",
+    mutated: "state.holderIs === 'queued' ||",
+  },
+  {
+    name: 'calls the branches of a transaction that lacks its lock',
+    file: 'libs/protocol/src/model/op-states.ts',
+    original: '!waits && !lacksLock(tx)',
+    mutated: '!waits',
+  },
+  {
+    name: 'calls the function of a saga that lacks its lock',
+    file: 'libs/protocol/src/model/journal.ts',
+    original: 'if (lacksLock(tx)) return false;',
+    mutated: '',
+  },
+  {
+    name: 'gives the waiters of a lock no tickets',
+    file: locks,
+    original: 'if (waiting.length > 0) await locks.enqueue(id, waiting, lastTicket);',
+    mutated: '',
+  },
+  {
+    name: 'grants a lock although another node has won the race for it',
+    file: locks,
+    original: 'if (await locks.move(id, state.holder, holder))',
+    mutated: 'if ((await locks.move(id, state.holder, holder)) !== null)',
+    suite,
+  },
+  {
+    name: 'never tells a waiter that a crashed node has given it the lock',
+    file: locks,
+    original: "if (holderIs === 'queued' || (",
+    mutated: 'if ((',
+    suite,
+  },
+  {
+    name: 'frees a lock at the decision, before the compensations',
+    file: 'libs/store/src/lock-store.ts',
+    original: "g.status NOT IN ('committed', 'aborted')",
+    mutated: "g.status = 'active'",
+    suite: 'test/contract/locks.db.spec.ts',
+  },
+];
