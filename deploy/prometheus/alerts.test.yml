@@ -486,24 +486,25 @@ tests:
     interval: 1m
     input_series:
       - series: 'assent_purge_lag_seconds{instance="coordinator:4100",job="assent-coordinator",what="deleted"}'
-        values: '3600x60 14400x130'
+        values: '3600 14400x8'
       - series: 'assent_service_purge_lag_seconds{service="order",what="barrier"}'
-        values: '3600x60 172800x130'
+        values: '3600 172800x8'
     alert_rule_test:
-      - eval_time: 1h
+      - eval_time: 5m
         alertname: AssentPurgeBehind
         exp_alerts: []
-      - eval_time: 2h
+      - eval_time: 7m
         alertname: AssentPurgeBehind
         exp_alerts:
           - exp_labels: { severity: 'warning' }
             exp_annotations:
               summary: 'The cleanup of expired transactions is 4h 0m 0s behind'
               runbook: docs/alerts.md#assentpurgebehind
-      - eval_time: 150m
+              console: /settings
+      - eval_time: 5m
         alertname: AssentServicePurgeBehind
         exp_alerts: []
-      - eval_time: 185m
+      - eval_time: 7m
         alertname: AssentServicePurgeBehind
         exp_alerts:
           - exp_labels: { severity: 'warning', service: 'order', what: 'barrier' }

@@ -238,15 +238,16 @@ groups:
 
       - alert: AssentPurgeBehind
         expr: max(assent_purge_lag_seconds) > 3 * 3600
-        for: 30m
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'The cleanup of expired transactions is {{ $value | humanizeDuration }} behind'
           runbook: docs/alerts.md#assentpurgebehind
+          console: '{{ $externalLabels.assent_console }}/settings'
 
       - alert: AssentServicePurgeBehind
         expr: max by (service, what) (assent_service_purge_lag_seconds) > 24 * 3600
-        for: 2h
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'The cleanup of the {{ $labels.what }} of {{ $labels.service }} is {{ $value | humanizeDuration }} behind'
