@@ -747,7 +747,7 @@ export type Policy = {
 };
 
 export type PresentProblem = {
-  readonly kind: 'node_gone' | 'integrity' | 'clock_differs' | 'clock_jumped' | 'database_slow' | 'breaker_open' | 'overloaded' | 'parked' | 'mixed' | 'failing' | 'paused' | 'unserved' | 'oldest_unfinished' | 'events_late';
+  readonly kind: 'node_gone' | 'integrity' | 'clock_differs' | 'clock_jumped' | 'database_slow' | 'breaker_open' | 'overloaded' | 'parked' | 'lock_blocked' | 'mixed' | 'failing' | 'paused' | 'unserved' | 'oldest_unfinished' | 'events_late';
   readonly severity: 'critical' | 'warning';
   /** The participant that causes the problem. */
   readonly participant: string | null;
@@ -1040,6 +1040,20 @@ export type SignalledTransaction = {
   readonly unreadSignals?: readonly Signal[];
   /** An admin has erased the payloads, results, signals and key. */
   readonly erased?: boolean;
+  /** Only for a transaction that was started with `lock`. */
+  readonly lock?: {
+    readonly name: string;
+    /** `missed`: aborted before it got the lock. */
+    readonly state: 'waiting' | 'held' | 'released' | 'missed';
+    /** How long the transaction has waited, once the wait is over. */
+    readonly waitedMs?: number;
+    /** Gid of the holder, while this transaction is unfinished. `null` if the lock is free because all waiters are paused. */
+    readonly holder?: string | null;
+    /** Number of waiters. Only when one unfinished transaction is read. */
+    readonly waiting?: number;
+    /** Gids of the first 100 waiters, in order. */
+    readonly waiters?: readonly string[];
+  };
   /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;
@@ -1108,7 +1122,7 @@ export type Timeline = {
 export type TimelineEntry = {
   /** For a call: when it was sent. A successful call may have the start, decision or finish time of the transaction instead, if it differs by less than 250 ms. `null`: only the order is known. */
   readonly at: string | null;
-  /** `code`: an event in a saga as code. Its `op` is `value`, `sleep`, `signal` (a wait), `received` (a signal), `undo` or `given_up`. */
+  /** `code`: an event in a saga as code, or the acquisition of a lock. Its `op` is `lock`, `value`, `sleep`, `signal` (a wait), `received` (a signal), `undo` or `given_up`. */
   readonly kind: 'accepted' | 'call' | 'action' | 'decided' | 'finished' | 'code';
   readonly words: string;
   readonly branch?: string;
@@ -1226,6 +1240,20 @@ export type Transaction = {
   readonly unreadSignals?: readonly Signal[];
   /** An admin has erased the payloads, results, signals and key. */
   readonly erased?: boolean;
+  /** Only for a transaction that was started with `lock`. */
+  readonly lock?: {
+    readonly name: string;
+    /** `missed`: aborted before it got the lock. */
+    readonly state: 'waiting' | 'held' | 'released' | 'missed';
+    /** How long the transaction has waited, once the wait is over. */
+    readonly waitedMs?: number;
+    /** Gid of the holder, while this transaction is unfinished. `null` if the lock is free because all waiters are paused. */
+    readonly holder?: string | null;
+    /** Number of waiters. Only when one unfinished transaction is read. */
+    readonly waiting?: number;
+    /** Gids of the first 100 waiters, in order. */
+    readonly waiters?: readonly string[];
+  };
   /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;
