@@ -11,7 +11,7 @@ import { runsOnPostgres, startCoordinator, type TestCoordinator, type TestFolder
 import { storedVersions } from './support/stored.js';
 
 const GID = '0199c2a0-7c1e-7a0b-9c55-0242ac120002';
-/** Most inputs are rejected before they reach the database, so the second pass in CI tries fewer. */
+/** Most inputs are rejected before they reach the database, so the second pass in the full matrix tries fewer. */
 const RUNS = runsOnPostgres ? 60 : 250;
 
 const legal = {

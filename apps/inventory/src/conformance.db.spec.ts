@@ -2,7 +2,7 @@
 import { BranchCaller, type ContractOptions, conformance, createSqliteDatabase } from 'assent/testing';
 import { describeOnMysql } from '../../../test/support/databases.js';
 import { inventoryWithHandlers } from '../test/ordinary-handlers.js';
-import { describeOnEachDatabaseInCi, inventoryKey, inventoryOf, type OpenDatabase } from '../test/running-inventory.js';
+import { describeOnEachDatabaseInMatrix, inventoryKey, inventoryOf, type OpenDatabase } from '../test/running-inventory.js';
 import { inventoryWith } from './inventory.module.js';
 
 /** Tests each contract on one running inventory. */
@@ -18,7 +18,7 @@ function checkContracts(openDatabase: OpenDatabase, contracts: readonly string[]
   for (const contract of contracts) describe(contract, () => conformance({ ...tea, contract }));
 }
 
-describeOnEachDatabaseInCi('the inventory', (openDatabase) => checkContracts(openDatabase, ['inventory.reserve', 'inventory.deduct']));
+describeOnEachDatabaseInMatrix('the inventory', (openDatabase) => checkContracts(openDatabase, ['inventory.reserve', 'inventory.deduct']));
 describe('the inventory with ordinary handlers', () =>
   checkContracts(createSqliteDatabase, ['inventory.reserve', 'inventory.deduct'], inventoryWithHandlers));
 describeOnMysql('the XA branch of the inventory', (server) => checkContracts(server.reuseDatabase, ['inventory.sell']));

@@ -1,7 +1,7 @@
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInCi, inventoryOf } from '../test/running-inventory.js';
+import { describeOnEachDatabaseInMatrix, inventoryOf } from '../test/running-inventory.js';
 
-describeOnEachDatabaseInCi('the units of an unpaid order', (openDatabase) => {
+describeOnEachDatabaseInMatrix('the units of an unpaid order', (openDatabase) => {
   const inventory = inventoryOf(openDatabase);
   const payUntilMs = Date.now() + 900_000;
 

@@ -1,8 +1,8 @@
 import { createSqliteDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInCi, inventoryOf, RunningInventory } from '../test/running-inventory.js';
+import { describeOnEachDatabaseInMatrix, inventoryOf, RunningInventory } from '../test/running-inventory.js';
 
-describeOnEachDatabaseInCi('corrections of the stock', (openDatabase) => {
+describeOnEachDatabaseInMatrix('corrections of the stock', (openDatabase) => {
   const inventory = inventoryOf(openDatabase);
 
   const correct = (sku: string, key: string, change: number, reason = 'counted') =>

@@ -1,6 +1,6 @@
-import { describeOnEachDatabaseInCi, inventoryOf } from '../test/running-inventory.js';
+import { describeOnEachDatabaseInMatrix, inventoryOf } from '../test/running-inventory.js';
 
-describeOnEachDatabaseInCi('returned units', (openDatabase) => {
+describeOnEachDatabaseInMatrix('returned units', (openDatabase) => {
   const inventory = inventoryOf(openDatabase);
 
   const sell = async (sku: string, quantity: number) => {

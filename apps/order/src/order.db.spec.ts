@@ -1,6 +1,6 @@
 import { aProblem, aTransaction, createSqliteDatabase, type Scripted, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnServersInCi } from '../../../test/support/databases.js';
+import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import { runningOrders } from '../test/support/running-orders.js';
 import { until } from '../test/support/until.js';
 import { BegunTransactions } from './order-transactions.js';
@@ -275,4 +275,4 @@ function theOrderService(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('the order service on SQLite', () => theOrderService(createSqliteDatabase));
-describeOnServersInCi('the order service', (server) => theOrderService(server.reuseDatabase));
+describeOnServersInMatrix('the order service', (server) => theOrderService(server.reuseDatabase));

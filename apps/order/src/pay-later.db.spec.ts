@@ -1,6 +1,6 @@
 /** Orders that are paid later, in the whole shop with a real coordinator. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInCi } from '../../../test/support/databases.js';
+import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import { openShops, type Shop } from '../test/support/shop.js';
 import { until } from '../test/support/until.js';
 import type { OrderOptions } from './configuration.js';
@@ -129,4 +129,4 @@ function ordersPaidLater(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('orders that are paid later on SQLite', () => ordersPaidLater(createSqliteDatabase));
-describeOnServersInCi('orders that are paid later', (server) => ordersPaidLater(server.reuseDatabase));
+describeOnServersInMatrix('orders that are paid later', (server) => ordersPaidLater(server.reuseDatabase));

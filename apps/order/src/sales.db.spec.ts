@@ -1,6 +1,6 @@
 /** Sold units, counted from the events of a real inventory. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInCi } from '../../../test/support/databases.js';
+import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
 import { Shop } from '../test/support/shop.js';
 import { until } from '../test/support/until.js';
@@ -40,4 +40,4 @@ function theSales(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describeOnNats('sales on SQLite', () => theSales(createSqliteDatabase));
-describeOnServersInCi('sales', (server) => describeOnNats('from events', () => theSales(server.reuseDatabase)));
+describeOnServersInMatrix('sales', (server) => describeOnNats('from events', () => theSales(server.reuseDatabase)));

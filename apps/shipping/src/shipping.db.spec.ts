@@ -2,7 +2,7 @@ import { createService, databaseOptions, LockedRows } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { aTransaction, BranchCaller, createSqliteDatabase, ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnServersInCi } from '../../../test/support/databases.js';
+import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import type { ShipmentView } from './shipments.js';
 import { shippingWith } from './shipping.module.js';
 
@@ -157,4 +157,4 @@ function theShippingService(openDatabase: () => Promise<TemporaryDatabase>): voi
 }
 
 describe('the shipping service on SQLite', () => theShippingService(createSqliteDatabase));
-describeOnServersInCi('the shipping service', (server) => theShippingService(server.reuseDatabase));
+describeOnServersInMatrix('the shipping service', (server) => theShippingService(server.reuseDatabase));

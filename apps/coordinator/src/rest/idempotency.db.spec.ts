@@ -1,11 +1,11 @@
 import { EngineError } from '@assent/engine';
-import { describeEveryDatabaseInCi } from '../../../../test/contract/support/opened.js';
+import { describeEveryDatabaseInMatrix } from '../../../../test/contract/support/opened.js';
 import { ApiError } from './errors.js';
 import { StoreHandle } from './handles.js';
 import { IdempotencyKeys, runOnce } from './idempotency.js';
 import { contentHash } from './ids.js';
 
-describeEveryDatabaseInCi('A request with an Idempotency-Key', (opened) => {
+describeEveryDatabaseInMatrix('A request with an Idempotency-Key', (opened) => {
   const content = { action: 'resolve' };
 
   it('runs again if its node died after a temporary refusal, before it released the key', async () => {

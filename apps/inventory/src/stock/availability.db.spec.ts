@@ -1,7 +1,7 @@
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInCi, inventoryOf } from '../../test/running-inventory.js';
+import { describeOnEachDatabaseInMatrix, inventoryOf } from '../../test/running-inventory.js';
 
-describeOnEachDatabaseInCi('the availability of products', (openDatabase) => {
+describeOnEachDatabaseInMatrix('the availability of products', (openDatabase) => {
   const inventory = inventoryOf(openDatabase);
   const ask = (skus: string) => fetch(`${inventory().baseUrl}/availability?sku=${skus}`);
 

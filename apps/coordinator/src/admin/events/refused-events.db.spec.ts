@@ -1,5 +1,5 @@
 import { type OpenedStore, RefusedEventEntity } from '@assent/store';
-import { describeOnServersInCi } from '../../../../../test/support/databases.js';
+import { describeOnServersInMatrix } from '../../../../../test/support/databases.js';
 import { emptyStore, type Ground } from '../../../../../test/support/empty-store.js';
 import { auditEntry, searchAudit } from '../../rest/audit-log.js';
 import { type EventAction, RefusedEvents } from './events.feature.js';
@@ -76,4 +76,4 @@ function behaviour(ground: Ground): void {
 
 describe('Refused events on SQLite', () => behaviour('SQLite'));
 
-describeOnServersInCi('Refused events', behaviour);
+describeOnServersInMatrix('Refused events', behaviour);

@@ -1,7 +1,7 @@
 /** How a job waits for suspended calls, keeps its rate, and reads the results of other nodes. */
 import { type Attention } from '@assent/protocol';
 import { type OpenedStore } from '@assent/store';
-import { describeEveryDatabaseInCi } from '../../../../../test/contract/support/opened.js';
+import { describeEveryDatabaseInMatrix } from '../../../../../test/contract/support/opened.js';
 import { anAudit } from '../../../../../test/contract/support/rows.js';
 import { until } from '../../../../../test/contract/support/until.js';
 import type { AccessControl } from '../../rest/access/index.js';
@@ -44,7 +44,7 @@ function aRunner({ dataSource, store }: OpenedStore, attention: ReadonlyMap<stri
   return { runner, requested, seen };
 }
 
-describeEveryDatabaseInCi('A job that retries suspended transactions', (opened) => {
+describeEveryDatabaseInMatrix('A job that retries suspended transactions', (opened) => {
   let jobs: JobTable;
   beforeEach(async () => {
     jobs = new JobTable(opened().dataSource);
@@ -93,7 +93,7 @@ describeEveryDatabaseInCi('A job that retries suspended transactions', (opened) 
   });
 });
 
-describeEveryDatabaseInCi('a job', (opened) => {
+describeEveryDatabaseInMatrix('a job', (opened) => {
   let jobs: JobTable;
 
   /** Seven transactions of a job in this state. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { RetentionMetrics } from '@assent/observability';
 import { type OpenedStore, openTransactionStore } from '@assent/store';
 import { Registry } from 'prom-client';
-import { describeEveryDatabaseInCi } from '../../../../../test/contract/support/opened.js';
+import { describeEveryDatabaseInMatrix } from '../../../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../../../test/contract/support/rows.js';
 import type { Configuration } from '../../configuration/index.js';
 import { StoreHandle } from '../../rest/handles.js';
@@ -66,7 +66,7 @@ describe.each([undefined, 'libsql'] as const)('The files of SQLite (driver: %s)'
   });
 });
 
-describeEveryDatabaseInCi('Retention after a jump of the clock', (opened) => {
+describeEveryDatabaseInMatrix('Retention after a jump of the clock', (opened) => {
   const recordMinute = (days: number) =>
     new Minutes(opened().dataSource).write({ atMs: Math.round(Date.now() - days * DAY_MS), node: '1', body: '{}' });
 

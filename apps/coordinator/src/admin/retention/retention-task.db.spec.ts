@@ -2,7 +2,7 @@
 import { RetentionMetrics } from '@assent/observability';
 import { LeaderLeases } from '@assent/store';
 import { Registry } from 'prom-client';
-import { describeEveryDatabaseInCi } from '../../../../../test/contract/support/opened.js';
+import { describeEveryDatabaseInMatrix } from '../../../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../../../test/contract/support/rows.js';
 import type { Configuration } from '../../configuration/index.js';
 import { auditEntry, searchAudit } from '../../rest/audit-log.js';
@@ -14,7 +14,7 @@ import { RetentionTask } from './retention-task.js';
 
 const DAY_MS = 86_400_000;
 
-describeEveryDatabaseInCi('A node whose clock is 40 days ahead', (opened) => {
+describeEveryDatabaseInMatrix('A node whose clock is 40 days ahead', (opened) => {
   it('deletes nothing that is younger than its retention', async () => {
     const nowMs = Date.now();
     const { dataSource } = opened();
@@ -39,7 +39,7 @@ describeEveryDatabaseInCi('A node whose clock is 40 days ahead', (opened) => {
   });
 });
 
-describeEveryDatabaseInCi('Retention with a backlog', (opened, name) => {
+describeEveryDatabaseInMatrix('Retention with a backlog', (opened, name) => {
   const retention = { retentionMs: 30 * DAY_MS, keepFinishedMs: 7 * DAY_MS, keepAuditMs: null, keepJobsMs: 30 * DAY_MS };
   const aTask = (registry = new Registry()) =>
     new RetentionTask(new StoreHandle().open(opened()), { retention } as Configuration, new RetentionMetrics(registry), console);

@@ -1,6 +1,6 @@
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
 import { barrierSuite } from '../../../test/support/barrier-suite.js';
-import { describeOnEachDatabaseInCi } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix } from '../../../test/support/data-sources.js';
 import { runServiceOnNats } from '../../../test/support/nats-service.js';
 
 describeOnNats('over NATS', () => {
@@ -10,7 +10,7 @@ describeOnNats('over NATS', () => {
   });
   afterAll(() => server.stop());
 
-  describeOnEachDatabaseInCi('a branch behind the barrier, called over NATS', (open) =>
+  describeOnEachDatabaseInMatrix('a branch behind the barrier, called over NATS', (open) =>
     barrierSuite(open, {
       start: async (database) => runServiceOnNats(await database(), server.url),
       busy: { status: 202 },

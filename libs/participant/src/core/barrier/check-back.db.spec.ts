@@ -1,9 +1,9 @@
 /** The check-back of a two-phase message against the local transaction of its initiator (docs/design.md#check-back). */
-import { describeOnEachDatabaseInCi } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 
-describeOnEachDatabaseInCi('the check-back of a message', (open, database) => {
+describeOnEachDatabaseInMatrix('the check-back of a message', (open, database) => {
   let service: RunningService;
   let gid: string;
 

@@ -1,12 +1,12 @@
 import type { DataSource } from 'typeorm';
 import { aCall, effectsOf, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInCi, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
 import { Latch, until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { BarrierBusy, LocalTransactions, OutsideTransactionError, SqlBarrierStore } from '../../index.js';
 
-describeOnEachDatabaseInCi('the completion of a pending branch', (open) => {
+describeOnEachDatabaseInMatrix('the completion of a pending branch', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;

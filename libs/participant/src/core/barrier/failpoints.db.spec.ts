@@ -2,7 +2,7 @@
 import type { FailpointName, Failpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
 import { aCall, answer, DAY_MS, effectsOf, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInCi, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { Barrier, LocalTransactions, SqlBarrierStore } from '../../index.js';
 
@@ -21,7 +21,7 @@ function cutAt(name: FailpointName, at = 1): Failpoints {
   };
 }
 
-describeOnEachDatabaseInCi('a participant that crashes', (open) => {
+describeOnEachDatabaseInMatrix('a participant that crashes', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;

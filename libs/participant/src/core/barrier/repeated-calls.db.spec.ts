@@ -1,10 +1,10 @@
 import type { DataSource } from 'typeorm';
 import { aCall, answer, effectsOf, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInCi, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { BusinessRejection } from '../../index.js';
 
-describeOnEachDatabaseInCi('a transaction that a coordinator has lost and receives again', (open) => {
+describeOnEachDatabaseInMatrix('a transaction that a coordinator has lost and receives again', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;

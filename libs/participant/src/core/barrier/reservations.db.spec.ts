@@ -1,10 +1,10 @@
 import type { DataSource } from 'typeorm';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInCi, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { countOpenReservations } from '../../index.js';
 
-describeOnEachDatabaseInCi('open reservations', (open) => {
+describeOnEachDatabaseInMatrix('open reservations', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

@@ -1,7 +1,7 @@
 /** Events of several services at one consumer, whose ids, keys and numbers have nothing to do with each other. */
 
 import type { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInCi, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import { consumerOf } from '../../bindings/nest/on-event.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { LocalTransactions } from '../../index.js';
@@ -22,7 +22,7 @@ const messageOf = (event: ServiceEvent, publishedAtMs = event.atMs, attempt = 1)
   ...{ subject: `assent-events.${event.topic}`, body: JSON.stringify(event), streamPosition: 'ASSENT_EVENTS:7', attempt, publishedAtMs },
 });
 
-describeOnEachDatabaseInCi('a consumer of events of several services', (open) => {
+describeOnEachDatabaseInMatrix('a consumer of events of several services', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let processor: OutcomeProcessor;

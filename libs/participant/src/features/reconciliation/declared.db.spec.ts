@@ -1,5 +1,5 @@
 import { Injectable, Logger, Scope } from '@nestjs/common';
-import { describeOnEachDatabaseInCi, openSqlite } from '../../../test/support/data-sources.js';
+import { describeOnEachDatabaseInMatrix, openSqlite } from '../../../test/support/data-sources.js';
 import { buildService, newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { HoldSeat } from '../../../test/support/test-service.js';
 import { Invariant, type InvariantContext, SharedTotal, type TotalContext } from '../../index.js';
@@ -29,7 +29,7 @@ class Books {
   }
 }
 
-describeOnEachDatabaseInCi('what a participant declares', (open) => {
+describeOnEachDatabaseInMatrix('what a participant declares', (open) => {
   let service: RunningService;
 
   beforeAll(async () => {
