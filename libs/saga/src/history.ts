@@ -60,6 +60,8 @@ export interface SagaHistory {
   readonly version?: number;
   /** How many entries of the journal the function has already responded to. */
   readonly seen?: number;
+  /** The virtual time of a `TestCoordinator`, which may be years ahead of `Date.now()`. A real coordinator does not send it. */
+  readonly nowMs?: number;
   /** Added by `readHistory`. A second run needs a `copy`, because the function may have modified its payload and results. */
   readonly source?: { readonly bytes: number; readonly isRounded: boolean; readonly copy: () => SagaHistory };
 }
@@ -129,5 +131,6 @@ export function readHistory(text: string, options: SagaOptions = {}, parse: (tex
 function historyIn(body: unknown): SagaHistory {
   if (typeof body !== 'object' || body === null) throw new SyntaxError('The body must be a JSON object');
   // The coordinator wraps the history of a saga that older libraries must not run.
-  return 'history' in body ? historyIn(body.history) : { payload: undefined, steps: {}, ...body };
+  if (!('history' in body)) return { payload: undefined, steps: {}, ...body };
+  return { ...historyIn(body.history), ...('nowMs' in body && { nowMs: Number(body.nowMs) }) };
 }

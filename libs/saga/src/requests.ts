@@ -158,7 +158,8 @@ export class Requests {
       return { id, kind: 'sleep', text: JSON.stringify({ sleepMs }) };
     }
     this.requireJournal(id);
-    if (!(time.getTime() - Date.now() <= MAX_WAIT_MS)) throw misuse(`"${id}" needs a valid date that is at most 366 days away`);
+    const { nowMs = Date.now() } = this.history;
+    if (!(time.getTime() - nowMs <= MAX_WAIT_MS)) throw misuse(`"${id}" needs a valid date that is at most 366 days away`);
     return { id, kind: 'sleep', text: JSON.stringify({ sleepUntil: Math.max(0, time.getTime()) }) };
   }
 

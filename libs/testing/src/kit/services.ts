@@ -8,6 +8,8 @@ import { type FaultKind, type InjectedFault, kindsFor } from './faults.js';
 import type { Polls } from './idle-time.js';
 import type { VirtualClock } from './virtual-clock.js';
 
+const SAGA_OPS: ReadonlySet<string> = new Set(['next', 'run', 'undo']);
+
 /** The record of one call and its outcome. */
 export interface LoggedCall {
   readonly call: FakeCall;
@@ -149,7 +151,9 @@ export class Services {
     if (participant === undefined || !this.running.has(participant)) return jsonResponse(503, { message: 'the application is closed' });
     try {
       const timeoutMs = Math.max(call.timeoutMs, this.parts.minTimeoutMs);
-      const response = await this.counted(() => participant.answer({ ...call, timeoutMs }));
+      // The saga library checks the date of a sleep against this time.
+      const text = SAGA_OPS.has(call.op) ? call.text.replace('{', `{"nowMs":${this.parts.clock.nowMs},`) : call.text;
+      const response = await this.counted(() => participant.answer({ ...call, text, timeoutMs }));
       // Flush now: the outbox relay runs in real time, so virtual time could otherwise race ahead of a message that the handler added.
       if (call.op !== 'next') await participant.flushOutbox?.();
       return response;
