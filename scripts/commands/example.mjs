@@ -1,6 +1,6 @@
 /**
  * `npm run example`: runs one of the example shops with a temporary PostgreSQL server and a coordinator, and places two orders. It also
- * runs the travel example, which starts everything that it needs itself.
+ * runs the travel and subscription examples, which start everything that they need themselves.
  */
 
 import { spawn, spawnSync } from 'node:child_process';
@@ -20,15 +20,16 @@ import { buildTestProjects, runProgram } from '../test-program.mjs';
 
 const NAME = 'example';
 const EXAMPLES = ['hono-drizzle', 'nest-prisma'];
+const SELF_CONTAINED = ['travel', 'subscription'];
 const READY_WITHIN_MS = 300_000;
 
 /** `args`: the name of an example or the path of a copy, and `--once` to exit after the orders. */
 export async function run(args) {
   const [name = '', ...others] = args.filter((arg) => arg !== '--once');
-  if (name === 'travel' && others.length === 0) return runTravel(args);
+  if (SELF_CONTAINED.includes(name) && others.length === 0) return runSelfContained(name, args);
   const folder = EXAMPLES.includes(name) ? join(root, 'examples', name) : resolve(name);
   if (name === '' || others.length > 0 || !existsSync(join(folder, 'src/main.ts')))
-    giveUp(NAME, `Usage: npm run example -- travel|${EXAMPLES.join('|')} [--once]`);
+    giveUp(NAME, `Usage: npm run example -- ${[...SELF_CONTAINED, ...EXAMPLES].join('|')} [--once]`);
   await install(folder);
   const support = (file) => import(pathToFileURL(join(root, 'dist/test/support', file)).href);
   const [{ startPostgres }, { freePortsInARow }] = await Promise.all([support('postgres.js'), support('ports.js')]);
@@ -44,11 +45,11 @@ export async function run(args) {
   }
 }
 
-function runTravel(args) {
+function runSelfContained(name, args) {
   installPackages(NAME);
   provideSqliteDriver(NAME);
-  buildTestProjects(NAME, ['travel']);
-  runProgram(join(root, 'dist/examples/travel/src/main.js'), args);
+  buildTestProjects(NAME, [name]);
+  runProgram(join(root, 'dist/examples', name, 'src/main.js'), args);
 }
 
 async function install(folder) {

@@ -16,5 +16,5 @@ export function run(args) {
   provideOptional('faults', ['nats', 'postgres', 'mariadb', 'galera', 'kafka', 'rabbitmq']);
   provideDatabaseClients('faults');
   provideBrokerClients('faults');
-  runProgram(buildTestProgram('faults', ['travel']), args);
+  runProgram(buildTestProgram('faults', ['travel', 'subscription']), args);
 }

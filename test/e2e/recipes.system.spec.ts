@@ -1,4 +1,4 @@
-/** The code of docs/recipes.md, which must stand in this file or in examples/nestjs as it stands there. */
+/** The code of docs/recipes.md, which must stand in this file, in test/recipes or in examples/nestjs as it stands there. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AssentClient } from '@assent/client';
@@ -122,7 +122,11 @@ describe('docs/recipes.md', () => {
 
   it('contains the code that runs here', () => {
     const unindented = (text: string) => text.replace(/^ +/gm, '');
-    const code = unindented(['test/e2e/recipes.system.spec.ts', ...exampleFiles].map((file) => readFileSync(file, 'utf8')).join('\n'));
+    const code = unindented(
+      ['test/e2e/recipes.system.spec.ts', 'test/recipes/sagas.spec.ts', ...exampleFiles]
+        .map((file) => readFileSync(file, 'utf8'))
+        .join('\n'),
+    );
     const blocks = [...readFileSync('docs/recipes.md', 'utf8').matchAll(/```ts\n([\s\S]*?)```/g)];
     expect(blocks.length).toBeGreaterThan(0);
     for (const [, block = ''] of blocks) expect(code).toContain(unindented(block));

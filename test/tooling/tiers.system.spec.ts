@@ -7,7 +7,7 @@ function suitesOf(tier: string): string[] {
 }
 
 it('runs every suite in exactly one tier', () => {
-  const patterns = ['apps', 'libs', 'test', 'examples/travel'].map((folder) => `${folder}/*.spec.ts`);
+  const patterns = ['apps', 'libs', 'test', 'examples/travel', 'examples/subscription'].map((folder) => `${folder}/*.spec.ts`);
   const committed = execFileSync('git', ['ls-files', ...patterns], { encoding: 'utf8' }).match(/.+/g) ?? [];
   const listed = ['unit', 'db', 'system'].flatMap(suitesOf);
   expect(committed.filter((suite) => listed.filter((other) => other === suite).length !== 1)).toEqual([]);

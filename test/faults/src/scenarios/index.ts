@@ -31,6 +31,7 @@ import { restoredDatabases } from './restored-databases.js';
 import { rollingRestart } from './rolling-restart.js';
 import { rushScenarios } from './rush.js';
 import type { Scenario } from './scenario.js';
+import { subscription } from './subscription.js';
 import { threeClients, threeDatabases } from './three-databases.js';
 import { travelScenarios } from './travel.js';
 import { nodesCutOffInTurn, nodesKilledInTurn, nodesSplit } from './two-nodes.js';
@@ -50,6 +51,7 @@ export const scenarios: readonly Scenario[] = [
   ...embeddedScenarios,
   ...travelScenarios,
   ...lockScenarios,
+  subscription,
   ...brokerScenarios,
   databaseCluster,
   lastMoment,

@@ -11,5 +11,6 @@ export { type Finding, Reconciliation, type ReconciliationRun } from './reconcil
 export { ServiceProcess } from './service-process.js';
 export { clusterServices, ShopCluster } from './shop-cluster.js';
 export { type BranchProxies, type Dialect, type IndependentNode, type ShopFront, ShopStack, type StackOptions } from './shop-stack.js';
+export { readSqlite } from './sqlite-reader.js';
 export { type TravelSetup, TravelStack } from './travel-stack.js';
 export { type Units, type WarehouseName, Warehouses, warehouseNames } from './warehouses.js';

@@ -1,0 +1,160 @@
+/** The saga functions and the schedule of docs/recipes.md. */
+import { Injectable } from '@nestjs/common';
+import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
+import { Test } from '@nestjs/testing';
+import { AssentClient, type Contract } from 'assent/client';
+import { type SagaContext, StepRefusedError } from 'assent/participant';
+import { playSaga, refuses, TestCoordinator } from 'assent/testing';
+
+const HOUR = 3_600_000;
+
+async function order({ id }: { id: string }, saga: SagaContext) {
+  const { key } = await saga.race({
+    cancelled: (scope) => scope.signal('cancel'),
+    shipped: async (scope) => {
+      await scope.step('inventory.deduct', { order: id });
+      await scope.step('payment.charge', { order: id });
+      await scope.signal('packed');
+      await scope.step('shipping.handOver', { order: id }, { pivot: true });
+    },
+    expired: (scope) => scope.sleep(72 * HOUR),
+  });
+  return key;
+}
+
+describe('a cancellable order', () => {
+  const stubs = { 'inventory.deduct': () => undefined, 'payment.charge': () => undefined, 'shipping.handOver': () => undefined };
+  const takesMs = { 'inventory.deduct': 1_000, 'payment.charge': 1_000, 'shipping.handOver': 1_000 };
+  const both = ['payment.charge', 'inventory.deduct'];
+
+  it.each([
+    ['during the first step', 500, HOUR, 'cancelled', ['inventory.deduct']],
+    ['during the payment', 1_500, HOUR, 'cancelled', both],
+    ['before it is packed', 5_000, HOUR, 'cancelled', both],
+    ['during the pivot', HOUR + 500, HOUR, 'shipped', []],
+    ['after three days', 80 * HOUR, 90 * HOUR, 'expired', both],
+  ])('is shipped or refunded if it is cancelled %s', async (_when, cancelMs, packedMs, result, undone) => {
+    const signals = [
+      { name: 'cancel', afterMs: cancelMs },
+      { name: 'packed', afterMs: packedMs },
+    ];
+    const played = await playSaga(order, { id: '1' }, stubs, { policy: 'patient', takesMs, signals });
+    expect(played).toMatchObject({ status: 'committed', result, undone: undone.map((step) => `race1.shipped.${step}`) });
+    expect(played.steps.some(({ contract }) => contract === 'shipping.handOver')).toBe(result === 'shipped');
+  });
+});
+
+type Payout = { run: string; after: number; total: number };
+type Payouts = {
+  'sellers.page': Contract<{ after: number; limit: number }, { sellers: number[] }>;
+  'sellers.pay': Contract<{ run: string; seller: number }>;
+  'sellers.report': Contract<{ run: string; paid: number[]; refused: number[] }>;
+};
+
+async function payout({ run, after, total }: Payout, saga: SagaContext<Payouts>) {
+  const { sellers } = await saga.step('sellers.page', { after, limit: 50 }, { compensate: 'none' });
+  if (sellers.length === 0) return { total, stopped: false };
+  // A race starts all of its arms, so look for a stop that has already arrived.
+  if (await saga.signal('stop', { timeoutMs: 0 })) return { total, stopped: true };
+
+  const queue = sellers.values();
+  const paid: number[] = [];
+  const refused: number[] = [];
+  async function work(scope: SagaContext<Payouts>) {
+    for (const seller of queue) {
+      try {
+        await scope.step('sellers.pay', { run, seller }, { id: `pay-${seller}`, compensate: 'none' });
+        paid.push(seller);
+      } catch (error) {
+        if (!(error instanceof StepRefusedError)) throw error;
+        refused.push(seller);
+      }
+    }
+  }
+  const { key } = await saga.race(
+    { stop: (scope) => scope.signal('stop'), done: (scope) => Promise.all(Array.from({ length: 10 }, () => work(scope))) },
+    { losers: 'keep' },
+  );
+
+  await saga.step('sellers.report', { run, paid, refused }, { compensate: 'none' });
+  const next = { run, after: Math.max(...sellers), total: total + paid.length };
+  saga.progress(next);
+  return key === 'stop' ? { total: next.total, stopped: true } : saga.continueWith(next);
+}
+
+describe('a payout', () => {
+  // Set ASSENT_PAYOUT_SELLERS=10000 for the size that the recipe names.
+  const sellers = Array.from({ length: Number(process.env.ASSENT_PAYOUT_SELLERS ?? 320) }, (_, index) => index + 1);
+
+  /** Every step takes a second, and the account of seller 13 is closed. */
+  async function play(signals: { name: string; afterMs: number }[]) {
+    const transfers: number[] = [];
+    const reports: Payouts['sellers.report']['payload'][] = [];
+    const { result } = await playSaga(
+      payout,
+      { run: 'may', after: 0, total: 0 },
+      {
+        'sellers.page': ({ after, limit }) => ({ sellers: sellers.slice(after, after + limit) }),
+        'sellers.pay': ({ seller }) => (seller === 13 ? refuses('ACCOUNT_CLOSED') : void transfers.push(seller)),
+        'sellers.report': (report) => void reports.push(report),
+      },
+      { policy: 'patient', signals, takesMs: { 'sellers.page': 1_000, 'sellers.pay': 1_000, 'sellers.report': 1_000 } },
+    );
+    const sorted = (ids: number[]) => ids.sort((a, b) => a - b);
+    return {
+      result,
+      transfers: sorted(transfers),
+      paid: sorted(reports.flatMap(({ paid }) => paid)),
+      refused: reports.flatMap(({ refused }) => refused),
+    };
+  }
+
+  function outcomeOf(reached: number, stopped: boolean) {
+    const paid = sellers.slice(0, reached).filter((seller) => seller !== 13);
+    return { result: { total: paid.length, stopped }, transfers: paid, paid, refused: reached < 13 ? [] : [13] };
+  }
+
+  it('pays each seller once', async () => {
+    expect(await play([])).toEqual(outcomeOf(sellers.length, false));
+  });
+
+  it.each([
+    ['the first ten payments', 1_500, 10],
+    ['a payment that is rejected', 2_500, 20],
+    ['the report of a page', 6_500, 50],
+    ['the second page', 9_500, 70],
+  ])('reports who was paid if it is stopped during %s', async (_when, afterMs, reached) => {
+    expect(await play([{ name: 'stop', afterMs }])).toEqual(outcomeOf(reached, true));
+  });
+});
+
+@Injectable()
+class MonthlyPayout {
+  constructor(private readonly assent: AssentClient) {}
+
+  @Cron('0 * 1-3 * *', { name: 'payout', timeZone: 'UTC' })
+  async start() {
+    const run = new Date().toISOString().slice(0, 'YYYY-MM'.length);
+    const saga = this.assent.saga('payout', { gid: `payout-${run}`, policy: 'patient' });
+    await saga.code('sellers.payout', { run, after: 0, total: 0 }).run();
+  }
+}
+
+describe('a cron schedule', () => {
+  afterEach(() => jest.useRealTimers());
+
+  it('starts one saga per month on two instances, even if they were down at the first tick', async () => {
+    jest.useFakeTimers({ now: new Date('2031-01-03T20:30Z'), doNotFake: ['nextTick'] });
+    const runs: string[] = [];
+    const coordinator = new TestCoordinator({ 'sellers.payout': ({ run }: Payout) => void runs.push(run) });
+    const providers = [MonthlyPayout, { provide: AssentClient, useValue: new AssentClient({ coordinator }) }];
+    const start = async () => (await Test.createTestingModule({ imports: [ScheduleModule.forRoot()], providers }).compile()).init();
+    const instances = [await start(), await start()];
+    await jest.advanceTimersByTimeAsync((28 * 24 + 6) * HOUR);
+    await coordinator.settle();
+    const lastTicks = instances.map((instance) => instance.get(SchedulerRegistry).getCronJob('payout').lastDate());
+    for (const instance of instances) await instance.close();
+    expect(lastTicks).toEqual(instances.map(() => new Date('2031-02-01T02:00Z')));
+    expect(runs).toEqual(['2031-01', '2031-02']);
+  });
+});
