@@ -1,4 +1,5 @@
 /** Reads the body of a message that the service passes to `inbox.receive`, in any form that the brokers' clients produce. */
+import { isAnyArrayBuffer, isPromise } from 'node:util/types';
 import { type ServiceEvent, topicRule } from '../outbox/index.js';
 import { digestOf, isServiceEvent, readEvent } from './read-event.js';
 
@@ -28,5 +29,9 @@ export function readMessage(message: unknown): ReceivedMessage {
 function textOf(message: unknown): string {
   if (typeof message === 'string') return message;
   if (ArrayBuffer.isView(message)) return Buffer.from(message.buffer, message.byteOffset, message.byteLength).toString();
+  if (isAnyArrayBuffer(message)) return Buffer.from(message).toString();
+  // As JSON these are `{}`, so the caller would acknowledge an event of which the dead letter has nothing.
+  if (isPromise(message) || message instanceof Blob || Symbol.asyncIterator in Object(message))
+    throw new TypeError('inbox.receive takes text, bytes or parsed JSON, so read a promise, a Blob or a stream first');
   return JSON.stringify(message) ?? '';
 }
