@@ -125,6 +125,19 @@ it('hands the lock to successors ahead of all waiters, and lets a detached child
   expect(turns()).toEqual(['h', 'chain', second, (await get(second)).continuedAs, 'waiter', childGidOf('chain', 'later')]);
 });
 
+it.each([
+  ['waits for a child that it compensates', {}, 'aborted'],
+  ['does not wait for a child without compensation', { compensate: 'none' }, 'active'],
+])('passes the lock on when the holder aborts, and %s', async (_what, options, status) => {
+  const { world, begin, get } = await arranged();
+  const kid = { child: 'order.checkout', ...options };
+  world.branches.script('_initiator', 'next', responds({ steps: { kid } }), responds({ steps: { go: { signal: 'go' } } }));
+  await begin(locked(codeSaga('parent'), 'k', { deadlineMs: 5_000 }));
+  await begin(locked(saga('waiter', 'step')));
+  await world.allFinal(['parent', 'waiter'], 60_000);
+  expect([(await get('waiter')).status, (await get(childGidOf('parent', 'kid'))).status]).toEqual(['committed', status]);
+});
+
 it('is refused while an older node is running', async () => {
   const { world, begin } = await arranged();
   world.database.nodes.set('1', { incarnation: '1', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 5 });
