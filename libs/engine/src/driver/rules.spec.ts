@@ -61,7 +61,9 @@ it('gives each call of a step the time that the step asks for', async () => {
 
 it.each([
   ['keeps', ({ journal }: { journal: readonly string[] }) => (journal.length === 0 ? names({ a: step('a') }) : returns()), true],
-  ['does not keep, for a library that predates the journal,', sequence({ a: step('a') }), false],
+  ['keeps, for a handwritten function without "wait",', sequence({ a: { payload: {}, ...step('a') } }), true],
+  ['keeps, for a handwritten function with checksums,', sequence({ a: step('a', { payload: {}, check: '0123456789abcdef' }) }), true],
+  ['does not keep, for the first library,', sequence({ a: { payload: {}, ...step('a'), check: '0123456789abcdef' } }), false],
 ])('%s an empty object as the result of a step', async (_, code, isExact) => {
   const sagas = await Sagas.with(code);
   await sagas.run();

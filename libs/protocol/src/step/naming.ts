@@ -63,9 +63,8 @@ function noteOf({ id, json, content }: Named, { code, atMs, namedAfter }: Naming
 
 /**
  * Returns the saga's `code` with the notes of a response added. Only the first response can record `input` and `rules`.
- * A response without `wait` comes
- * from an older library version, which replays in a different order. `input` is then dropped, which makes newer instances replay in the
- * older order too.
+ * A response without `wait` comes from an older library version, which replays in a different order. `input` is then dropped, which makes
+ * newer instances replay in the older order too.
  */
 export function codeAfter({ named, wait, input, rules }: FunctionResponse, naming: Naming): Code {
   const { tx, code } = naming;
@@ -78,7 +77,12 @@ export function codeAfter({ named, wait, input, rules }: FunctionResponse, namin
   else if (wait === undefined && code.input !== undefined) next.input = undefined;
   if (isFirst && rules === 2) next.rules = rules;
   if (named.some(({ json }) => json.loser)) next.isGuarded = true;
-  const isLegacy = tx.journal !== null && wait === undefined && (next.input ?? next.rules) === undefined;
+  const isLegacy = tx.journal !== null && wait === undefined && (next.input ?? next.rules) === undefined && named.some(isFromLibrary);
   if (isLegacy || code.isLegacy) next.isLegacy = isLegacy || undefined;
   return next;
+}
+
+/** The first library does not announce itself, and a handwritten function may omit `wait` too. Only the form of their steps differs. */
+function isFromLibrary({ json }: Named): boolean {
+  return Object.keys(json)[0] === 'payload' && /^[0-9a-f]{16}$/.test(json.check ?? '');
 }
