@@ -29,7 +29,8 @@ async function answer(code: SagaFunction, history: SagaHistory, call: SagaCall, 
   for (let fresh = history; ; fresh = history.source?.copy() ?? history) {
     const end = await perform(new Run(code, fresh, timed, purpose));
     if (end.kind !== 'repeat') return end as SagaAnswer;
-    await new Promise((resolve) => setTimeout(resolve, CLOCK_TICK_MS));
+    const afterMs = Math.min(end.afterMs ?? 0, Math.max(0, timed.endsAtMs - performance.now()) / 2);
+    await new Promise((resolve) => setTimeout(resolve, afterMs + CLOCK_TICK_MS));
   }
 }
 

@@ -11,7 +11,7 @@ import { answerWith, misuse, rejectionIn, type SagaAnswer } from './answer.js';
 import { Arm } from './arm.js';
 import type { SagaFunction } from './context.js';
 import { SagaChangedError } from './errors.js';
-import { extensionOf } from './extensions.js';
+import { clockStepMs, extensionOf, movedDateWarning } from './extensions.js';
 import type { SagaCall, SagaHistory } from './history.js';
 import { Holds, type Selection } from './holds.js';
 import type { Input } from './input.js';
@@ -30,6 +30,8 @@ import { warnOnce } from './warnings.js';
 const IO_WAIT_MS = 5_000;
 /** The shorter delay for a promise that may or may not stand for I/O. If it is only a semaphore, for example, the delay is wasted. */
 const POSSIBLE_IO_WAIT_MS = 1_000;
+/** How many unexpected requests an error message lists. */
+const MAX_NAMED = 3;
 
 export type Purpose =
   /** `askedMs` holds the durations that earlier runs of this call asked for (see `RunEnd`). */
@@ -45,7 +47,7 @@ export type RunEnd =
   | SagaAnswer
   | { readonly kind: 'found'; readonly step: InlineStep; readonly knowsMarkers: boolean }
   /** A second run must show whether the function does I/O, or whether a longer sleep is new code or differs in every run. */
-  | { readonly kind: 'repeat' };
+  | { readonly kind: 'repeat'; readonly afterMs?: number };
 
 type Exit = { readonly result: unknown } | { readonly error: unknown };
 
@@ -193,6 +195,8 @@ export class Run {
   private deliver(entry: Entry): void {
     this.watcher.endTurnSoon();
     if (this.postpones(entry)) return;
+    const warning = movedDateWarning(entry, this.history);
+    if (warning !== undefined) warnOnce(this.code, this.call, 'date', warning);
     this.cause = entry.request;
     this.watcher.graph.cause = entry.node;
     this.ledger.deliver(entry);
@@ -207,7 +211,7 @@ export class Run {
     const { askedMs } = purpose;
     if (!askedMs.has(entry.recordedAs)) {
       for (const [id, { request }] of ledger.open) askedMs.set(id, request.span?.forMs);
-      this.end({ kind: 'repeat' });
+      this.end({ kind: 'repeat', afterMs: clockStepMs([...ledger.open.values()], this.history) });
       return true;
     }
     const isStable = askedMs.get(entry.recordedAs) === span.forMs;
@@ -263,8 +267,8 @@ export class Run {
     const { ledger, purpose } = this;
     this.after(this.missingWaitMs(), () => {
       const id = ledger.firstMissing ?? (purpose.kind === 'find' ? purpose.id : '');
-      const other = ledger.comparison === 'content' ? [...ledger.open.values()].find(({ isNew }) => isNew) : undefined;
-      const instead = other === undefined ? '' : `. It requests "${other.request.id}" instead`;
+      const others = [...ledger.open.values()].filter(({ isNew }) => isNew).map(({ request }) => `"${request.id}"`);
+      const instead = others.length === 0 ? '' : `. It requests ${others.slice(-MAX_NAMED).join(', ')} instead`;
       throw new SagaChangedError(`the step "${id}" has run, but the function does not come to it any more${instead}`);
     });
   }

@@ -127,6 +127,11 @@ export class Sagas {
     await saga.signal('approved');
   }
 
+  @Saga('store.versioned', { version: 3 })
+  async versioned(_entry: object, saga: SagaContext): Promise<void> {
+    await saga.sleep(1);
+  }
+
   @Saga('store.mistyped')
   async mistyped(_entry: object, saga: SagaContext): Promise<void> {
     await saga.step('store.boko', {});

@@ -1,6 +1,7 @@
 /** `TestCoordinator` with a Nest application, whose handlers run behind the real barrier on SQLite. */
 import { randomUUID } from 'node:crypto';
 import { AssentClient } from '@assent/client';
+import { Engine } from '@assent/engine';
 import { LocalTransactions, Outbox } from '@assent/participant';
 import type { INestApplication } from '@nestjs/common';
 import { DataSource } from 'typeorm';
@@ -174,4 +175,11 @@ describe('TestCoordinator with an application', () => {
     const played = await playSaga(sagas.checkout.bind(sagas), { amount }, { ...fakes, 'store.book': book }, options);
     expect([played.status, played.result, played.rejection?.code, provider.total]).toEqual([status, result, rejection?.code, charged]);
   });
+});
+
+it('records the version that @Saga declares', async () => {
+  const begun = jest.spyOn(Engine.prototype, 'begin');
+  const { gid } = await assent.saga('versioned').code('store.versioned', {}).run({ wait: 'final' });
+  expect((await (begun.mock.contexts[0] as Engine).get(gid)).code).toMatchObject({ version: 3 });
+  begun.mockRestore();
 });

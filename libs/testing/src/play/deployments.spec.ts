@@ -27,6 +27,12 @@ describe('a sleep', () => {
     ['a duration instead of a date', dated(3_000), (saga) => saga.sleep(14 * DAY), 14 * DAY],
     ['a shorter duration', short, (saga) => saga.sleep(1), 3_000],
     ['a duration that depends on the clock', short, (saga) => saga.sleep(2 * DAY - (Date.now() % DAY)), 3_000],
+    [
+      'whole seconds that depend on the clock',
+      short,
+      (saga) => saga.sleep(2 * DAY - Math.floor((Date.now() % DAY) / 1_000) * 1_000),
+      3_000,
+    ],
     ['a date that depends on the clock', dated(3_000), (saga) => saga.sleep(new Date(Date.now() + 3_000)), 3_000],
   ])('ends at the right time if a replay asks for %s', async (_what, before, after, sleptMs) => {
     expect(await play(changing(before, after))).toMatchObject({ status: 'committed', sleptMs });
@@ -101,6 +107,13 @@ describe('a failed value', () => {
   ])('has the same error in a replay in which the callback %s', async (_what, again) => {
     expect((await play(priced(changing(throwing(new NotFound('nobody')), again)))).result).toEqual([true, false, 'nobody']);
     expect(Object.hasOwn(Error, Symbol.hasInstance)).toBe(false);
+  });
+
+  it('leaves instanceof as it is for other values while a substitute exists', async () => {
+    const read = changing<undefined, unknown>(throwing(new NotFound('nobody')), done);
+    const others = [new NotFound(), new Timeout(), { name: 'NotFound' }, undefined];
+    const code: Code = (saga) => priced(read)(saga).then(() => others.map((other) => other instanceof NotFound));
+    expect((await play(code)).result).toEqual([true, false, false, false]);
   });
 
   it('is not read again if its class is listed', async () => {
