@@ -170,6 +170,7 @@ function problemOfLayers(root, file, source) {
   const data = { from: `The layer "${from}" of libs/participant`, source };
   if (Object.entries(frameworkPackages).some(([name, packages]) => packages.test(source) && !frameworks.includes(name)))
     return { messageId: 'outside', data };
+  if (source === '@assent/client' && !from.startsWith('bindings/')) return { messageId: 'outside', data };
   const to = source.startsWith('.') ? layerOf(root, resolve(dirname(file), source)) : null;
   return to === null || to === from || layers.includes(to) ? null : { messageId: 'outside', data };
 }
