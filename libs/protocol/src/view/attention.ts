@@ -59,7 +59,8 @@ type Residence = 'in memory' | 'at rest';
  */
 export function attentionOf(tx: Transaction, residence: Residence, participantOf: ParticipantOf): readonly Attention[] {
   const ofOps = currentOpsOf(tx, participantOf).map((currentOp) => rowOf(tx, currentOp, residence));
-  const rows = [...pausedRow(tx), ...orphanedRow(tx, ofOps), ...ofOps.filter((row) => row !== null)];
+  const orphaned = orphanedRow(tx, ofOps);
+  const rows = [...(orphaned.length > 0 ? orphaned : pausedRow(tx)), ...ofOps.filter((row) => row !== null)];
   const abortsMs = rows.length === 0 ? null : abortsAtMs(tx);
   return abortsMs === null ? rows : rows.map((row) => ({ ...row, abortsAtMs: abortsMs }));
 }
@@ -190,6 +191,8 @@ function pausedRow({ paused }: Transaction): readonly Attention[] {
 /** The row for an undecided child saga whose parent will never decide it. It is omitted if the saga function already has a row. */
 function orphanedRow({ status, journal, paused }: Transaction, ofOps: readonly (Attention | null)[]): readonly Attention[] {
   const sinceMs = journal?.orphanedAtMs;
-  if (sinceMs === undefined || status !== 'active' || paused !== null || ofOps.some((row) => row?.branch === '')) return [];
+  // An inherited pause must not hide the row, because the parent may have finished, and then is never resumed.
+  const hasOwnPause = paused !== null && paused.via === undefined;
+  if (sinceMs === undefined || status !== 'active' || hasOwnPause || ofOps.some((row) => row?.branch === '')) return [];
   return [{ branch: '', kind: 'parked', code: 'parent_resolved', participant: '', op: 'next', sinceMs }];
 }
