@@ -1,10 +1,11 @@
 /** Module hooks: aliases of libraries, `.js` imports that are `.ts` files, and compilation by swc. */
-import { existsSync, readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { createHash, randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { transform } from '@swc/core';
 
 const root = new URL('../../../', import.meta.url);
+/** Every process would otherwise compile the same hundreds of files. `npm ci` empties it, so it never outlives its version of swc. */
+const cache = new URL('node_modules/.cache/typescript/', root);
 const { paths } = JSON.parse(readFileSync(new URL('tsconfig.json', root), 'utf8')).compilerOptions;
 
 const options = {
@@ -29,7 +30,18 @@ export async function resolve(specifier, context, next) {
 
 export async function load(url, context, next) {
   if (!url.startsWith('file:') || !url.endsWith('.ts')) return next(url, context);
-  const filename = fileURLToPath(url);
-  const { code } = await transform(await readFile(filename, 'utf8'), { ...options, filename });
-  return { format: 'module', source: code, shortCircuit: true };
+  return { format: 'module', source: await compiled(fileURLToPath(url)), shortCircuit: true };
+}
+
+async function compiled(filename) {
+  const [source, settings] = [readFileSync(filename, 'utf8'), { ...options, filename }];
+  const cached = new URL(createHash('sha256').update(JSON.stringify(settings)).update(source).digest('hex'), cache);
+  if (existsSync(cached)) return readFileSync(cached, 'utf8');
+  const { code } = (await import('@swc/core')).transformSync(source, settings);
+  // Tests kill processes at any moment, so the file gets its name only when it is complete.
+  const unfinished = new URL(randomUUID(), cache);
+  mkdirSync(cache, { recursive: true });
+  writeFileSync(unfinished, code);
+  renameSync(unfinished, cached);
+  return code;
 }
