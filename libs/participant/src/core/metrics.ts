@@ -18,7 +18,7 @@ export async function withPromClient<T>(metrics: T): Promise<T> {
   return metrics;
 }
 
-/** Returns the loaded prom-client package. Throws if it is not installed. */
+/** @internal Returns prom-client, or throws. It is left out of the declarations, which must compile without that package. */
 export function promClient(): typeof PromClient {
   if (client === null) throw new Error('The metrics of assent/participant need prom-client. Run: npm install prom-client');
   return client;
