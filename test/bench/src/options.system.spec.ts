@@ -38,8 +38,8 @@ describe('the command line', () => {
 describe('the selection of scenarios', () => {
   const names = (chosen: readonly { readonly name: string }[]) => chosen.map(({ name }) => name);
 
-  it('contains all by default, that of another server only if one is given', () => {
-    const own = names(scenarios).filter((name) => name !== 'target');
+  it('contains all but the ten minutes of cleanup by default, and that of another server only if one is given', () => {
+    const own = names(scenarios).filter((name) => name !== 'target' && name !== 'cleanup');
     expect(names(chosenScenarios([], false))).toEqual(own);
     expect(names(chosenScenarios([], true)).sort()).toEqual([...own, 'target'].sort());
   });
