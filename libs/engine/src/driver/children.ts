@@ -78,7 +78,7 @@ export class Children {
   }
 
   async started(parent: string): Promise<void> {
-    await Promise.allSettled(this.starts.get(parent) ?? []);
+    await Promise.allSettled([...(this.starts.get(parent) ?? [])]);
   }
 
   private async start(parent: string, request: BeginRequest): Promise<void> {
