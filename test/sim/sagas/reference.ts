@@ -307,7 +307,8 @@ export class Reference {
     } catch (error) {
       const siblings = this.tasks.filter((other) => other.batch === task.batch && !areRivals(task, other));
       if (codeOf(error) === 'REFUSED') this.blockers = [...task.blockers, ...siblings];
-      task.settle(Promise.reject(error as Error));
+      const failure = error as Error;
+      task.settle(Promise.reject(failure));
     }
     return true;
   }

@@ -76,7 +76,7 @@ describe('saga.race', () => {
     ['uses an outer saga context', (saga) => saga.race({ done: () => fulfil(saga) })],
     ['uses an outer saga context', (saga) => saga.race({ done: (scope) => scope.sleep(1).then(() => fulfil(saga)) })],
     ['a function for each arm', (saga) => saga.race({})],
-    ['a function for each arm', (saga) => saga.race({ done: fulfil(saga) } as never)],
+    ['a function for each arm', (saga) => saga.race(Object({ done: fulfil(saga) }))],
     ['not a valid key', (saga) => saga.race({ 'too late': done })],
     ['"losers"', (saga) => saga.race({ done }, { losers: 'drop' as never })],
   ])('rejects a mistake with "%s" before any step', async (text, code) => {
