@@ -20,7 +20,8 @@ export function nodesIn(dialect: Dialect, state: 'alive' | 'dead'): string {
 export function nodesWith(dialect: Dialect, work: keyof typeof WORK): string {
   const [table, alias, column] = WORK[work];
   const [rows, owner] = [dialect.indexed(table, alias, `by_${column}`), `${alias}.${column}`];
-  if (dialect === mysqlDialect) return `SELECT id FROM (SELECT ${owner} AS id FROM ${rows} WHERE ${owner} >= 0 GROUP BY ${owner}) owners`;
+  if (dialect === mysqlDialect)
+    return `SELECT id FROM (SELECT ${owner} AS id FROM ${rows} WHERE ${owner} >= 0 GROUP BY ${owner} ORDER BY NULL) owners`;
   const gaps = (lowest: string, highest: string) =>
     `(SELECT id AS low, lead(id, 1, ${highest}) OVER (ORDER BY id) AS high FROM (${nodesIn(dialect, 'alive')} UNION ALL SELECT ${lowest}) live) gap`;
   const isInGap = `${owner} > gap.low AND ${owner} < gap.high`;
