@@ -14,7 +14,7 @@ export function testWorkers(cores = availableCores(), memory = availableMemory()
 }
 
 /** Node 20 ignores the CPU quota of control groups. */
-function availableCores() {
+export function availableCores() {
   const [quota, period] = read('/sys/fs/cgroup/cpu.max')?.split(' ') ?? [
     read('/sys/fs/cgroup/cpu/cpu.cfs_quota_us'),
     read('/sys/fs/cgroup/cpu/cpu.cfs_period_us'),

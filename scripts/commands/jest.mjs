@@ -12,6 +12,7 @@ import { pathOf, programsForTests, provideForTests } from '../programs/provide.m
 import { root } from '../root.mjs';
 import { giveUp } from '../say.mjs';
 import { provideSqliteDriver } from '../sqlite-driver.mjs';
+import { availableCores, testWorkers } from '../test-workers.mjs';
 
 const jest = join(root, 'node_modules/jest/bin/jest.js');
 const OPTIONS_WITH_VALUE = ['-t', '--testNamePattern', '-w', '--maxWorkers', '--outputFile'];
@@ -40,6 +41,9 @@ export async function run(given) {
     provideSqliteDriver('test');
     // Processes, and the thread of an embedded coordinator, run from the build.
     build('test');
+    // System suites spend much of their time waiting.
+    if (!args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
+      process.argv.push(`--maxWorkers=${testWorkers(availableCores() + 1)}`);
   }
   await import(jest);
 }
