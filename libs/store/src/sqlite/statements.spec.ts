@@ -32,7 +32,9 @@ describe('the indexes on SQLite', () => {
     const steps = plan.map((step) => step.detail).join('\n');
     if (!sorted.includes(name)) expect(steps).not.toMatch(/TEMP B-TREE/);
     expect(steps).toMatch(/SEARCH .* USING (COVERING )?INDEX/);
-    expect(steps.replace(/^SCAN n$/gm, '')).not.toMatch(/SCAN/);
+    // Only the results of subqueries may be scanned, and no table.
+    const results = ['CONSTANT ROW', ...(steps.match(/(?<=CO-ROUTINE ).+/g) ?? [])];
+    expect((steps.match(/(?<=SCAN ).+/g) ?? []).filter((scanned) => !results.includes(scanned))).toEqual([]);
   });
 
   it('serve a search by key prefix with ranges of the index, without sorting all matches', async () => {
