@@ -99,7 +99,7 @@ spec:
             matchLabels: { app: "coordinator" }
       containers:
         - name: coordinator
-          image: assent:0.2.0
+          image: assent:0.3.0
           ports:
             - { name: http, containerPort: 4100 }
           env:
