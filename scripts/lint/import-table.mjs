@@ -140,7 +140,7 @@ export const participantLayers = {
   'databases/pool': { layers: ['core', 'databases/servers'], frameworks: [] },
   'databases/typeorm': { layers: [...inner, 'databases/servers', 'databases/migrations'], frameworks: ['typeorm'] },
   transports: { layers: inner, frameworks: [] },
-  'bindings/shared': { layers: [...inner, 'transports', 'databases/pool'], frameworks: [] },
+  'bindings/shared': { layers: [...inner, 'transports', 'databases/pool', 'databases/schema'], frameworks: [] },
   'bindings/standalone': { layers: [...inner, 'transports', 'bindings/shared'], frameworks: [] },
   'bindings/nest': { layers: [...inner, 'transports'], frameworks: ['nest'] },
   'bindings/nest-pool': { layers: [...inner, 'bindings/nest', 'bindings/shared'], frameworks: ['nest'] },

@@ -115,7 +115,8 @@ class Run {
     return {
       gid: this.call.gid,
       begunAt: new Date(this.call.begunAtMs),
-      step: (contract, payload, options) => this.during(() => this.step(contract, payload, options)),
+      step: (contract: unknown, payload: object, options?: CodeStepOptions) =>
+        this.during(() => this.step(contract as string, payload, options)),
       value: (id, read) => this.during(() => this.value(id, read)),
       sleep: (ms, options) => this.during(() => this.sleep(ms as number, options?.id)),
     };

@@ -3,8 +3,18 @@
  * of one transaction and starts it.
  */
 
-import type { ContractMap, ContractName, PayloadOf, ResultOf, SignalName } from '@assent/context';
-import { isRepeatable } from '@assent/context';
+import type {
+  ContractMap,
+  ContractName,
+  ContractRef,
+  Handle,
+  HandlePayload,
+  HandleResult,
+  PayloadOf,
+  ResultOf,
+  SignalName,
+} from '@assent/context';
+import { isRepeatable, nameForRequest } from '@assent/context';
 import type { LockOption } from '@assent/protocol';
 import {
   type BeginRequest,
@@ -98,6 +108,11 @@ export interface SagaStepOptions<Id extends string> {
   readonly pivot?: true;
 }
 
+type CodeOptions = Pick<NonNullable<BeginRequest['code']>, 'signalsFrom'>;
+
+/** The result of a handle's branch. The compiler does not know the handle's name, so the type is known only under an explicit id. */
+type ResultUnder<Id extends string, Result> = Record<Id, string extends Id ? unknown : Result>;
+
 /** A saga whose steps are chosen by a function. `Result` is the return type of that function. */
 export interface CodeSaga<Result> {
   readonly gid: string;
@@ -120,6 +135,12 @@ export interface CodeSaga<Result> {
  * ```
  */
 export class SagaBuilder<C extends ContractMap<C>, Results = unknown> extends TransactionBuilder<Results> {
+  /** Lets the saga function behind a handle or a class choose the steps. */
+  code<Saga extends Handle<'saga'>>(
+    saga: Saga,
+    payload: HandlePayload<Saga, 'saga'>,
+    options?: CodeOptions,
+  ): CodeSaga<HandleResult<Saga, 'saga'>>;
   /**
    * Lets a saga function choose the steps, instead of listing them with `step` (docs/code-sagas.md). `contract` is the name given in the
    * function's `@Saga` decorator.
@@ -135,21 +156,28 @@ export class SagaBuilder<C extends ContractMap<C>, Results = unknown> extends Tr
   code<Name extends ContractName<C>>(
     contract: Name,
     payload: PayloadOf<C, Name>,
-    { signalsFrom }: { readonly signalsFrom?: { readonly [Signal in SignalName<C, Name>]?: readonly string[] } } = {},
-  ): CodeSaga<ResultOf<C, Name>> {
-    this.namedBy = { contract, payload, ...(signalsFrom && { signalsFrom }) };
+    options?: { readonly signalsFrom?: { readonly [Signal in SignalName<C, Name>]?: readonly string[] } },
+  ): CodeSaga<ResultOf<C, Name>>;
+  code(saga: ContractRef, payload: object, { signalsFrom }: CodeOptions = {}): CodeSaga<unknown> {
+    this.namedBy = { contract: nameForRequest(saga, 'saga'), payload, ...(signalsFrom && { signalsFrom }) };
     return this;
   }
 
   /** Adds a step, which by default runs after the previously added one. */
+  step<Step extends Handle<'step'>, Id extends string = string>(
+    step: Step,
+    payload: HandlePayload<Step, 'step'>,
+    options?: SagaStepOptions<Id>,
+  ): SagaBuilder<C, Results & ResultUnder<Id, HandleResult<Step, 'step'>>>;
   step<Name extends ContractName<C>, Id extends string = Name>(
     contract: Name,
     payload: PayloadOf<C, Name>,
-    options: SagaStepOptions<Id> = {},
-  ): SagaBuilder<C, Results & Record<Id, ResultOf<C, Name>>> {
-    const { id, ...shape } = options;
+    options?: SagaStepOptions<Id>,
+  ): SagaBuilder<C, Results & Record<Id, ResultOf<C, Name>>>;
+  step(step: ContractRef, payload: object, { id, ...shape }: SagaStepOptions<string> = {}): unknown {
+    const contract = nameForRequest(step, 'step');
     this.branches.push({ id: id ?? contract, contract, payload, ...shape });
-    return this as unknown as SagaBuilder<C, Results & Record<Id, ResultOf<C, Name>>>;
+    return this;
   }
 }
 
@@ -170,13 +198,20 @@ export interface TccBranchOptions<Id extends string> {
  */
 export class TccBuilder<C extends ContractMap<C>, Results = unknown> extends TransactionBuilder<Results> {
   /** Adds a branch, which by default runs concurrently with the others. */
+  branch<Branch extends Handle<'branch'>, Id extends string = string>(
+    branch: Branch,
+    payload: HandlePayload<Branch, 'branch'>,
+    options?: TccBranchOptions<Id>,
+  ): TccBuilder<C, Results & ResultUnder<Id, HandleResult<Branch, 'branch'>>>;
   branch<Name extends ContractName<C>, Id extends string = Name>(
     contract: Name,
     payload: PayloadOf<C, Name>,
-    options: TccBranchOptions<Id> = {},
-  ): TccBuilder<C, Results & Record<Id, ResultOf<C, Name>>> {
+    options?: TccBranchOptions<Id>,
+  ): TccBuilder<C, Results & Record<Id, ResultOf<C, Name>>>;
+  branch(branch: ContractRef, payload: object, options: TccBranchOptions<string> = {}): unknown {
+    const contract = nameForRequest(branch, 'branch');
     this.branches.push({ id: options.id ?? contract, contract, payload, ...(options.after && { after: options.after }) });
-    return this as unknown as TccBuilder<C, Results & Record<Id, ResultOf<C, Name>>>;
+    return this;
   }
 }
 
@@ -205,7 +240,10 @@ export class MessageBuilder<C extends ContractMap<C>> extends TransactionBuilder
    * Adds a receiver of the message. The receiving service implements it like a saga step, with an `@Action` method. A receiver must not
    * reject the message. After repeated rejections, the coordinator stops retrying and waits for an operator.
    */
-  deliver<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options: DeliverOptions = {}): this {
+  deliver<Step extends Handle<'step'>>(step: Step, payload: HandlePayload<Step, 'step'>, options?: DeliverOptions): this;
+  deliver<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options?: DeliverOptions): this;
+  deliver(step: ContractRef, payload: object, options: DeliverOptions = {}): this {
+    const contract = nameForRequest(step, 'step');
     this.branches.push({ id: options.id ?? contract, contract, payload, ...(options.after && { after: options.after }) });
     return this;
   }

@@ -2,7 +2,8 @@
  * Deprecated exports from the first version of `assent/client`, kept for compatibility. Programs without Nest also import this file. It
  * therefore loads code that depends on Nest only on first use, and declares the Nest types that it needs instead of importing them.
  */
-import type { AssentClient, AssentClientOptions } from './assent-client.js';
+import type { AssentClient } from './assent-client.js';
+import type { AssentClientOptions } from './client-options.js';
 import type * as Nest from './nest/index.js';
 
 export type { ProblemDetails as Problem } from './errors.js';

@@ -1,7 +1,7 @@
 /** A TCC transaction that the calling service drives: it is started, a function adds branches, and it is then committed or aborted. */
 
-import type { ContractMap, ContractName, PayloadOf, ResultOf } from '@assent/context';
-import { CallNumbers, currentContext, runInContext } from '@assent/context';
+import type { ContractMap, ContractName, ContractRef, Handle, HandlePayload, HandleResult, PayloadOf, ResultOf } from '@assent/context';
+import { CallNumbers, currentContext, nameForRequest, runInContext } from '@assent/context';
 import { lineOf } from '@assent/protocol';
 import type { TransactionOptions } from './builders.js';
 import { AssentError, AssentRequestError, AssentUnavailableError, BranchRejectedError, BranchUndecidedError } from './errors.js';
@@ -99,11 +99,14 @@ export class GlobalTransaction<C extends ContractMap<C>> {
    * const reservation = await tx.try('inventory.reserve', { sku, quantity: 2 });
    * ```
    */
-  async try<Name extends ContractName<C>>(
-    contract: Name,
-    payload: PayloadOf<C, Name>,
-    options: TryOptions = {},
-  ): Promise<ResultOf<C, Name>> {
+  try<Branch extends Handle<'branch'>>(
+    branch: Branch,
+    payload: HandlePayload<Branch, 'branch'>,
+    options?: TryOptions,
+  ): Promise<HandleResult<Branch, 'branch'>>;
+  try<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options?: TryOptions): Promise<ResultOf<C, Name>>;
+  async try(ref: ContractRef, payload: object, options: TryOptions = {}): Promise<unknown> {
+    const contract = nameForRequest(ref, 'branch');
     return this.withBranchId(contract, payload, options.id, async (id) => {
       const branch = await this.client
         .register(this.gid, { id, contract, payload, run: 'coordinator' }, options.timeoutMs)
@@ -124,11 +127,14 @@ export class GlobalTransaction<C extends ContractMap<C>> {
    * has returned, because the coordinator can cancel only registered branches if this process crashes. If the `try` fails, throw an error
    * to abort the transaction.
    */
-  async register<Name extends ContractName<C>>(
-    contract: Name,
-    payload: PayloadOf<C, Name>,
-    options: { readonly id?: string } = {},
-  ): Promise<string> {
+  register<Branch extends Handle<'branch'>>(
+    branch: Branch,
+    payload: HandlePayload<Branch, 'branch'>,
+    options?: { readonly id?: string },
+  ): Promise<string>;
+  register<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options?: { readonly id?: string }): Promise<string>;
+  async register(ref: ContractRef, payload: object, options: { readonly id?: string } = {}): Promise<string> {
+    const contract = nameForRequest(ref, 'branch');
     return this.withBranchId(contract, payload, options.id, async (id) => {
       await this.client.register(this.gid, { id, contract, payload, run: 'self' }).catch(rethrowRefusal);
       this.succeeded.add(id);

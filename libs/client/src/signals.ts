@@ -1,4 +1,5 @@
 /** The requests that send a signal to a saga function (docs/code-sagas.md), and their response. */
+import { type Handle, nameForRequest } from '@assent/context';
 import type { Status } from '@assent/protocol';
 import { AssentUnavailableError } from './errors.js';
 import { pathOf, type Waiting } from './requests.js';
@@ -14,6 +15,17 @@ export interface SignalTarget<Name extends string = string> {
   readonly key: string;
   /** The principal (authenticated caller) that started the saga. Defaults to the sender of the signal. */
   readonly createdBy?: string;
+}
+
+/** A `SignalTarget` that has the handle of the saga function instead of its name. */
+export interface HandleTarget extends Omit<SignalTarget, 'saga'> {
+  readonly saga: Handle<'saga'>;
+}
+
+type Target = string | SignalTarget | HandleTarget;
+
+function named(target: SignalTarget | HandleTarget): SignalTarget {
+  return { ...target, saga: nameForRequest(target.saga, 'saga') };
 }
 
 export interface SignalOptions extends Waiting {
@@ -32,21 +44,21 @@ export interface SignalReceipt extends Partial<Pick<TransactionResult, 'progress
 }
 
 /** Names a saga in errors. */
-export function labelOf(target: string | SignalTarget): string {
-  return typeof target === 'string' ? target : `${target.saga} ${target.key}`;
+export function labelOf(target: Target): string {
+  return typeof target === 'string' ? target : `${named(target).saga} ${target.key}`;
 }
 
 /** The path from which a transaction is read. */
-export function readPathOf(target: string | SignalTarget): string {
+export function readPathOf(target: Target): string {
   if (typeof target === 'string') return pathOf(target);
-  const { saga, key, createdBy } = target;
+  const { saga, key, createdBy } = named(target);
   return `/v1/sagas?${new URLSearchParams({ saga, key, ...(createdBy !== undefined && { createdBy }) }).toString()}`;
 }
 
-export function signalRequest(target: string | SignalTarget, signal: object): { readonly path: string; readonly body: object } {
+export function signalRequest(target: Target, signal: object): { readonly path: string; readonly body: object } {
   return typeof target === 'string'
     ? { path: `${pathOf(target)}/signals`, body: signal }
-    : { path: '/v1/signals', body: { target, ...signal } };
+    : { path: '/v1/signals', body: { target: named(target), ...signal } };
 }
 
 /** Reads the response to a signal. `target` only identifies the saga in the error that is thrown for a malformed body. */

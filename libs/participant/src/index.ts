@@ -7,12 +7,12 @@
 import type { EntityManager } from 'typeorm';
 import { Barrier as AnyBarrier } from './core/barrier/index.js';
 import { SqlBarrierStore as AnyBarrierStore } from './core/sql/index.js';
-import { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './databases/migrations/barrier.migration.js';
-import { AddOutboxUsedIds1767000000300, CreateOutbox1767000000000 } from './databases/migrations/outbox.migration.js';
+import { migrationsOf } from './databases/migrations/groups.js';
 import { resumable } from './databases/typeorm/migrations.js';
 import { Outbox as AnyOutbox } from './features/outbox/index.js';
 
-export { outsideHandler } from '@assent/context';
+export type { SagaHandle, SagaStartOptions } from '@assent/client';
+export { type AnyContracts, type ContractOf, outsideHandler, type StepHandle, type TccHandle } from '@assent/context';
 export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
 export {
   type ChildOptions,
@@ -161,10 +161,10 @@ export { publishToClientProxy, publishToKafka, publishToRabbitMq } from './trans
  * The migrations that create the deduplication table, in which a participant records the coordinator's calls. Add them to the `migrations`
  * of the data source that holds the participant's business tables. If a migration is interrupted, it resumes the next time that it runs.
  */
-export const participantMigrations = resumable([CreateBranchBarrier1764000000000, AddBarrierKeptAt1766100000000]);
+export const participantMigrations = resumable(migrationsOf.barrier);
 
 /** The migrations that create the outbox tables. Add them to the same data source if the service uses `OutboxModule`. */
-export const outboxMigrations = resumable([CreateOutbox1767000000000, AddOutboxUsedIds1767000000300]);
+export const outboxMigrations = resumable(migrationsOf.outbox);
 
 /**
  * Makes each branch operation take effect at most once, by writing a deduplication record in the handler's local transaction. Inject it to

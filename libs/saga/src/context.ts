@@ -1,5 +1,16 @@
 /** The context that a saga function receives as its second argument (docs/code-sagas.md). */
-import type { AnyContracts, ContractMap, ContractName, PayloadOf, ResultOf, SignalsOf } from '@assent/context';
+import type {
+  AnyContracts,
+  ContractMap,
+  ContractName,
+  Handle,
+  HandlePayload,
+  HandleResult,
+  Jsonified,
+  PayloadOf,
+  ResultOf,
+  SignalsOf,
+} from '@assent/context';
 import type { LockOption } from '@assent/protocol';
 
 /**
@@ -53,15 +64,6 @@ export interface RaceOptions {
 /** The key of the arm that has won a `saga.race`, and the value that it returned. Checking `key` narrows the type of `value`. */
 export type RaceResult<Results> = { [Key in keyof Results]: { readonly key: Key; readonly value: Awaited<Results[Key]> } }[keyof Results];
 
-/** The type that a value has after it has been converted to JSON and back. For example, a `Date` becomes a string. */
-export type Jsonified<T> = T extends { toJSON(): infer Json }
-  ? Json
-  : T extends (...parameters: never[]) => unknown
-    ? undefined
-    : T extends object
-      ? { [Key in keyof T]: Jsonified<T[Key]> }
-      : T;
-
 /**
  * The idempotency key and abort signal for one attempt of an inline step, which is a step that runs a callback in the saga's own service
  * (`saga.run`). The callback that performs the step receives this object, and so do the callbacks that compensate it.
@@ -109,11 +111,19 @@ export type InlineOptions<Result> =
  * type-check signals, pass the name of the saga's own contract as `Self`; the type parameter `Signals` is then inferred from that contract.
  */
 export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self extends ContractName<C> = never, Signals = SignalsOf<C, Self>> {
+  /** Exists only for the compiler, which infers the signals of a handle from it. */
+  readonly '~signals'?: Signals;
   readonly gid: string;
   /** The time at which the transaction started. */
   readonly begunAt: Date;
   /** How many more steps, values, sleeps and waits the saga may request. Every replay sees the same number at the same place. */
   readonly entriesLeft: number;
+  /** Calls the step that a handle or a `@SagaStep` class stands for, and returns its result. Throws `StepRefusedError` if it is rejected. */
+  step<Step extends Handle<'step'>>(
+    step: Step,
+    payload: HandlePayload<Step, 'step'>,
+    options?: CodeStepOptions,
+  ): Promise<HandleResult<Step, 'step'>>;
   /**
    * Calls a participant and returns its result. Throws `StepRefusedError` if the participant rejects the step. Steps that you start without
    * an `await` between them run concurrently.
@@ -181,6 +191,12 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * ```
    */
   run<T>(id: string, action: (call: InlineCall) => T | Promise<T>, options: InlineOptions<NoInfer<Jsonified<T>>>): Promise<Jsonified<T>>;
+  /** Runs the saga that a handle or a class with one `@Saga` method stands for, as a single step of this one. */
+  child<Child extends Handle<'saga'>, Detached extends boolean = false>(
+    saga: Child,
+    payload: HandlePayload<Child, 'saga'>,
+    options?: ChildOptions & { readonly detached?: Detached },
+  ): Promise<Detached extends true ? { readonly gid: string } : HandleResult<Child, 'saga'>>;
   /**
    * Runs another saga as a single step of this one, and returns its result. The child saga commits only when this saga commits, and is
    * compensated if this saga aborts.

@@ -75,6 +75,8 @@ export interface SagaCall extends SagaOptions {
   /** Receives warnings, for example about a result that JSON cannot fully represent. */
   readonly warn?: (message: string) => void;
   readonly schema?: PayloadSchema | undefined;
+  /** The function's contract as it is declared and as it was called. They differ if the participant has been renamed since the start. */
+  readonly contract?: { readonly declared: string; readonly called: string };
 }
 
 /** The part of a Standard Schema, such as one from Zod or Valibot, that validates the payload of a saga. */

@@ -2,13 +2,13 @@
  * Runs saga functions (docs/code-sagas.md). `replay` answers the coordinator's `next` call, and `findInlineStep` prepares its `run` and
  * `undo` calls. Both start a `Run`, which gives the function the recorded outcomes and collects the entries that it requests next.
  */
+export type { Jsonified } from '@assent/context';
 export { forbiddenIn, type SagaAnswer } from './answer.js';
 export type {
   ChildOptions,
   CodeStepOptions,
   InlineCall,
   InlineOptions,
-  Jsonified,
   RaceOptions,
   RaceResult,
   SagaContext,

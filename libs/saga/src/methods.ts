@@ -1,4 +1,5 @@
 /** Implements `SagaContext` for the function and for each arm of its races. Each method turns its arguments into an entry of the ledger. */
+import { type ContractRef, contractNameOf, errorOf } from '@assent/context';
 import { MAX_BRANCHES } from '@assent/protocol';
 import { misuse } from './answer.js';
 import type { Arm } from './arm.js';
@@ -45,9 +46,9 @@ export class Methods {
     const { history, call, requests, values, waits, races, attempt, hasEnded, mayRecord } = this.parts;
     const { prefix } = arm;
     const waitFor = (work: () => Promise<unknown> | undefined) => this.waitFor(arm, work);
-    const step = (member: 'contract' | 'child') => (name: string, payload: object, options?: ChildOptions) =>
-      waitFor(() => this.enter(requests.step({ member, name, prefix }, payload, options), arm));
-    const context: Record<keyof SagaContext, unknown> = {
+    const step = (member: 'contract' | 'child') => (ref: ContractRef, payload: object, options?: ChildOptions) =>
+      waitFor(() => this.enter(requests.step({ member, name: nameOf(ref, member, call), prefix }, payload, options), arm));
+    const context: Record<Exclude<keyof SagaContext, '~signals'>, unknown> = {
       gid: call.gid,
       begunAt: new Date(call.begunAtMs),
       get entriesLeft() {
@@ -152,5 +153,17 @@ export class Methods {
   private refuseUnreturnedSuccessor(counts: (arm: Arm) => boolean): void {
     if ([...this.successors.values()].some(({ arm }) => !arm.isClosed && counts(arm)))
       throw new SagaChangedError('the function must return the result of saga.continueWith, as in "return saga.continueWith(payload)"');
+  }
+}
+
+/** Resolves a handle. A saga that started under a former name of its participant has recorded its steps under that name, and keeps it. */
+function nameOf(ref: ContractRef, member: 'contract' | 'child', { contract }: SagaCall): string {
+  if (Object(ref) !== ref) return ref as string;
+  const [present, former] = [contract?.declared, contract?.called].map((name) => name?.split('.', 1)[0]);
+  try {
+    const name = contractNameOf(ref, member === 'child' ? 'saga' : 'step', present);
+    return present !== undefined && name.startsWith(`${present}.`) ? `${former}${name.slice(present.length)}` : name;
+  } catch (error) {
+    throw misuse(errorOf(error).message);
   }
 }

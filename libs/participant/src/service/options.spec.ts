@@ -13,7 +13,7 @@ import { LocalTransactions, ParticipantModule } from '../index.js';
 async function readAtBoot(module: { readonly providers?: readonly unknown[] }): Promise<unknown> {
   const providers = (module.providers ?? []) as readonly FactoryProvider<unknown>[];
   const options = await providers[0]?.useFactory();
-  providers.find(({ provide }) => provide === COORDINATOR)?.useFactory(options);
+  providers.find(({ provide }) => provide === COORDINATOR)?.useFactory(options, { storage: {} });
   return options;
 }
 

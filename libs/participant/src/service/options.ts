@@ -83,8 +83,31 @@ export interface ParticipantSetup extends Omit<ParticipantOptions, 'keys' | 'coo
    * one.
    */
   readonly keys?: ParticipantOptions['keys'] | undefined;
-  /** The coordinator to use: `{ database }` embeds one in the application, and `{ urls, key }` connects to one that runs separately. */
-  readonly coordinator?: CoordinatorOptions | EmbeddedOptions | LocalCoordinator | undefined;
+  /**
+   * The coordinator to use: `{ database }` embeds one in the application, and `{ urls, key }` connects to one that runs separately.
+   *
+   * `true`, or `{ port, variables }` without a database, embeds one on the application's PostgreSQL database. Other applications get the
+   * file `.assent/coordinator.sqlite`, except in production, where they must name a database.
+   */
+  readonly coordinator?: CoordinatorOptions | EmbeddedOptions | DefaultCoordinator | LocalCoordinator | undefined;
+  /** Creates the library's missing tables at the start. It has no effect if `NODE_ENV` or `ASSENT_MODE` is `production`: use migrations there. */
+  readonly createTables?: boolean | undefined;
+}
+
+export type DefaultCoordinator = true | (Omit<EmbeddedOptions, 'database'> & { readonly database?: never; readonly urls?: never });
+
+/** A `database` or `urls` that is present but undefined usually comes from an unset variable, and must not select the default. */
+export function isDefaultCoordinator(value: unknown): value is DefaultCoordinator {
+  const names = optionGroup.accepts(value) && !isLocalCoordinator(value) ? Object.keys(value as object) : [];
+  return value === true || (names.length > 0 && names.every((name) => name === 'port' || name === 'variables'));
+}
+
+export function isProduction({ NODE_ENV, ASSENT_MODE }: Readonly<Record<string, string | undefined>> = process.env): boolean {
+  return NODE_ENV === 'production' || ASSENT_MODE === 'production';
+}
+
+export function createsTables({ createTables }: Pick<ParticipantSetup, 'createTables'>): boolean {
+  return createTables === true && !isProduction();
 }
 
 export const DEFAULT_MAX_BODY_BYTES = 1_048_576;
@@ -98,7 +121,7 @@ const participantName = textLike(/^[A-Za-z0-9_-]{1,64}$/, 'a name of 1 to 64 let
 
 /** Throws if a required key is missing, which usually means an unset environment variable. The error names the documented variable. */
 export function requireKey({ name, keys, coordinator }: ParticipantSetup, owner: string): void {
-  if (!isMissing(keys) || isEmbeddedOptions(coordinator) || isLocalCoordinator(coordinator)) return;
+  if (!isMissing(keys) || isDefaultCoordinator(coordinator) || isEmbeddedOptions(coordinator) || isLocalCoordinator(coordinator)) return;
   const variable = `${name.toUpperCase().replaceAll('-', '_')}_KEY`;
   throw new OptionError(
     `${owner}: keys is ${keys === undefined ? 'undefined' : 'empty'}. Set ${variable}, or the variable from which you read it, to the key that "assent dev" prints for ${name} (it is also in .assent/keys.json).`,
@@ -133,13 +156,15 @@ export function checkParticipantOptions<Options extends ParticipantSetup>(given:
     lockWaitMs,
     workMs,
     nats: optionGroup,
-    coordinator: optionGroup,
+    coordinator: { allowed: `${optionGroup.allowed}, or true`, accepts: (value) => value === true || optionGroup.accepts(value) },
+    createTables: { allowed: 'true or false', accepts: (value) => typeof value === 'boolean' },
     announce: optionGroup,
   });
   const { nats, coordinator, announce } = options;
   if (nats !== undefined) checkNatsOptions(nats, owner);
   if (isEmbeddedOptions(coordinator)) checkEmbeddedOptions(`coordinator of ${owner}`, coordinator);
-  else if (coordinator !== undefined && !isLocalCoordinator(coordinator)) checkCoordinatorOptions(coordinator, owner);
+  else if (coordinator !== undefined && !isLocalCoordinator(coordinator) && !isDefaultCoordinator(coordinator))
+    checkCoordinatorOptions(coordinator, owner);
   if (announce !== undefined) checkAnnounceOptions(announce, owner);
   if (announce !== undefined && coordinator === undefined && nats === undefined)
     throw new OptionError(`${owner}: announce needs the address of a coordinator. Set coordinator or nats.`);

@@ -1,17 +1,26 @@
 /** Turns the option `coordinator` of a participant into the coordinator that it uses (docs/embedding.md). */
-import { EmbeddedCoordinator, isEmbeddedOptions, type LocalCoordinator, type LogLine } from '@assent/embedded';
+import { checkEmbeddedOptions, EmbeddedCoordinator, isEmbeddedOptions, type LocalCoordinator, type LogLine } from '@assent/embedded';
 import type { CoordinatorOptions } from '../core/coordinator/link.js';
-import { type ParticipantSetup, requireKey } from './options.js';
-import type { Log } from './ports.js';
+import { withDefaultDatabase } from './default-coordinator.js';
+import { isDefaultCoordinator, type ParticipantSetup, requireKey } from './options.js';
+import type { Log, Storage } from './ports.js';
 
 /** An in-process coordinator, the address of a separate one, or `null` if the participant has none configured. */
 export type OwnCoordinator = LocalCoordinator | CoordinatorOptions | null;
 
-/** Throws `OptionError` if a separate one is used and the participant has no key. */
-export function coordinatorOf(options: ParticipantSetup, owner: string, logger: Log): OwnCoordinator {
+/** Throws `OptionError` if a separate one is used and the participant has no key, or if an embedded one has no suitable database. */
+export function coordinatorOf(
+  options: ParticipantSetup,
+  storage: Pick<Storage, 'postgresSettings'>,
+  owner: string,
+  logger: Log,
+): OwnCoordinator {
   requireKey(options, owner);
-  const { coordinator = null } = options;
-  return isEmbeddedOptions(coordinator) ? new EmbeddedCoordinator(coordinator, (line) => write(logger, line)) : coordinator;
+  const { coordinator: given = null } = options;
+  const coordinator = isDefaultCoordinator(given) ? withDefaultDatabase(given, storage, owner) : given;
+  if (!isEmbeddedOptions(coordinator)) return coordinator;
+  checkEmbeddedOptions(`coordinator of ${owner}`, coordinator);
+  return new EmbeddedCoordinator(coordinator, (line) => write(logger, line));
 }
 
 /** Forwards an embedded coordinator's log line, without the time and process fields, which the application's logger adds itself. */

@@ -18,7 +18,14 @@ import { BranchEndpoint, type OnUnexpected } from './endpoint/branch-endpoint.js
 import { localResponderOf } from './endpoint/responses.js';
 import { SignatureVerifier } from './endpoint/signature.js';
 import { needsDatabase } from './no-database.js';
-import { barrierOptions, DEFAULT_MAX_BODY_BYTES, DEFAULT_MAX_CONCURRENT_CALLS, keysOf, type ParticipantSetup } from './options.js';
+import {
+  barrierOptions,
+  DEFAULT_MAX_BODY_BYTES,
+  DEFAULT_MAX_CONCURRENT_CALLS,
+  isProduction,
+  keysOf,
+  type ParticipantSetup,
+} from './options.js';
 import type { OwnCoordinator } from './own-coordinator.js';
 import type { Log, NatsServer, Storage, Transports, Xa, XaSetup } from './ports.js';
 
@@ -98,6 +105,8 @@ export class ParticipantService<Tx = unknown> {
     registry.add(...contracts);
     for (const warning of review?.(registry) ?? []) this.logger.warn(warning);
     const declared = new DeclaredReads(checks);
+    if (this.options.createTables === true && isProduction())
+      this.logger.warn('The option createTables has no effect in production, where your migrations must create the tables');
     if (storage.database === 'present') await storage.requireTables('barrier');
     else requireOnlySagas(contracts, checks);
     await movements.open();

@@ -17,12 +17,29 @@ export interface Storage<Tx = unknown> {
   isOpen(): boolean;
   /** Makes the application's call that closes the database wait for `stop`. */
   beforeClose?(stop: () => Promise<void>): void;
+  /** Present on PostgreSQL only. Returns the options of the pool, if it reveals them. */
+  postgresSettings?(): PostgresSettings | undefined;
   /** Throws if the tables are missing, with a message that says how to create them. */
   requireTables(group: TableGroup): Promise<void>;
   /** Returns a one-sentence warning for each database setting that could cause branches to be lost. */
   findRisks(): Promise<readonly string[]>;
   /** Calls `committed` after each local transaction that has appended messages to the outbox. */
   watchCommits(committed: (appended: Appended) => void): Commits<Tx>;
+}
+
+/** The options of a `pg` pool that say where and how it connects. */
+export interface PostgresSettings {
+  readonly connectionString?: string;
+  readonly host?: string;
+  readonly port?: number;
+  readonly user?: string;
+  readonly password?: string | (() => unknown);
+  readonly database?: string;
+  readonly options?: string;
+  readonly ssl?: boolean | string | Readonly<Record<string, unknown>>;
+  readonly sslnegotiation?: string;
+  readonly enableChannelBinding?: boolean;
+  readonly stream?: unknown;
 }
 
 /** The part of Nest's `Logger` that the library uses. */

@@ -6,13 +6,15 @@ import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { getDataSourceToken } from '@nestjs/typeorm';
 import type { DataSource } from 'typeorm';
 import { withPromClient } from '../../core/metrics.js';
+import type { TableGroup } from '../../core/sql/index.js';
 import { LocalTransactions } from '../../databases/typeorm/local-transactions.js';
+import { createTables } from '../../databases/typeorm/migrations.js';
 import { storageOf } from '../../databases/typeorm/storage.js';
 import { locateTables } from '../../databases/typeorm/tables.js';
 import { XaMetrics } from '../../databases/typeorm/xa/in-doubt-resolver.js';
 import { XaBranches } from '../../databases/typeorm/xa/xa-branches.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
-import { checkParticipantOptions, type ParticipantOptions, type ParticipantSetup } from '../../service/options.js';
+import { checkParticipantOptions, createsTables, type ParticipantOptions, type ParticipantSetup } from '../../service/options.js';
 import type { OutboxOptions } from '../../service/outbox-service.js';
 import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, outboxModule } from '../nest/outbox-module.js';
@@ -86,8 +88,10 @@ export class ParticipantModule extends ParticipantLifecycle {
   }
 }
 
-async function openTransactions(dataSource: DataSource, { lockWaitMs, workMs }: ParticipantOptions): Promise<LocalTransactions> {
+async function openTransactions(dataSource: DataSource, options: ParticipantSetup): Promise<LocalTransactions> {
+  const { lockWaitMs, workMs } = options;
   const transactions = LocalTransactions.of(dataSource, { lockWaitMs, workMs });
+  if (createsTables(options)) await createTables(dataSource, 'barrier');
   // Ignore errors here, because the service repeats this lookup at startup and reports them then.
   await locateTables(dataSource).catch(() => undefined);
   return transactions;
@@ -98,8 +102,15 @@ function clientParts(dataSource: DataSource, movements: Movements, metrics: XaMe
 }
 
 /** Injects `LocalTransactions` so that `ParticipantModule` creates it first, because the first use of a data source fixes its limits. */
-function storageIn({ dataSource }: ModuleDataSource) {
-  return { inject: [getDataSourceToken(dataSource), { token: LocalTransactions, optional: true }], useFactory: storageOf };
+function storageIn({ dataSource }: ModuleDataSource, group: TableGroup) {
+  return {
+    inject: [getDataSourceToken(dataSource), { token: PARTICIPANT_OPTIONS, optional: true }, { token: LocalTransactions, optional: true }],
+    async useFactory(source: DataSource, participant: ParticipantSetup | undefined) {
+      const storage = storageOf(source);
+      if (createsTables(participant ?? {})) await createTables(source, group);
+      return storage;
+    },
+  };
 }
 
 /** Selects the TypeORM data source that contains the outbox tables. */
@@ -129,7 +140,7 @@ export class OutboxModule extends OutboxLifecycle {
   }
 
   static forRootAsync(options: OutboxAsyncOptions): DynamicModule {
-    return outboxModule(OutboxModule, options, storageIn(options));
+    return outboxModule(OutboxModule, options, storageIn(options, 'outbox'));
   }
 }
 
@@ -160,6 +171,6 @@ export class OutcomesModule extends OutcomesLifecycle {
   }
 
   static forRootAsync(options: OutcomesAsyncOptions): DynamicModule {
-    return outcomesModule(OutcomesModule, options, storageIn(options));
+    return outcomesModule(OutcomesModule, options, storageIn(options, 'outcomes'));
   }
 }

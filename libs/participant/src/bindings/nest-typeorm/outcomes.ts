@@ -5,15 +5,12 @@
  * and `OutcomeLags` report the consumer lag.
  */
 
-import {
-  AddEventSources1767000000200,
-  CreateOutcomeTables1764000000100,
-  WidenNewestVersion1767000000100,
-} from '../../databases/migrations/outcomes.migration.js';
+import { migrationsOf } from '../../databases/migrations/groups.js';
 import { resumable } from '../../databases/typeorm/migrations.js';
 
 export type { Status, TransactionEvent } from '@assent/protocol';
 export type { NatsAddress, NatsTls } from '../../core/nats-options.js';
+export { CreateOutcomeTables1764000000100, WidenNewestVersion1767000000100 } from '../../databases/migrations/outcomes.migration.js';
 export type { OutcomeContext } from '../../databases/typeorm/contexts.js';
 export type { ServiceEvent } from '../../features/outbox/index.js';
 export type {
@@ -31,14 +28,8 @@ export { OnMessage, OnOutcome } from '../nest/on-event.js';
 export type { OutcomesDataSource } from './modules.js';
 export { type OutcomesAsyncOptions, OutcomesModule } from './modules.js';
 
-export { CreateOutcomeTables1764000000100, WidenNewestVersion1767000000100 };
-
 /**
  * The migrations that create the inbox (deduplication) and dead letter tables for event handlers. Add them to the data source that holds
  * the service's business tables.
  */
-export const outcomeMigrations = resumable([
-  CreateOutcomeTables1764000000100,
-  WidenNewestVersion1767000000100,
-  AddEventSources1767000000200,
-]);
+export const outcomeMigrations = resumable(migrationsOf.outcomes);

@@ -4,15 +4,16 @@ import type { SagaFunction } from '@assent/saga';
 import type { DiscoveryService } from '@nestjs/core';
 import type { DeclaredContract, Handler, HandlerRole } from '../../service/contract/declarations.js';
 import { type ContractRegistry, permittedRoles } from '../../service/contract/registry.js';
-import { contractsDeclaredFor, declarationOf, decoratorOf, methodOf, ownRolesOf, sagasOf } from './decorators.js';
+import { contractsDeclaredFor, declarationOf, decoratorOf, methodOf, noteProvider, ownRolesOf, sagasOf } from './decorators.js';
 import { type BranchClass, boundMethod, staticProviders } from './providers.js';
 
 /** Finds all declared branches and saga functions. Throws if Nest cannot instantiate one of their classes. */
-export function findContracts(discovery: DiscoveryService): DeclaredContract[] {
+export function findContracts(discovery: DiscoveryService, participant: string): DeclaredContract[] {
   const declaring = staticProviders(discovery, 'is a branch', (type) => declarationOf(type) !== undefined || sagasOf(type).length > 0);
   return declaring.flatMap(({ type, instance, isInjected }) => {
     if (!isInjected)
       throw new Error(`${type.name} has a @Saga method, but its constructor got no arguments. Add @Injectable() to the class.`);
+    noteProvider(type, participant);
     return contractsOf(type, instance);
   });
 }

@@ -10,7 +10,7 @@ import {
   undoIn,
 } from '../../service/contract/declarations.js';
 import 'reflect-metadata';
-import { shared } from '@assent/context';
+import { asHandle, type HandleContract, shared } from '@assent/context';
 import { type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import { Injectable, type InjectableOptions } from '@nestjs/common';
 import { SCOPE_OPTIONS_METADATA } from '@nestjs/common/constants.js';
@@ -156,6 +156,7 @@ export function Saga(name: string, options: BranchOptions & SagaOptions = {}): M
     const saga = { contract: name, payload: options.payload, options: sagaOptionsIn(`@Saga("${name}")`, options), method: String(method) };
     sagas.set(prototype, [...(sagas.get(prototype) ?? []), saga]);
     declaringClasses.set(name, type);
+    asHandle(prototype.constructor, handleContractsOf);
   };
 }
 
@@ -278,6 +279,23 @@ export function methodOf(type: { readonly prototype: object }, role: HandlerRole
   return undefined;
 }
 
+/** The participants that have provided each class. */
+const participantsOf = shared('providing-participants.v1', () => new WeakMap<object, Set<string>>());
+
+/** Lets a class whose contract has no participant in its name serve as a handle. */
+export function noteProvider(type: object, participant: string): void {
+  participantsOf.set(type, (participantsOf.get(type) ?? new Set<string>()).add(participant));
+}
+
+function handleContractsOf(type: { readonly prototype: object }): HandleContract[] {
+  const providers = [...(participantsOf.get(type) ?? [])];
+  const found = sagasOf(type).map(({ contract }): HandleContract => ({ kind: 'saga', name: contract, providers }));
+  const branch = declarationOf(type);
+  return branch === undefined
+    ? found
+    : [{ kind: branch.pattern === 'saga' ? 'step' : 'branch', name: branch.contract, providers }, ...found];
+}
+
 /** Stores a class's declaration. Throws if the class already has one, because one of the two would be silently ignored. */
 function declare(declaration: Declaration): ClassDecorator {
   return (type) => {
@@ -287,6 +305,7 @@ function declare(declaration: Declaration): ClassDecorator {
     requireSchema(type.name, declaration.contract, declaration.payload);
     declarations.set(type, declaration);
     declaringClasses.set(declaration.contract, type.name);
+    asHandle(type, handleContractsOf);
     // `Injectable` without options would reset the scope set by an `@Injectable` of the class.
     Injectable(Reflect.getMetadata(SCOPE_OPTIONS_METADATA, type) as InjectableOptions | undefined)(type);
   };

@@ -46,7 +46,7 @@ export type ClientParts = Pick<ParticipantParts<unknown>, 'storage' | 'movements
 
 /** The providers for a participant. The module that uses them must also provide `PARTICIPANT_OPTIONS` and `CLIENT_PARTS`. */
 export const participantProviders: readonly Provider[] = [
-  { provide: COORDINATOR, inject: [PARTICIPANT_OPTIONS], useFactory: openCoordinator },
+  { provide: COORDINATOR, inject: [PARTICIPANT_OPTIONS, CLIENT_PARTS], useFactory: openCoordinator },
   { provide: ParticipantService, inject: [PARTICIPANT_OPTIONS, CLIENT_PARTS, HttpAdapterHost, COORDINATOR], useFactory: openService },
   { provide: Barrier, inject: [ParticipantService], useFactory: ({ barrier }: ParticipantService) => barrier },
   { provide: CoordinatorLink, inject: [ParticipantService], useFactory: ({ coordinator }: ParticipantService) => coordinator },
@@ -67,9 +67,9 @@ export const participantExports: readonly InjectionToken[] = [
   CLIENT_PARTS,
 ];
 
-function openCoordinator(options: ParticipantSetup): OwnCoordinator {
+function openCoordinator(options: ParticipantSetup, { storage }: ClientParts): OwnCoordinator {
   try {
-    return coordinatorOf(options, 'ParticipantModule', new Logger('Coordinator'));
+    return coordinatorOf(options, storage, 'ParticipantModule', new Logger('Coordinator'));
   } catch (error) {
     throw error instanceof OptionError ? withoutStack(error) : error;
   }
@@ -121,7 +121,7 @@ export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstra
 
   async onModuleInit(): Promise<void> {
     await this.service.start({
-      contracts: findContracts(this.discovery),
+      contracts: findContracts(this.discovery, this.options.name),
       checks: findChecks(this.discovery),
       review: (registry) => findUnprovided(this.options.name, registry),
     });

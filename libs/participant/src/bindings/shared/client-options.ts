@@ -7,8 +7,9 @@ import { bindPrismaBatches, type Database, guardOf, openPool } from '../../datab
 import { modelOfPlaces, type TableModel } from '../../features/movements/index.js';
 import { LentCommits } from '../../features/outbox/index.js';
 import { noStorage } from '../../service/no-database.js';
-import { checkParticipantOptions, type ParticipantSetup } from '../../service/options.js';
-import type { Storage } from '../../service/ports.js';
+import { checkParticipantOptions, createsTables, type ParticipantSetup } from '../../service/options.js';
+import type { PostgresSettings, Storage } from '../../service/ports.js';
+import { createTables } from './create-tables.js';
 import { checkTables } from './table-checks.js';
 
 /**
@@ -39,18 +40,21 @@ export function checkClientOptions<Options extends Omit<ClientOptions, 'database
   return options;
 }
 
-export function storageFor<Tx>({ database, lockWaitMs, workMs }: ClientOptions<Tx>): Storage<Tx> {
+export function storageFor<Tx>(options: ClientOptions<Tx>): Storage<Tx> {
+  const { database, lockWaitMs, workMs } = options;
   if (database === undefined) return noStorage();
   const limits = withDefaults(defaultLimits, { lockWaitMs, workMs });
   const dialect = openPool(database, limits);
   const transactions = new Transactions(dialect, limits);
-  const { driver, beforeEnd } = guardOf(database.pool);
+  const { driver, beforeEnd, schema } = guardOf(database.pool);
   return {
     database: 'present',
     transactions,
     isOpen: () => !driver.isClosed(),
     beforeClose: (stop) => void beforeEnd.push(stop),
+    ...(driver.database === 'postgres' && { postgresSettings: () => (database.pool as { readonly options?: PostgresSettings }).options }),
     async requireTables(group) {
+      if (createsTables(options)) await createTables(dialect, group, schema);
       await dialect.locateTables();
       await checkTables(transactions, group);
       // Run an empty transaction to detect a client that uses a different pool, before any handler's writes can bypass the barrier.

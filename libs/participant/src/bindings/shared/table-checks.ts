@@ -1,4 +1,4 @@
-/** Checks tables that the application has created with its own migration tool. The library never runs DDL on this path. */
+/** Checks tables that the application has created with its own migration tool. */
 
 import { queryOwn, type Statements, Transactions } from '../../core/local/index.js';
 import { findMissing, isInserted, probeTables, type TableGroup, tableProbes } from '../../core/sql/index.js';

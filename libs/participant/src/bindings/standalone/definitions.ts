@@ -1,5 +1,7 @@
 /** The methods with which a standalone participant declares what it does. Each corresponds to a decorator of the Nest entry points. */
 
+import type { AssentClient, SagaHandle } from '@assent/client';
+import { type Jsonified, newHandle, type ObjectOr, type SignalsIn, type StepHandle, type TccHandle } from '@assent/context';
 import type { TransactionEvent } from '@assent/protocol';
 import { type SagaContext, type SagaFunction, type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -38,16 +40,17 @@ import {
   requireSchema,
   undoIn,
 } from '../../service/contract/declarations.js';
-import { permittedRoles } from '../../service/contract/registry.js';
+import { fullName, permittedRoles } from '../../service/contract/registry.js';
+import { sagaHandleOf } from './saga-handle.js';
 
 /**
  * Handles one operation of a branch. Its result must be JSON. A `try` or `action` can reject the branch by throwing a `BusinessRejection`.
  * To give `forwardResult` a type, declare the second parameter of a later handler as `Branch<Tx, Result>`.
  */
-export type BranchHandler<Schema extends StandardSchemaV1, Tx, Result = unknown> = (
+export type BranchHandler<Schema extends StandardSchemaV1, Tx, Result = unknown, Returned = unknown> = (
   payload: StandardSchemaV1.InferOutput<Schema>,
   branch: Branch<Tx, Result>,
-) => unknown;
+) => Returned;
 
 type Without<Name extends string> = { readonly [Absent in Name]?: never };
 
@@ -55,9 +58,11 @@ type Without<Name extends string> = { readonly [Absent in Name]?: never };
  * Defines a TCC branch. Provide either the handlers `try`, `confirm` and `cancel`, or `moves`, which declares transfers between balances
  * such as stock or money (see `move`). The library applies these transfers, and reverses those of `try` on `cancel`.
  */
-export type TccDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown> = BranchOptions<Schema> &
+export type TccDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown, Returned = unknown> = BranchOptions<Schema> &
   (
-    | ({ readonly try: BranchHandler<Schema, Tx> } & Readonly<Record<'confirm' | 'cancel', BranchHandler<Schema, Tx, Result>>> &
+    | ({ readonly try: BranchHandler<Schema, Tx, unknown, Returned> } & Readonly<
+        Record<'confirm' | 'cancel', BranchHandler<Schema, Tx, Result>>
+      > &
         Without<'moves'>)
     | ({ readonly moves: { readonly try: Moves<Schema>; readonly confirm?: Moves<Schema> } } & Without<'try' | 'confirm' | 'cancel'>)
   );
@@ -68,14 +73,24 @@ export type TccDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown>
  * - An `action` handler and `pivot: true`, if the step cannot be compensated.
  * - `moves`, which declares transfers between balances such as stock or money (see `move`). Compensation reverses them.
  */
-export type StepDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown> = BranchOptions<Schema> &
+export type StepDefinition<Schema extends StandardSchemaV1, Tx, Result = unknown, Returned = unknown> = BranchOptions<Schema> &
   (
-    | ({ readonly action: BranchHandler<Schema, Tx>; readonly compensate: BranchHandler<Schema, Tx, Result> | 'none' } & Without<
-        'pivot' | 'moves'
-      >)
-    | ({ readonly action: BranchHandler<Schema, Tx>; readonly pivot: true } & Without<'compensate' | 'moves'>)
+    | ({
+        readonly action: BranchHandler<Schema, Tx, unknown, Returned>;
+        readonly compensate: BranchHandler<Schema, Tx, Result> | 'none';
+      } & Without<'pivot' | 'moves'>)
+    | ({ readonly action: BranchHandler<Schema, Tx, unknown, Returned>; readonly pivot: true } & Without<'compensate' | 'moves'>)
     | ({ readonly moves: { readonly action: Moves<Schema> }; readonly compensate?: 'none'; readonly pivot?: true } & Without<'action'>)
   );
+
+/** Callers send the input of a schema, and receive a result as JSON. */
+type Input<Schema extends StandardSchemaV1> = ObjectOr<StandardSchemaV1.InferInput<Schema>, object>;
+type Output<Returned> = unknown extends Awaited<Returned> ? Awaited<Returned> : Jsonified<Awaited<Returned>>;
+
+/** Without a schema, the type of the payload comes from the annotation of a handler. */
+type NoSchema = { readonly payload?: undefined };
+
+type SagaCode<Payload, Context, Returned> = (payload: Payload, saga: Context) => Returned;
 
 type Rows<Row> = PromiseLike<readonly Row[]>;
 
@@ -87,13 +102,17 @@ export interface Declared {
   readonly consumers: DeclaredConsumer[];
 }
 
-export class Definitions<Tx> {
+export abstract class Definitions<Tx> {
   private readonly declared: Declared = { contracts: [], checks: [], recorders: [], consumers: [] };
   private isClosed = false;
 
+  constructor(private readonly participantName: string) {}
+
+  abstract get client(): AssentClient;
+
   /**
    * Declares a TCC (try, confirm, cancel) branch. `name` names the contract, the interface (payload and operations) through which
-   * transactions call this branch. A name without a dot is expanded to `<participant>.<name>`.
+   * transactions call this branch. A name without a dot is expanded to `<participant>.<name>`. Returns a handle, which stands for the name.
    *
    * @example
    * ```ts
@@ -106,14 +125,23 @@ export class Definitions<Tx> {
    * });
    * ```
    */
-  tcc<Schema extends StandardSchemaV1, Result = unknown>(name: string, definition: TccDefinition<Schema, Tx, Result>): void {
+  tcc<Payload, Result = unknown, Returned = unknown>(
+    name: string,
+    definition: TccDefinition<StandardSchemaV1<Payload>, Tx, Result, Returned> & NoSchema,
+  ): TccHandle<Payload, Output<Returned>>;
+  tcc<Schema extends StandardSchemaV1, Result = unknown, Returned = unknown>(
+    name: string,
+    definition: TccDefinition<Schema, Tx, Result, Returned>,
+  ): TccHandle<Input<Schema>, Output<Returned>>;
+  tcc(name: string, definition: TccDefinition<StandardSchemaV1, Tx>): TccHandle {
     const { moves } = definition;
     this.addBranch('tcc', name, definition, { pattern: 'tcc', undo: 'handler', ...plannedMoves(moves?.try, moves?.confirm) });
+    return newHandle('branch', fullName(this.participantName, name));
   }
 
   /**
    * Declares a saga step. A step with an `action` needs a `compensate` handler, `compensate: 'none'` or `pivot: true` (the step cannot be
-   * compensated).
+   * compensated). Returns a handle for `saga.step`, with the types of the payload and of the action's result.
    *
    * @example
    * ```ts
@@ -128,17 +156,26 @@ export class Definitions<Tx> {
    * });
    * ```
    */
-  step<Schema extends StandardSchemaV1, Result = unknown>(name: string, definition: StepDefinition<Schema, Tx, Result>): void {
+  step<Payload, Result = unknown, Returned = unknown>(
+    name: string,
+    definition: StepDefinition<StandardSchemaV1<Payload>, Tx, Result, Returned> & NoSchema,
+  ): StepHandle<Payload, Output<Returned>>;
+  step<Schema extends StandardSchemaV1, Result = unknown, Returned = unknown>(
+    name: string,
+    definition: StepDefinition<Schema, Tx, Result, Returned>,
+  ): StepHandle<Input<Schema>, Output<Returned>>;
+  step(name: string, definition: StepDefinition<StandardSchemaV1, Tx>): StepHandle {
     this.addBranch('step', name, definition, {
       pattern: 'saga',
       undo: undoIn(definition),
       ...plannedMoves(definition.moves?.action, undefined),
     });
+    return newHandle('step', fullName(this.participantName, name));
   }
 
   /**
    * Declares a saga function (docs/code-sagas.md). It is replayed from the start after each step, so it may read data but must not change
-   * any.
+   * any. Returns the handle that starts its sagas.
    *
    * @example
    * ```ts
@@ -147,15 +184,27 @@ export class Definitions<Tx> {
    * });
    * ```
    */
-  saga<Schema extends StandardSchemaV1, Context = SagaContext>(
+  saga<Payload, Context = SagaContext, Returned = unknown>(
     name: string,
-    { payload, ...given }: BranchOptions<Schema> & SagaOptions,
-    code: (payload: StandardSchemaV1.InferOutput<Schema>, saga: Context) => unknown,
-  ): void {
+    code: SagaCode<Payload, Context, Returned>,
+  ): SagaHandle<ObjectOr<Payload, object>, Output<Returned>, SignalsIn<Context>>;
+  saga<Payload, Context = SagaContext, Returned = unknown>(
+    name: string,
+    options: SagaOptions & NoSchema,
+    code: SagaCode<Payload, Context, Returned>,
+  ): SagaHandle<ObjectOr<Payload, object>, Output<Returned>, SignalsIn<Context>>;
+  saga<Schema extends StandardSchemaV1, Context = SagaContext, Returned = unknown>(
+    name: string,
+    options: BranchOptions<Schema> & SagaOptions,
+    code: SagaCode<StandardSchemaV1.InferOutput<Schema>, Context, Returned>,
+  ): SagaHandle<Input<Schema>, Output<Returned>, SignalsIn<Context>>;
+  saga(name: string, ...rest: WithOptions<BranchOptions & SagaOptions, SagaFunction>): unknown {
+    const [{ payload, ...given }, code] = split(rest);
     const { contracts } = this.open('saga', code);
     requireSchema('saga()', name, payload);
     const options = sagaOptionsIn(`saga("${name}")`, given);
-    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, options, code: code as SagaFunction });
+    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, options, code });
+    return sagaHandleOf(fullName(this.participantName, name), { code, payload, options }, () => this.client);
   }
 
   /**

@@ -6,8 +6,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
+import { AssentClient } from '@assent/client';
 import { isLocalCoordinator, type LocalCoordinator } from '@assent/embedded';
-import { checkOptions, optionGroup } from '@assent/protocol';
+import { checkOptions, OptionError, optionGroup } from '@assent/protocol';
 import { Barrier } from '../../core/barrier/index.js';
 import { withPromClient } from '../../core/metrics.js';
 import { OperatorKey, type OperatorRoutes } from '../../core/operators/index.js';
@@ -28,7 +29,7 @@ import { errorAnswer, type HttpAnswer } from '../../service/endpoint/responses.j
 import { needsDatabase } from '../../service/no-database.js';
 import { checkOutboxOptions, type OutboxOptions, OutboxService } from '../../service/outbox-service.js';
 import { type ConsumerLag, OutcomesService } from '../../service/outcomes-service.js';
-import { coordinatorOf } from '../../service/own-coordinator.js';
+import { coordinatorOf, type OwnCoordinator } from '../../service/own-coordinator.js';
 import { ParticipantService } from '../../service/participant-service.js';
 import type { Storage, Transports } from '../../service/ports.js';
 import { type RawRequest, type Respond, responderOf, send } from '../../transports/http/route.js';
@@ -97,8 +98,8 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   };
   /** Lists, replays and discards the events that a handler has failed to process. */
   readonly deadLetters: DeadLetterService;
-  /** `null` unless the coordinator runs in this process. */
-  private readonly local: LocalCoordinator | null;
+  private readonly own: OwnCoordinator;
+  private ownClient: AssentClient | undefined;
   private readonly storage: Storage<Tx>;
   private readonly mover: Mover<Tx>;
   private readonly service: ParticipantService<Tx>;
@@ -116,7 +117,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   private readonly outside = AsyncLocalStorage.snapshot();
 
   constructor(private readonly options: StandaloneOptions<Tx>) {
-    super();
+    super(options.name);
     const { name, formerly, now, outbox = {}, outcomes = { nats: null } } = options;
     const logger = logTo(options.logger ?? console);
     const storage = storageFor(options);
@@ -128,8 +129,8 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
     const http: Transports['http'] = async (endpoint, responding) => {
       this.respondToCall = responderOf(endpoint, responding);
     };
-    const own = coordinatorOf(options, OWNER, logger);
-    this.local = isLocalCoordinator(own) ? own : null;
+    const own = coordinatorOf(options, storage, OWNER, logger);
+    this.own = own;
     const transports = { http, nats: openNats };
     this.service = new ParticipantService(options, { owner: OWNER, storage, movements, transports, coordinator: own, logger });
     const { barrier, coordinator } = this.service;
@@ -152,7 +153,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
     this.startSteps = [
       () => this.service.start(this.close()),
       // The outbox and the consumers may send requests to an in-process coordinator immediately, so it has to start first.
-      ...(this.local === null ? [] : [() => this.service.open()]),
+      ...(isLocalCoordinator(own) ? [() => this.service.open()] : []),
       () => this.startOutbox(),
       () => this.startConsumers(),
       () => this.service.open(),
@@ -170,8 +171,9 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
    * ```
    */
   get coordinator(): LocalCoordinator {
-    const { local } = this;
-    if (local === null) throw new Error(`This participant has no coordinator in its process. Pass coordinator: { database } to ${OWNER}.`);
+    const local = this.own;
+    if (!isLocalCoordinator(local))
+      throw new Error(`This participant has no coordinator in its process. Pass coordinator: { database } to ${OWNER}.`);
     return {
       environment: local.environment,
       start: (participant) => local.start(participant),
@@ -181,6 +183,17 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
       },
       stop: () => this.stop(),
     };
+  }
+
+  /** A client for the participant's coordinator, which the handles of sagas use too. `stop` closes it. */
+  get client(): AssentClient {
+    const { own } = this;
+    if (own === null)
+      throw new OptionError(`${OWNER}: a client needs the option coordinator. Set it to true to embed one, or to { urls, key }.`);
+    this.ownClient ??= new AssentClient(
+      isLocalCoordinator(own) ? { coordinator: this.coordinator } : { baseUrl: own.urls[0] ?? '', key: own.key },
+    );
+    return this.ownClient;
   }
 
   /**
@@ -308,6 +321,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
     await Promise.all([this.service.stop(), this.outcomesService.stop(), ...this.inProgress]);
     if (this.operatorRoutes.has(outboxRoutes.base)) await this.outboxService.stop();
     await this.service.close();
+    await this.ownClient?.close();
   }
 
   /** Handles a branch call or an operator request. Never rejects. */

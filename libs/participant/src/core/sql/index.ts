@@ -15,4 +15,4 @@ export {
   SqlBarrierStore,
 } from './sql-barrier-store.js';
 export { findDatabaseRisks, insertAllOrNone, isAscii, isInserted, pairsOf } from './statements.js';
-export { findMissing, probeTables, type TableGroup, tableProbes, withRemedy } from './table-probes.js';
+export { findMissing, hasTables, probeTables, type TableGroup, tableProbes, withRemedy } from './table-probes.js';

@@ -43,6 +43,13 @@ export async function probeTables({ name, outside }: Pick<Dialect, 'name' | 'out
   }
 }
 
+/** True if the group's tables exist and are up to date. */
+export async function hasTables(statements: Statements, group: TableGroup): Promise<boolean> {
+  const { queries, late } = tableProbes[group];
+  for (const query of [...queries, late]) if (query !== null && (await findMissing(statements, query)) !== null) return false;
+  return true;
+}
+
 const HIDDEN_SCHEMAS = `SELECT nspname AS name FROM pg_namespace WHERE NOT has_schema_privilege(oid, 'USAGE')
 AND quote_ident(nspname) = ANY(regexp_split_to_array(replace(current_setting('search_path'), '"$user"', quote_ident(current_user)), ', *'))`;
 

@@ -2,8 +2,9 @@
  * Generates the SQL for the library's tables, for projects that do not use TypeORM's migrations (docs/database-clients.md#tables). It runs
  * the migrations against a fake query runner that records their statements, so that the tables are defined in only one place.
  */
-import type { QueryRunner } from 'typeorm';
+import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from '../migrations/barrier.migration.js';
+import { migrationsOf } from '../migrations/groups.js';
 import { AddOutboxUsedIds1767000000300, CreateOutbox1767000000000 } from '../migrations/outbox.migration.js';
 import {
   AddEventSources1767000000200,
@@ -33,14 +34,30 @@ export interface SchemaOptions {
 }
 
 export async function schemaStatements({ database, from = 0, schema }: SchemaOptions): Promise<string[]> {
-  const statements = from === 0 && schema !== undefined ? [`CREATE SCHEMA IF NOT EXISTS "${schema.replaceAll('"', '""')}"`] : [];
+  const statements = await recorded(MIGRATIONS.slice(from), database, schema);
+  if (from !== 0) return statements;
+  // The default of kept_at records the time from which the table is complete. A new table has never been purged, so that is 0.
+  const fresh = statements.map((sql) => sql.replace(/(kept_at .* DEFAULT) \d+$/, '$1 0'));
+  return schema === undefined ? fresh : [createSchema(schema), ...fresh];
+}
+
+export function createSchema(schema: string): string {
+  return `CREATE SCHEMA IF NOT EXISTS "${schema.replaceAll('"', '""')}"`;
+}
+
+/** The statements of all migrations of one group of tables, with unqualified names. */
+export function groupStatements(database: string, group: 'barrier' | 'outbox' | 'outcomes'): Promise<string[]> {
+  return recorded(migrationsOf[group], database);
+}
+
+async function recorded(migrations: readonly (new () => MigrationInterface)[], type: string, schema?: string): Promise<string[]> {
+  const statements: string[] = [];
   const query = async (sql: string) => {
-    // The default of kept_at records the time from which the table is complete. A new table has never been purged, so that is 0.
-    if (!sql.startsWith('SELECT')) statements.push(from === 0 ? sql.replace(/(kept_at .* DEFAULT) \d+$/, '$1 0') : sql);
+    if (!sql.startsWith('SELECT')) statements.push(sql);
     return [];
   };
-  const recorder = { dataSource: { options: { type: database, schema } }, query } as unknown as QueryRunner;
-  for (const Migration of MIGRATIONS.slice(from)) await new Migration().up(recorder);
+  const recorder = { dataSource: { options: { type, schema } }, query } as unknown as QueryRunner;
+  for (const Migration of migrations) await new Migration().up(recorder);
   return statements;
 }
 

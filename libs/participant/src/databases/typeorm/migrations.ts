@@ -14,7 +14,8 @@ import {
 } from '@assent/database/mysql';
 import { DataSource, type DataSourceOptions, MigrationExecutor, type MigrationInterface, type QueryRunner } from 'typeorm';
 import type { DatabaseKind } from '../../core/local/index.js';
-import { findMissing, probeTables, type TableGroup, withRemedy } from '../../core/sql/index.js';
+import { findMissing, hasTables, probeTables, type TableGroup, withRemedy } from '../../core/sql/index.js';
+import { migrationsOf } from '../migrations/groups.js';
 import { openSecondPool, openStatementPool } from './pools.js';
 import { databaseOf, locateTables, statementsOn } from './tables.js';
 
@@ -55,6 +56,34 @@ export async function openDataSource(options?: DataSourceOptions): Promise<DataS
     await dataSource.destroy();
     throw error;
   }
+}
+
+/** The last `createTables` of each data source. Nest creates modules concurrently, and SQLite has only one connection. */
+const creations = new WeakMap<DataSource, Promise<void>>();
+
+/**
+ * Runs the library's migrations for a group of tables that is missing, and none of the application's. They are recorded as usual, so the
+ * application can list them among its own later.
+ */
+export function createTables(dataSource: DataSource, group: TableGroup): Promise<void> {
+  const create = async () => {
+    await locateTables(dataSource);
+    if (await hasTables(statementsOn(dataSource), group)) return;
+    const value = resumable(migrationsOf[group]).map((Migration) => new Migration());
+    const onlyOurs = Object.create(dataSource, { migrations: { value } }) as DataSource;
+    const database = databaseOf(dataSource);
+    const runner = dataSource.createQueryRunner();
+    try {
+      // A participant's SQLite transactions already exclude other writers, and it does not permit a plain BEGIN.
+      if (database === 'sqlite') await runner.manager.transaction(() => migrate(onlyOurs, runner, 'none'));
+      else await migrations[database](onlyOurs, runner);
+    } finally {
+      await runner.release();
+    }
+  };
+  const creation = (creations.get(dataSource) ?? Promise.resolve()).then(create, create);
+  creations.set(dataSource, creation);
+  return creation;
 }
 
 function sayWhatIsMissing(cause: unknown): never {

@@ -3,7 +3,7 @@
  * start the global transactions and publish the events (docs/design.md#outbox-of-a-participant).
  */
 
-import { currentContext, newId } from '@assent/context';
+import { type ContractRef, currentContext, nameForRequest, newId } from '@assent/context';
 import { checkOptions, type Failpoints, harmfulContentIn, isLegalId, required, writeFiniteJson } from '@assent/protocol';
 import { type Dialect, type Handles, handlesOf, queryOwn, type Statements, USE_LENT_HANDLE } from '../../core/local/index.js';
 import { insertAllOrNone } from '../../core/sql/index.js';
@@ -194,15 +194,16 @@ export class Outbox<Tx = unknown> {
    */
   async signal(
     tx: Tx,
-    target: SignalAddress,
+    saga: SignalAddress<ContractRef<'saga'>>,
     name: string,
     payload: object = {},
     { id, trace }: { readonly id?: string; readonly trace?: string } = {},
   ): Promise<void> {
     if (!this.parts.hasCoordinator)
       throw new OutboxError('coordinator_not_configured', 'Set the option "coordinator" of the participant to send signals.');
+    const target = typeof saga === 'string' ? saga : { ...saga, saga: nameForRequest(saga?.saga, 'saga') };
     for (const given of [name, id ?? name, typeof target === 'string' ? target : name]) checkedId(given);
-    if (typeof target !== 'string' && (typeof target?.saga !== 'string' || typeof target.key !== 'string'))
+    if (typeof target !== 'string' && (typeof target.saga !== 'string' || typeof target.key !== 'string'))
       throw new OutboxError('message_invalid', 'The target of a signal must be a gid, or an object with the strings "saga" and "key".');
     if (!textOf(payload).startsWith('{')) throw new OutboxError('message_invalid', 'The payload of a signal must be an object.');
     const signal: StoredSignal = { target, name, id, payload };

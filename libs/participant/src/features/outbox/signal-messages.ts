@@ -5,7 +5,7 @@
 import type { Delivery, OutboxMessage } from './message.js';
 
 /** Identifies a saga by its gid, or by its contract and business key. `createdBy` is needed if another service started it. */
-export type SignalAddress = string | { readonly saga: string; readonly key: string; readonly createdBy?: string };
+export type SignalAddress<Saga = string> = string | { readonly saga: Saga; readonly key: string; readonly createdBy?: string };
 
 export interface StoredSignal {
   readonly target: SignalAddress;

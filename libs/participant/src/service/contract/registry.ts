@@ -58,7 +58,7 @@ export class ContractRegistry {
   }
 
   private addContract(by: string, declared: Contract): void {
-    const name = declared.name.includes('.') ? declared.name : `${this.participant}.${declared.name}`;
+    const name = fullName(this.participant, declared.name);
     const contract = { ...declared, name };
     if (!isLegalId(name) || !name.startsWith(`${this.participant}.`) || name === `${this.participant}.`) {
       throw new Error(
@@ -118,6 +118,11 @@ export class ContractRegistry {
     };
     return [...called.filter((one) => one !== declared), reconciliation].map((one) => ({ ...one, ops: [...one.ops].sort() }));
   }
+}
+
+/** Puts the participant in front of a name without a dot. */
+export function fullName(participant: string, name: string): string {
+  return name.includes('.') ? name : `${participant}.${name}`;
 }
 
 interface NamedContract {

@@ -37,7 +37,8 @@ export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, sur
   const { remainingMs, traceparent, withoutWrites, isForbidden } = surroundings;
   const warn = (message: string) => surroundings.warn(`${call.contract} ${op}: ${message}`);
   const history = historyIn(call.text, saga);
-  const details = { ...saga.options, gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload };
+  const contract = { declared: saga.name, called: call.contract };
+  const details = { ...saga.options, gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload, contract };
   try {
     if (op === NEXT) return await withoutWrites(() => replay(saga.code, history, details));
     const perform = await withoutWrites(() => findInlineStep(saga.code, history, details, branch));

@@ -1,0 +1,18 @@
+/** The handle of a saga function of a standalone participant. */
+import type { AssentClient, SagaHandle } from '@assent/client';
+import { type HandleContract, newHandle } from '@assent/context';
+
+/** Asks for the client only when a method is called, because a participant that only serves calls has none. */
+export function sagaHandleOf(contract: string, saga: HandleContract['saga'], client: () => AssentClient): SagaHandle {
+  const connected = () => client().handle(contract);
+  const handle = newHandle('saga', contract, saga);
+  const methods: Omit<SagaHandle, keyof typeof handle> = {
+    build: (...given) => connected().build(...given),
+    run: async (...given) => connected().run(...given),
+    start: async (...given) => connected().start(...given),
+    signal: async (...given) => connected().signal(...given),
+    get: async (...given) => connected().get(...given),
+    wait: async (...given) => connected().wait(...given),
+  };
+  return Object.assign(handle, methods);
+}
