@@ -202,6 +202,14 @@ describe('a command for a transaction of another node', () => {
     await world.clock.until('aborting', () => world.statusOf('g') === 'aborting', 2_000);
   });
 
+  it.each([2_010, 2_350, 2_650])('is executed within 300 ms without hints, when it is sent after %d ms', async (sentAfterMs) => {
+    const { world, a, registering } = await drivenByB();
+    await world.clock.advance(sentAfterMs);
+    expect((await world.clock.settled(a.engine.abort('g', noThanks), 300)).kind).toBe('done');
+    world.branches.release('debit', 'try');
+    await world.clock.settled(registering);
+  });
+
   it('is executed at once if nodes can send hints', async () => {
     const world = aWorld();
     const listeners = new Set<(hint: Hint) => void>();
