@@ -12,7 +12,7 @@ import { findProgram } from '../support/programs.js';
 
 const CHART = 'deploy/helm';
 const EXAMPLE = 'deploy/kubernetes/assent.yaml';
-const EXAMPLE_HEAD = `# Three coordinators on one database. Replace the image and the participants, and create the Secret as deploy/README.md describes.
+const EXAMPLE_HEAD = `# Three coordinators on one database. Replace the image and the participants, and create the Secret as docs/deployment.md describes.
 #
 # Generated from deploy/helm and values.yaml by test/deploy/kubernetes.system.spec.ts, with UPDATE_DOCS=1.
 apiVersion: v1

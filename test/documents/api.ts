@@ -123,7 +123,7 @@ const conventions = `# REST API v1
 
 The coordinator listens on \`http://127.0.0.1:4100\` by default (see [configuration](configuration.md)).
 [openapi.json](openapi.json) is the OpenAPI description, with every field of every response.
-The [glossary](glossary.md) defines the terms that this page uses, such as gid (the global id of a transaction), branch and contract.
+The [glossary](glossary.md) defines the terms that this page uses, such as gid, branch and contract.
 A running coordinator shows this reference at \`/docs\`, and serves the description at \`/docs-json\` and \`/docs-yaml\`.
 
 ## Conventions
@@ -157,7 +157,7 @@ To send an example to the demo, add that header with \`curl -H @.assent/key\`.
 
 ### Retries
 
-- Set the gid (the global id of the transaction) in the start request, \`POST /v1/transactions\`, preferably to a UUIDv7.
+- Set the gid in the start request, \`POST /v1/transactions\`, preferably to a UUIDv7.
   The gid serves as an idempotency key. If you use the client library, it generates the gid for you.
   With a gid, every request is safe to retry, even after the error \`outcome_unknown\`.
 - A start request that repeats the gid and the content of an earlier one returns 200 and the existing transaction. If the content differs, it returns 409 \`gid_conflict\`.

@@ -18,7 +18,7 @@ function section(title: string, entries: readonly MetricEntry[], note?: string):
 const introduction = `# Metrics
 
 Every coordinator, and every service of the demo shop, serves \`GET /metrics\` in the Prometheus text format. Scrape each node. Alert rules and dashboards
-are in [deploy](../deploy/README.md).
+are described under [monitoring](monitoring.md).
 
 Labels never hold ids, business keys or business error codes, so the number of series does not grow with the number of transactions.
 After 2,000 combinations of label values, further combinations are counted together under the value \`other\`.

@@ -732,11 +732,11 @@ export type Policy = {
   readonly jitter: number;
   /** Maximum attempts of a forward call (`action`, `try` or `prepare`). */
   readonly forwardAttempts: number;
-  /** Maximum attempts of a commit or rollback call. After the last attempt, the operation is parked, which means that it waits for an operator. */
+  /** Maximum attempts of a commit or rollback call. After the last attempt, the operation is parked. */
   readonly endAttempts: number;
   /** Applies when the last attempt of an `action`, `try` or `prepare` fails. `abort`: the transaction aborts. `park`: the operation waits for an operator. */
   readonly onExhausted: 'abort' | 'park';
-  /** Interval for polling a pending branch (one whose participant is still working), in milliseconds. */
+  /** Interval for polling a pending branch, in milliseconds. */
   readonly pollIntervalMs: number;
   /** Maximum time that a branch can stay pending before polling stops and it waits for an operator, in milliseconds. */
   readonly maxPendingMs: number;
@@ -968,7 +968,7 @@ export type SignalledTransaction = {
   /** Name given in the start request. Default: `unnamed`. */
   readonly name?: string;
   readonly pattern?: 'saga' | 'tcc' | 'xa' | 'message';
-  /** Who requests the commit: the coordinator itself, or the initiator (the service that started the transaction). */
+  /** Who requests the commit: the coordinator itself, or the initiator. */
   readonly driver?: 'coordinator' | 'initiator';
   /** Retry policy. */
   readonly policy?: {
@@ -1011,7 +1011,7 @@ export type SignalledTransaction = {
     readonly journal?: readonly string[];
     /** Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`. */
     readonly notes?: readonly Note[];
-    /** All signals (named messages) that were sent to the saga, in the order of their arrival. */
+    /** All signals that were sent to the saga, in the order of their arrival. */
     readonly signals?: readonly Signal[];
     /** Only for a child saga, which runs as a step of another saga. `held` is true if the child's function has returned and the child is waiting for its parent's decision. */
     readonly parent?: {
@@ -1168,7 +1168,7 @@ export type Transaction = {
   /** Name given in the start request. Default: `unnamed`. */
   readonly name: string;
   readonly pattern: 'saga' | 'tcc' | 'xa' | 'message';
-  /** Who requests the commit: the coordinator itself, or the initiator (the service that started the transaction). */
+  /** Who requests the commit: the coordinator itself, or the initiator. */
   readonly driver: 'coordinator' | 'initiator';
   /** Retry policy. */
   readonly policy: {
@@ -1211,7 +1211,7 @@ export type Transaction = {
     readonly journal?: readonly string[];
     /** Everything other than steps that the saga function has requested, in order: recorded values, sleeps, waits for signals, and calls of `saga.undo`. */
     readonly notes?: readonly Note[];
-    /** All signals (named messages) that were sent to the saga, in the order of their arrival. */
+    /** All signals that were sent to the saga, in the order of their arrival. */
     readonly signals?: readonly Signal[];
     /** Only for a child saga, which runs as a step of another saga. `held` is true if the child's function has returned and the child is waiting for its parent's decision. */
     readonly parent?: {

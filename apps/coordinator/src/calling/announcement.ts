@@ -63,7 +63,9 @@ export const tooManyInstances: ErrorDefinition = {
   code: 'too_many_instances',
   status: 422,
   title: 'The participant has too many instances',
-  help: 'Reuse the name of an instance when it restarts, and deregister an instance when it shuts down.',
+  help:
+    'The limit is 200 instances at a time, and 1,000 within 15 minutes. ' +
+    'Reuse the name of an instance when it restarts, and deregister an instance when it shuts down.',
 };
 
 /**

@@ -55,7 +55,7 @@ class DecisionsController {
     name: 'poll',
     summary: 'Asks the coordinator to poll a pending branch now',
     notes:
-      'A participant sends this request when it has finished an operation that it had reported as pending (still in progress). The ' +
+      'A participant sends this request when it has finished an operation that it had reported as pending. The ' +
       'request carries no outcome: it only makes the coordinator poll the participant now, and the participant reports the outcome in ' +
       'its response to that poll. The participant authenticates by signing the request, as it does when it [registers an ' +
       'instance](participant-protocol.md#announcing-an-instance).',
@@ -67,7 +67,7 @@ class DecisionsController {
         status: 200,
         meaning:
           'The coordinator polls the participant for the outcome of the branch now, instead of at the next scheduled time. The request ' +
-          'has no effect if the branch is not pending (still in progress), or does not belong to the participant that sent it.',
+          'has no effect if the branch is not pending, or does not belong to the participant that sent it.',
         schema: { type: 'object' },
       },
     ],

@@ -83,7 +83,7 @@ class RegistryController {
     summary: 'Registers a service instance with its contracts and endpoints',
     notes:
       'With this request, an instance of a participant [registers](participant-protocol.md#announcing-an-instance) its address and the ' +
-      'contracts (named interfaces) that it serves. The API calls the registration an `announcement`. The request needs no API key, ' +
+      'contracts that it serves. The API calls the registration an `announcement`. The request needs no API key, ' +
       'because the participant authenticates by signing it with its signing key. The body can have at most 256 KiB.',
     access: openTo.public,
     body: announcementSchema,
@@ -112,9 +112,7 @@ class RegistryController {
   @Route('GET /v1/registry', {
     name: 'registry',
     summary: 'Returns registered contracts and instances, and the branches that no instance serves',
-    notes:
-      'This is the service registry. It lists the participant instances that have registered with the coordinator, and the contracts ' +
-      '(named interfaces) that they serve.',
+    notes: 'The registry lists the participant instances that have registered with the coordinator, and the contracts that they serve.',
     example: 'curl -s localhost:4100/v1/registry',
     access: openTo.readers,
     answers: [{ status: 200, meaning: 'The registry.', schema: statusSchema }],

@@ -1,4 +1,4 @@
-/** The work of `assent restored` on the database (docs/operations.md#after-a-restored-backup). */
+/** The work of `assent restored` on the database (docs/backups.md#after-a-restored-backup). */
 import type { Definition } from '@assent/protocol';
 import {
   AttemptLogEntity,
@@ -95,7 +95,7 @@ async function refuseSharedBackup(dataSource: DataSource): Promise<void> {
   throw new Error(
     `Nothing was changed, because ${reason}. If its tables were restored to the same moment, skip this command: the undecided ` +
       "transactions continue when the coordinator starts. Then run a reconciliation for the steps in other services. If only the coordinator's " +
-      'tables were restored, add --coordinator-only. See "After a restored backup" in docs/operations.md.',
+      'tables were restored, add --coordinator-only. See "After a restored backup" in docs/backups.md.',
   );
 }
 

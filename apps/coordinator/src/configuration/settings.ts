@@ -88,7 +88,7 @@ export const reconciliationVariables = {
     .regex(/^(off|([01][0-9]|2[0-3]):[0-5][0-9])$/, { error: 'must be a time (UTC) such as 02:00, or off' })
     .default('02:00')
     .meta({
-      description: 'Time (UTC) of the nightly [reconciliation](operations.md#reconciliation), or `off`.',
+      description: 'Time (UTC) of the nightly [reconciliation](backups.md#reconciliation), or `off`.',
       details: 'If no coordinator was running at the scheduled time, the missed reconciliation runs after the next startup.',
     }),
   ASSENT_RECONCILE_REPAIR: z
@@ -133,7 +133,7 @@ export const retentionVariables = {
     .meta({
       description: 'Retention of finished transactions, in days from their start.',
       details:
-        'A start request is rejected with `gid_expired` if its gid (transaction id) is a UUIDv7 whose timestamp is older than this ' +
+        'A start request is rejected with `gid_expired` if its gid is a UUIDv7 whose timestamp is older than this ' +
         'period. Undecided transactions are not deleted, but flagged as needing attention. Set the option `retentionMs` of each ' +
         'participant to the same period.',
     }),
@@ -143,7 +143,7 @@ export const retentionVariables = {
   }),
   ASSENT_KEEP_JOBS_DAYS: wholeNumber(1, MAX_DAYS)
     .default(30)
-    .meta({ description: 'Retention of finished and stopped jobs (bulk actions) and their results, in days.' }),
+    .meta({ description: 'Retention of finished and stopped jobs and their results, in days.' }),
 };
 
 /** Retention periods, in milliseconds. */

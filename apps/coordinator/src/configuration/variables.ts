@@ -69,7 +69,7 @@ export const variables = z.object({
     .meta({
       description: 'Participants as `name=address`, comma separated. An address is a base URL, `nats:` or `registry:`.',
       details:
-        'Example: `inventory=http://inventory:4102,payment=nats:`. With a base URL, the coordinator calls the contract (named interface) ' +
+        'Example: `inventory=http://inventory:4102,payment=nats:`. With a base URL, the coordinator calls the contract ' +
         '`inventory.reserve` at `{base URL}/assent/inventory.reserve/{op}`, where `{op}` is an operation such as `try`. With `nats:`, it ' +
         'sends a request to the subject `assent.inventory.reserve.{op}`. With `registry:`, the instances of the participant register ' +
         'their own endpoints.',
@@ -140,13 +140,13 @@ export const variables = z.object({
       description: 'Maximum bytes of payloads and results in memory. Further requests are rejected with 429 `overloaded`.',
       details:
         'This variable limits the memory for payloads and results. Large HTTP request and response bodies count towards a separate limit ' +
-        'of the same size. With `ASSENT_AUTH=on`, a single principal (authenticated caller) can use at most three quarters of that ' +
+        'of the same size. With `ASSENT_AUTH=on`, a single principal can use at most three quarters of that ' +
         'second limit.',
       shownDefault: "an eighth of Node's heap limit (`--max-old-space-size`)",
     }),
   ASSENT_MAX_WAITERS: wholeNumber(10, 1_000_000).default(defaultEngineOptions.maxWaiters).meta({
     description: 'Maximum number of requests waiting for an outcome. Further ones are rejected with 429 `too_many_waiters`.',
-    details: 'With `ASSENT_AUTH=on`, a single principal (authenticated caller) can use at most three quarters of the waiter limit.',
+    details: 'With `ASSENT_AUTH=on`, a single principal can use at most three quarters of the waiter limit.',
   }),
   ASSENT_MAX_BODY_BYTES: wholeNumber(1_024, 16_777_216)
     .default(1_048_576)

@@ -13,7 +13,7 @@ export const preconditionHeaders = {
     type: 'string',
     description:
       "ETag of the transaction. The request fails with 412 if the transaction has changed since. The coordinator's own polls and retries " +
-      'count as changes only if they finish an operation or park it (stop retrying it until an operator acts).',
+      'count as changes only if they finish an operation or park it.',
   },
   'Idempotency-Key': {
     type: 'string',

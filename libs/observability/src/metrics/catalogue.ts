@@ -98,11 +98,7 @@ export const protectionMetrics = {
     'participant',
   ),
   opened: counter('assent_breaker_opened_total', 'Times that the circuit breaker of the participant opened', 'participant'),
-  throttled: gauge(
-    'assent_throttled_contracts',
-    'Contracts (named interfaces) that are throttled because most of their calls fail',
-    'participant',
-  ),
+  throttled: gauge('assent_throttled_contracts', 'Contracts that are throttled because most of their calls fail', 'participant'),
   throttledCalls: counter('assent_throttled_calls_total', 'Calls delayed because their contract is throttled', 'participant'),
   paused: gauge('assent_participant_paused', '1 while an operator has paused calls to the participant, otherwise 0', 'participant'),
   held: gauge(

@@ -65,7 +65,7 @@ export const beginSchema = requestOf(['pattern', 'branches'], {
         propertyNames: idSchema,
         additionalProperties: { type: 'array', maxItems: 50, items: nameSchema },
         description:
-          'Maps the name of a signal to the only principals (authenticated callers) that may send that signal. A signal that is not ' +
+          'Maps the name of a signal to the only principals that may send that signal. A signal that is not ' +
           'listed may be sent only by the principal that starts the saga.',
       },
     },

@@ -59,7 +59,7 @@ export const orderOverload: Scenario = {
   },
 };
 
-/** A busy Node.js server accepts new connections slowly (docs/operations.md#overload), which is not what this scenario measures. */
+/** A busy Node.js server accepts new connections slowly (one per iteration of its event loop), which is not what this scenario measures. */
 async function openConnections(pool: Pool): Promise<void> {
   const open = async () => (await pool.request({ method: 'GET', path: '/health' })).body.dump();
   await Promise.all(Array.from({ length: CONNECTIONS }, open));

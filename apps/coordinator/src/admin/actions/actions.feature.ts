@@ -85,9 +85,8 @@ curl -s localhost:4100/v1/transactions/transfer-7/actions/pause -H 'content-type
   headers: preconditionHeaders,
   notes:
     'An operator action is a manual intervention in one transaction, such as a retry or an abort; the table below lists all actions. ' +
-    'The coordinator stores the action before it responds, and records it in the audit log even if it rejects the action. ' +
-    'Some actions apply to parked operations, which are branch calls that the coordinator has stopped retrying until an operator ' +
-    `acts.\n\n${actionTable()}`,
+    'The coordinator stores the action before it responds, and records it in the audit log even if it rejects the action.' +
+    `\n\n${actionTable()}`,
   answers: [
     {
       status: 200,

@@ -96,7 +96,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   'change-policy': {
     title: 'Change the policy',
     consequence: 'The deadline, retry intervals and retry limits of the new policy apply from now on.',
-    notes: 'A deadline in the past takes effect immediately. Operations that are parked (waiting for an operator) stay parked.',
+    notes: 'A deadline in the past takes effect immediately. Operations that are parked stay parked.',
     undo: 'Change the policy back, unless the new deadline has passed.',
     safety: 'reversible',
     mayAbort: true,
@@ -109,8 +109,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     notes:
       'The coordinator first tells the participant to block the operation, so that a delayed call cannot take effect afterwards. ' +
       'The outcome `failed` declares that the operation did not take effect and never will. ' +
-      'If a commit or rollback operation is resolved as `failed`, the transaction ends with a heuristic outcome (`mixed`), ' +
-      'which means that its branches have different outcomes. ' +
+      'If a commit or rollback operation is resolved as `failed`, the transaction ends with a mixed outcome. ' +
       'To cancel a delayed reliable message, resolve its delivery as `failed`. ' +
       'If you resolve a `try` as `succeeded`, the participant has nothing to confirm, so you must resolve the `confirm` too.',
     undo: 'Not possible: the coordinator never calls the operation again.',
@@ -139,9 +138,7 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
   settle: {
     title: 'Settle a mixed transaction',
     consequence: 'You confirm that the data of the failed branches was corrected by hand, and the transaction no longer needs attention.',
-    notes:
-      'The action applies to a transaction with a heuristic (mixed) outcome, whose branches had different outcomes. Its `mixed` flag ' +
-      'remains set. No participant is called.',
+    notes: 'The action applies to a transaction with a mixed outcome. Its `mixed` flag ' + 'remains set. No participant is called.',
     undo: 'Not possible. The audit log keeps the reason.',
     safety: 'final',
     mayAbort: false,
@@ -285,7 +282,7 @@ export const actionSchema = {
         type: 'boolean',
         description:
           'For `resolve`: proceed even if the participant cannot block the operation or reports another outcome, or if the operation is ' +
-          'not parked (waiting for an operator). For `abort`: abort a child saga even though it is waiting for the decision of its ' +
+          'not parked. For `abort`: abort a child saga even though it is waiting for the decision of its ' +
           'parent saga, which relies on the child being able to commit.',
       },
     ],

@@ -75,8 +75,7 @@ const ruleSchema = requestOf(['name', 'kind', 'severity', 'url'], {
     enum: KINDS,
     description:
       'Condition to report. `parked`: an operation waits for an operator. `stuck`: a transaction is unfinished. `breaker_open`: a ' +
-      'circuit breaker is open. `mixed`: a transaction finished with a heuristic (mixed) outcome, in which its branches have different ' +
-      'outcomes.',
+      'circuit breaker is open. `mixed`: a transaction finished with a mixed outcome.',
   },
   severity: { type: 'string', enum: SEVERITIES, description: 'Severity of the alerts.' },
   url: { ...urlSchema, description: 'Webhook URL without whitespace. Its origin must be listed in ASSENT_WEBHOOK_ORIGINS.' },
@@ -196,8 +195,13 @@ class AlertController {
     name: 'putEscalationRule',
     summary: 'Creates or replaces an escalation rule',
     notes:
-      'An [escalation rule](security.md#escalation) is an alerting rule. When its condition occurs, the coordinator raises an alert, ' +
-      'calls a webhook, and sends reminders until the alert is acknowledged.',
+      'The webhook of an [escalation rule](monitoring.md#escalation) receives JSON with a Standard Webhooks signature. Its `type` is ' +
+      '`assent.alert`, `assent.alert.resolved` or `assent.alert.test`. An alert also has its id in `alert`, a `dedupeKey` that all its ' +
+      'messages share, a `subject` (a gid, or `participant@node`), `severity`, `detail`, `escalated`, `delivery`, `openedAt`, and ' +
+      '`links` (`transaction`, `acknowledge` and `console`).\n\n' +
+      'A delivery needs a 2xx response within 10 s. Otherwise it is retried with the same `webhook-id` after 30 s, and the delay ' +
+      'doubles up to 15 minutes or `repeatMs`, whichever is shorter. `Retry-After` is honoured for up to 15 minutes, and a 410 ' +
+      'response ends the messages about that alert. If the sending node fails, another takes over within 15 s.',
     example: `curl -s localhost:4100/v1/escalation-rules -H 'content-type: application/json' -d '{
   "name": "parked", "kind": "parked", "severity": "critical", "url": "https://hooks.pager.example/assent",
   "repeatMs": 900000, "escalationUrl": "https://hooks.pager.example/boss", "escalateMs": 3600000 }'`,

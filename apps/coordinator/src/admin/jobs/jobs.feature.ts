@@ -84,7 +84,9 @@ const createJobNotes =
   "requires a second person's approval because of a new approval rule (`job_needs_approval`).\n\n" +
   'Only the coordinator node that owns a transaction can run an operator action on it. A job that runs on a different node ' +
   'queues the action in the database for the owning node to run, and lists the transaction with the state `recorded` in the ' +
-  'meantime. The job waits up to 30 seconds for the results of such actions.';
+  'meantime. The job waits up to 30 seconds for the results of such actions; later ones appear only in the audit log.\n\n' +
+  'In the canary, a `retry` fails if the transaction is parked again within five seconds. The `retry` of a `waiting` transaction is ' +
+  'reported as `repeated` if its calls resume within 30 seconds, and otherwise fails with `breaker_open` or `dispatch_paused`.';
 
 @Controller()
 class JobsController {

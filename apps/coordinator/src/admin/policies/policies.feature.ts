@@ -37,9 +37,7 @@ const fieldSchemas = {
   maxIntervalMs: ms(DAY_MS, 'Maximum retry interval'),
   jitter: { type: 'number', minimum: 0, maximum: 1, description: 'Maximum random reduction of a retry interval, as a fraction.' },
   forwardAttempts: attempts('Maximum attempts of a forward call (`action`, `try` or `prepare`).'),
-  endAttempts: attempts(
-    'Maximum attempts of a commit or rollback call. After the last attempt, the operation is parked, which means that it waits for an operator.',
-  ),
+  endAttempts: attempts('Maximum attempts of a commit or rollback call. After the last attempt, the operation is parked.'),
   onExhausted: {
     type: 'string',
     enum: ['abort', 'park'],
@@ -47,7 +45,7 @@ const fieldSchemas = {
       'Applies when the last attempt of an `action`, `try` or `prepare` fails. `abort`: the transaction aborts. `park`: the operation ' +
       'waits for an operator.',
   },
-  pollIntervalMs: ms(DAY_MS, 'Interval for polling a pending branch (one whose participant is still working)'),
+  pollIntervalMs: ms(DAY_MS, 'Interval for polling a pending branch'),
   maxPendingMs: ms(YEAR_MS, 'Maximum time that a branch can stay pending before polling stops and it waits for an operator'),
 } as const;
 
@@ -171,7 +169,7 @@ class PoliciesController {
     summary: 'Adds a version to a policy',
     example: `curl -s localhost:4100/v1/policies/standard/versions -H 'content-type: application/json' -d '{ "reason": "more time for deliveries", "deadlineMs": 7200000 }'`,
     notes:
-      'This request adds a version to a policy (a named set of deadline, timeouts and retry limits). A field that you omit takes its ' +
+      'This request adds a version to a policy. A field that you omit takes its ' +
       'value from the latest version. Existing transactions keep the version that they already use.',
     access: openTo.admins,
     body: versionSchema,

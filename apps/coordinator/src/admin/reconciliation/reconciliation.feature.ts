@@ -66,7 +66,7 @@ class ReconciliationController {
     notes:
       'This request starts a reconciliation run, which detects operations that a participant has lost, for example because its database ' +
       'was restored from a backup. The coordinator also starts a run every night (`ASSENT_RECONCILE_AT`). See ' +
-      '[operations](operations.md#reconciliation).',
+      '[operations](backups.md#reconciliation).',
     access: openTo.operators,
     body: beginSchema,
     answers: [{ status: 201, meaning: 'The reconciliation run has started. `links.self` shows its progress.', schema: runSchema }],
@@ -202,9 +202,9 @@ class ReconciliationController {
     example: `curl -s localhost:4100/v1/findings/accept -H 'content-type: application/json' \\
   -d '{ "participant": "payment", "class": "contradiction", "gid": "order-77", "reason": "refunded by hand" }'`,
     notes:
-      "[Reconciliation](operations.md#reconciliation) detects discrepancies between the coordinator's records and a participant's data, " +
+      "[Reconciliation](backups.md#reconciliation) detects discrepancies between the coordinator's records and a participant's data, " +
       "which the API calls `findings`. Accepting a discrepancy stops it from raising alerts, but changes neither side's data. An " +
-      'accepted discrepancy is reopened if a later reconciliation run assigns it a different `class` (kind of discrepancy).',
+      'accepted discrepancy is reopened if a later reconciliation run assigns it a different `class`.',
     access: openTo.operators,
     body: acceptSchema,
     answers: [{ status: 200, meaning: 'The number of open discrepancies that were accepted.', schema: acceptedSchema }],
@@ -225,7 +225,7 @@ class ReconciliationController {
     summary: 'Lists the invariants of participants and their violations',
     notes:
       'An [invariant](participants.md#invariants-and-shared-totals) is a consistency check that a participant defines on its own data. ' +
-      "The checks run during reconciliation, which compares the coordinator's records with the participants' data.",
+      'The checks run during reconciliation.',
     example: 'curl -s localhost:4100/v1/invariants',
     access: openTo.readers,
     answers: [{ status: 200, meaning: 'The results of the last reconciliation, by participant.', schema: invariantsSchema }],

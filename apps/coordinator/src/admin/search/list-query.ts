@@ -69,7 +69,7 @@ export const listQuery = {
   parent: text('Only the child sagas of the saga with this gid.'),
   saga: text('Only sagas as code that run this function, such as `shop.order`.'),
   signal: text('Only sagas as code that are waiting for a signal with this name.'),
-  createdBy: text('Only transactions that this principal (authenticated caller) started.'),
+  createdBy: text('Only transactions that this principal started.'),
   from: text('Started at or after this time (ISO 8601).'),
   to: text('Started before this time (ISO 8601).'),
   endedFrom: text('Finished at or after this time (ISO 8601).'),

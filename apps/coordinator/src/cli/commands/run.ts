@@ -58,7 +58,7 @@ export function checkCommand(terminal: Terminal): Command {
   ])
     .description('Test whether a service follows the participant protocol. The test calls are real, and change the data of the service')
     .argument('<url>', 'base URL of the service, which can be written in any language')
-    .argument('<contract>', 'contract (named interface) to test, such as hotel.room')
+    .argument('<contract>', 'contract to test, such as hotel.room')
     .requiredOption('--payload <json>', 'payload that the service accepts; {{n}} is replaced by a different number in each branch')
     .option('--refused <json>', 'payload that the service rejects')
     .option('--observe <url>', 'URL that returns, as JSON, the data that a branch changes; used to detect duplicate effects')

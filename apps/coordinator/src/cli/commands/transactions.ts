@@ -38,7 +38,7 @@ export function withFilters(command: Command): Command {
     .option('--parent <gid>', 'child sagas of this saga')
     .option('--saga <function>', 'sagas as code that run this function')
     .option('--signal <name>', 'sagas as code that are waiting for this signal')
-    .option('--created-by <principal>', 'principal (authenticated caller) that started the transaction')
+    .option('--created-by <principal>', 'principal that started the transaction')
     .option('--older-than <duration>', 'started longer ago than this, such as 30s, 15m, 2h or 7d')
     .option('--from <time>', 'started at or after this time (ISO 8601)')
     .option('--to <time>', 'started before this time (ISO 8601)')
@@ -97,7 +97,7 @@ export const actionCommands: readonly ActionCommand[] = [
   {
     name: 'retry',
     reason: 'the bank is back',
-    description: 'Immediately retry operations that are waiting, or are parked (no longer retried automatically)',
+    description: 'Immediately retry operations that are waiting or parked',
     optional: [['--branch <id>', 'only this branch']],
   },
   {

@@ -73,7 +73,7 @@ export const codeRecordProperties = {
   signals: {
     type: 'array',
     items: signal,
-    description: 'All signals (named messages) that were sent to the saga, in the order of their arrival.',
+    description: 'All signals that were sent to the saga, in the order of their arrival.',
   },
   parent: {
     ...partialObject([], { gid: text, step: text, held: { type: 'boolean' } }),

@@ -199,7 +199,7 @@ export const transactionSchema = {
       driver: {
         type: 'string',
         enum: ['coordinator', 'initiator'],
-        description: 'Who requests the commit: the coordinator itself, or the initiator (the service that started the transaction).',
+        description: 'Who requests the commit: the coordinator itself, or the initiator.',
       },
       policy: { type: 'object', properties: { name: text, version: { type: 'integer' } }, description: 'Retry policy.' },
       status: {
