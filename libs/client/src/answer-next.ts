@@ -3,9 +3,13 @@
  * its `run` and `undo` calls for inline steps (docs/code-sagas.md#without-nestjs).
  */
 import { type ContractMap, type ContractName, errorOf, isErrorOf, RepeatableWorkError, thrownOf } from '@assent/context';
+import { CONTINUATION_STATUS } from '@assent/protocol';
 import {
+  type ContinuedAnswer,
+  continuedBody,
   findInlineStep,
   forbiddenIn,
+  invitationIn,
   isInlineOp,
   type PayloadSchema,
   readHistory,
@@ -17,6 +21,7 @@ import {
   type SagaHistory,
   type SagaOptions,
   sagaOptionsIn,
+  withContinuation,
 } from '@assent/saga';
 
 /**
@@ -77,7 +82,9 @@ export async function answerNext<C extends ContractMap<C>, Payload, Self extends
     const saga = code as unknown as SagaFunction;
     if (op === 'next') return httpAnswer(await replay(saga, history, call));
     const perform = await findInlineStep(saga, history, call, branch);
-    return httpAnswer(await perform(op));
+    const answer = await perform(op);
+    if (op === 'undo' || answer.kind !== 'succeeded') return httpAnswer(answer);
+    return httpAnswer(await withContinuation(answer, saga, call, { step: branch, history: invitationIn(body) }));
   } catch (thrown) {
     const error = errorOf(thrown);
     if (isErrorOf(SagaChangedError, error)) return { status: 500, body: problem('saga_changed', error.message), error };
@@ -95,12 +102,14 @@ function answerStep(op: string): NextAnswer {
   return { status: 409, body: problem('handler_invalid', 'This contract is a saga and not a step. Run it with saga.child.') };
 }
 
-function httpAnswer(answer: SagaAnswer): NextAnswer {
+function httpAnswer(answer: SagaAnswer | ContinuedAnswer): NextAnswer {
   switch (answer.kind) {
     case 'succeeded':
       return answer.result === null ? { status: 204, body: '' } : { status: 200, body: answer.result };
     case 'rejected':
       return { status: 409, body: JSON.stringify({ code: answer.code, message: answer.message, step: answer.step }) };
+    case 'continued':
+      return { status: CONTINUATION_STATUS, body: continuedBody(answer) };
     case 'next':
       return { status: 202, body: `{${answer.members}}` };
   }

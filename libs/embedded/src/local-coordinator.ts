@@ -29,6 +29,8 @@ export interface LocalCall {
   readonly traceparent?: string | undefined;
   /** For a saga's `action`, the name of the operation that would compensate it if the saga aborted. */
   readonly undoneBy?: string | undefined;
+  /** Lets a step's response carry the next response of the saga function `contract`, given the history `text`. It may be ignored. */
+  readonly next?: { readonly contract: string; readonly text: string } | undefined;
   /** The mode of the coordinator. Defaults to `production`. */
   readonly mode?: 'production' | 'development' | undefined;
 }

@@ -27,6 +27,8 @@ export interface EngineOptions {
   readonly maxSteps: number;
   /** The maximum payload size of one step in a saga as code, in bytes. */
   readonly maxStepPayloadBytes: number;
+  /** Whether a step's response may carry the next response of its saga function (docs/design.md#continuations). */
+  readonly continuations: boolean;
   /** The most rows in one flush. 512 rows take less than about 10 ms of database time, so a heartbeat is never late. */
   readonly maxFlushRows: number;
   /**
@@ -71,6 +73,7 @@ export const defaultEngineOptions: Omit<EngineOptions, 'nodeName'> = {
   maxWaiters: 10_000,
   maxSteps: MAX_BRANCHES,
   maxStepPayloadBytes: Number.POSITIVE_INFINITY,
+  continuations: true,
   maxPendingRequests: 40_000,
   maxFlushRows: 512,
   maxFlushChars: 1_048_576,

@@ -16,6 +16,7 @@ export type {
   StepLimits,
   ValueOptions,
 } from './context.js';
+export { type ContinuedAnswer, continuedBody, invitationIn, withContinuation } from './continuation.js';
 export { SagaChangedError, StepFailedError, StepRefusedError } from './errors.js';
 export { type PayloadSchema, readHistory, type SagaCall, type SagaHistory } from './history.js';
 export { findInlineStep, type InlineOp, isInlineOp } from './inline.js';

@@ -35,7 +35,7 @@ const MAX_NAMED = 3;
 
 export type Purpose =
   /** `askedMs` holds the durations that earlier runs of this call asked for (see `RunEnd`). */
-  | { readonly kind: 'respond'; readonly askedMs: Map<string, number | undefined> }
+  | { readonly kind: 'respond'; readonly askedMs: Map<string, number | undefined>; readonly isContinuation?: true }
   /** Only checks that the function matches the history. It calls no `saga.value` callback after the end of the history. */
   | { readonly kind: 'check' }
   /** Stops at an inline step. It compares only ids, so that a changed payload of an earlier step cannot block the compensation. */
@@ -97,7 +97,7 @@ export class Run {
       races: this.races,
       hasEnded: () => this.settlers === undefined,
       mayRecord: () => this.settlers !== undefined && this.isComplete,
-      mayRead: () => !(purpose.kind === 'check' && this.isComplete),
+      mayRead: () => this.mayRead(),
       stopsAt: (id, step) => {
         const isWanted = purpose.kind === 'find' && purpose.id === id;
         if (isWanted) this.end({ kind: 'found', step, knowsMarkers: this.values.markerError() === undefined });
@@ -130,6 +130,14 @@ export class Run {
   /** Notes that an inline step's callbacks are about to run. If they use the saga context, they now get an error instead of hanging. */
   runsCallbacks(): void {
     this.methods.areCallbacksRunning = true;
+  }
+
+  /** A continuation may be dropped, so it leaves the callback of a new value, which may be slow or costly, to the `next` call. */
+  private mayRead(): boolean {
+    const { purpose } = this;
+    if (purpose.kind !== 'respond' || !purpose.isContinuation) return !(purpose.kind === 'check' && this.isComplete);
+    this.end({ kind: 'repeat' });
+    return false;
   }
 
   /** Calls `work`, and ends the run if it throws. It does not rethrow, because the function could mistake that for a step's rejection. */

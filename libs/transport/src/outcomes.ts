@@ -39,6 +39,11 @@ export function successWith(body: string, { op, isExact }: Pick<BranchCall, 'op'
   return { kind: 'succeeded', result: text };
 }
 
+/** Adds a continuation to a step's success, provided that the coordinator keeps the very `result` that the function was given. */
+export function withContinuation(outcome: Outcome, result: string | undefined, continuation: string | undefined): Outcome {
+  return outcome.kind === 'succeeded' && outcome.result === result && continuation !== undefined ? { ...outcome, continuation } : outcome;
+}
+
 /** The outcome of a success whose result cannot be stored. A forward op is retried, because the initiator needs its result. */
 export function successWithoutResult(op: BranchCall['op'], why: string): Outcome {
   return forwardOps.has(op) ? unknown('result_not_kept', why) : { kind: 'succeeded' };

@@ -2,7 +2,8 @@
  * The configured participants with their addresses and keys, the validation of that configuration at startup, and the limits on calls to
  * participants.
  */
-import { checkOptions, isLegalId, MAX_TIMER_MS, wholeNumberFrom, withDefaults } from '@assent/protocol';
+import type { BranchCall } from '@assent/engine';
+import { checkOptions, isLegalId, MAX_CONTINUATION_BYTES, MAX_TIMER_MS, wholeNumberFrom, withDefaults } from '@assent/protocol';
 import { readOrigin, urlSyntaxProblem } from './egress.js';
 import { participantKeyProblem } from './signing.js';
 
@@ -97,8 +98,12 @@ export const defaultTransportLimits: TransportLimits = {
 
 const MAX_NAMED_BYTES = 1_048_576;
 
-/** Returns the maximum size of a response to this op, in bytes. */
-export function maxAnswerBytes(op: string, { maxBodyBytes }: Pick<TransportLimits, 'maxBodyBytes'>): number {
+/** Returns the maximum size of a response to this call, in bytes. */
+export function maxAnswerBytes(
+  { op, invitation }: Pick<BranchCall, 'op' | 'invitation'>,
+  { maxBodyBytes }: Pick<TransportLimits, 'maxBodyBytes'>,
+): number {
+  if (invitation !== undefined) return Math.max(MAX_CONTINUATION_BYTES, maxBodyBytes);
   return op === 'next' ? Math.max(MAX_NAMED_BYTES, maxBodyBytes) : maxBodyBytes;
 }
 

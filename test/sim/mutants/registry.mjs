@@ -6,6 +6,7 @@ import { barrierMutants } from './barrier.mjs';
 import { byHandMutants } from './by-hand.mjs';
 import { chainMutants } from './chains.mjs';
 import { codeMutants } from './code.mjs';
+import { continuationMutants } from './continuations.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
 import { familyMutants } from './families.mjs';
@@ -34,6 +35,7 @@ export const mutants = [
   ...codeMutants,
   ...journalMutants,
   ...chainMutants,
+  ...continuationMutants,
   ...familyMutants,
   ...engineMutants,
   ...lockMutants,

@@ -16,6 +16,7 @@ export async function checkPrograms(from: number, count: number, say: (line: str
     }
   }
   for (const verdict of Object.keys(counts).sort()) say(`  ${counts[verdict]} ${verdict}`);
+  say(`  ${differential.continuations} continuations compared with a real call`);
   say(`${count} saga programs checked, ${failures.length} violations`);
   return failures.length === 0 ? 0 : 1;
 }

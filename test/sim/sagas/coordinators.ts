@@ -1,7 +1,17 @@
 /** Runs a program on Assent: on the state machine alone, which is fast, or on the whole engine with crashes and lost responses. */
 import { AssentClient } from '@assent/client';
 import type { LocalResponse } from '@assent/embedded';
-import { MAX_BRANCHES, type Outcome, type Refusal, shippedPolicies } from '@assent/protocol';
+import {
+  CONTINUATION_STATUS,
+  invitationFor,
+  isAsInvited,
+  MAX_BRANCHES,
+  memberText,
+  type Outcome,
+  type Refusal,
+  shippedPolicies,
+  type Transaction,
+} from '@assent/protocol';
 import { TestCoordinator } from '../../../libs/testing/src/kit/index.js';
 import { contractOf } from '../../../libs/testing/src/play/played-services.js';
 import { VirtualCoordinator } from '../../../libs/testing/src/play/virtual-coordinator.js';
@@ -15,10 +25,20 @@ const limits = { pollIntervalMs: LONG_MS, maxPendingMs: LONG_MS, forwardAttempts
 const policy = { ...shippedPolicies.findLast(({ name }) => name === 'patient')!, ...limits };
 
 export async function onStateMachine(shop: Shop): Promise<Ending> {
-  const coordinator: VirtualCoordinator = new VirtualCoordinator(0, async ({ gid }, call) => {
+  const continuations = new Map<string, (now: Transaction) => string | undefined>();
+  const coordinator: VirtualCoordinator = new VirtualCoordinator(0, async (tx, call) => {
     if (call.child !== undefined) return 'child';
-    const response = await shop.answer({ ...call, gid, contract: contractOf(call), text: call.payload }, coordinator.nowMs);
-    return { outcome: outcomeOf(response), afterMs: 0 };
+    const { gid } = tx;
+    const invitation = invitationFor(tx, call);
+    const response = await shop.answer({ ...call, gid, contract: contractOf(call), text: call.payload }, coordinator.nowMs, invitation);
+    const named = call.op === 'next' ? continuations.get(gid)?.(tx) : undefined;
+    continuations.delete(gid);
+    if (response.status === CONTINUATION_STATUS)
+      continuations.set(gid, (now) =>
+        isAsInvited(invitation!, tx, now) && now.journal!.seen === tx.journal!.seen ? memberText(response.body, 'next') : undefined,
+      );
+    if (named !== undefined) shop.compare(named, response);
+    return { outcome: named === undefined ? outcomeOf(response) : { kind: 'pending', named }, afterMs: 0 };
   });
   const code = {
     endpoint: { contract: 'shop.saga' },
@@ -90,6 +110,7 @@ function endingOf(shop: Shop, end: { status: string; result: unknown; isParked: 
 }
 
 function outcomeOf({ status, headers, body }: LocalResponse): Outcome {
+  if (status === CONTINUATION_STATUS) return { kind: 'succeeded', result: memberText(body, 'result') };
   if (status === 202)
     return { kind: 'pending', ...(body === '' ? { retryAfterMs: Number(headers['retry-after']) * 1_000 } : { named: body }) };
   if (status < 300) return { kind: 'succeeded', ...(body !== '' && { result: body }) };

@@ -21,6 +21,8 @@ export class Differential {
   /** How often each verdict was reached. */
   readonly counts: Record<string, number> = {};
   readonly failures: { readonly seed: number; readonly verdict: string; readonly story: string }[] = [];
+  /** How many continuations were compared with the response to a real call. */
+  continuations = 0;
   private readonly released = releasedLibrary();
 
   constructor(private readonly library: Library) {}
@@ -33,6 +35,7 @@ export class Differential {
     const ending = await onStateMachine(shop);
     const verdict = await this.judge(shop, ending);
     await this.count(seed, verdict, shop, ending);
+    this.continuations += shop.continuations;
     const reference = new Reference(program);
     if (seed % EVERY.engine === 0 && agree(await reference.run(), ending) && !reference.hasTie) {
       const crashing = new Shop(program, { library });

@@ -6,6 +6,8 @@ import { compileFunction } from 'node:vm';
 import { gunzipSync } from 'node:zlib';
 import { answerNext, BusinessRejection, type SagaContext } from '@assent/client';
 import type { LocalCall, LocalResponse } from '@assent/embedded';
+import { CONTINUATION_STATUS, type Invitation, withInvitation } from '@assent/protocol';
+import { continuedBody, type SagaFunction, withContinuation } from '@assent/saga';
 import { Interpreter, type Work } from './interpreter.js';
 import type { Program } from './programs.js';
 
@@ -40,6 +42,8 @@ export class Shop {
   readonly errors: Error[] = [];
   readonly trace: string[] = [];
   lastCallAt = 0;
+  /** How many continuations have taken the place of a response. */
+  continuations = 0;
   private readonly compensated = new Set<string>();
   private interpreter: Interpreter;
   private calls = 0;
@@ -59,16 +63,33 @@ export class Shop {
   }
 
   /** Answers one call at a time, because the callbacks of inline steps read the current call from this object. */
-  answer(call: Shop['call'], elapsedMs: number): Promise<LocalResponse> {
+  answer(call: Shop['call'], elapsedMs: number, invitation: Invitation | null = null): Promise<LocalResponse> {
     const response = this.queue.then(async () => {
-      Object.assign(this, { call, elapsedMs, pendingMs: 0 });
+      const text = invitation !== null && call.op === 'run' ? withInvitation(call.text, invitation) : call.text;
+      Object.assign(this, { call: { ...call, text }, elapsedMs, pendingMs: 0 });
       const given = call.contract === 'shop.work' ? this.answerStep() : await this.answerFunction();
       if (this.pendingMs > 0) return { status: 202, headers: { 'retry-after': String(Math.ceil(this.pendingMs / 1_000)) }, body: '' };
       this.trace.push(`${this.now} ${call.contract} ${call.op} ${call.branch}: ${given.body}`);
-      return given;
+      return invitation !== null && call.op !== 'run' && given.status === 200 ? this.continued(given, invitation) : given;
     });
     this.queue = response;
     return response;
+  }
+
+  /** A continuation must be the very response that the `next` call gets, unless the program changes in between. */
+  compare(continuation: string, { body }: LocalResponse): void {
+    this.continuations += 1;
+    if (continuation !== body && this.deployment.change === undefined)
+      this.errors.push(new Error(`the continuation ${continuation} differs from the response ${body}`));
+  }
+
+  /** Does for an ordinary step what the participant of an embedded coordinator does. */
+  private async continued(given: LocalResponse, { step, history, definition }: Invitation): Promise<LocalResponse> {
+    this.call = { ...this.call, text: history };
+    const code = (definition.code?.parent === undefined ? this.interpreter.code : child) as SagaFunction;
+    const call = { gid: this.call.gid, begunAtMs: 0, remainingMs: 0 };
+    const answer = await withContinuation({ kind: 'succeeded', result: given.body }, code, call, { step, history });
+    return answer.kind === 'continued' ? { ...given, status: CONTINUATION_STATUS, body: continuedBody(answer) } : given;
   }
 
   private get now(): number {

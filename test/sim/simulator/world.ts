@@ -50,6 +50,8 @@ interface Size {
   readonly xa: number;
   /** The share of sagas as code. A shop has them all as code, or none. */
   readonly code: number;
+  /** Whether the services embed the coordinators, and add the next response of a saga function to the results of its steps. */
+  readonly continuations: boolean;
   /** The share of sagas and TCC transactions that take one of two locks. */
   readonly locks: number;
   /** Whether it compares the records of coordinators and participants meanwhile. */
@@ -65,6 +67,8 @@ const LOST_COMMITS_SHARE = 0.03;
 const MESSAGES_SHARE = 0.25;
 const XA_SHARE = 0.25;
 const CODE_SHARE = 0.25;
+/** Of the worlds with sagas as code. */
+const CONTINUATIONS_SHARE = 0.4;
 const LOCKS_SHARE = 0.2;
 const RECONCILING_SHARE = 0.25;
 const MAX_CALLS = 500;
@@ -263,7 +267,17 @@ export class World {
     );
     // Some pools are nearly empty, others never run out.
     for (const pool of pools) this.stock.fill(database.cells, pool, name === 'shipping' ? 10_000 : random.pick([4, 12, 10_000]));
-    return new Service(name, database, { timeline, random, faults, journal, marks, effects, handlers, nowMs: () => this.database.nowMs() });
+    return new Service(name, database, {
+      timeline,
+      random,
+      faults,
+      journal,
+      marks,
+      effects,
+      handlers,
+      continuations: this.size.continuations,
+      nowMs: () => this.database.nowMs(),
+    });
   }
 
   private makeNode(name: string): SimNode {
@@ -280,6 +294,7 @@ export class World {
           : SLOWEST_STORE_MS,
         maxCalls: MAX_CALLS,
       },
+      localParticipants: this.size.continuations ? [...this.services.keys()] : [],
       mayLoseCommits: this.size.losesCommits,
     });
   }
@@ -317,6 +332,7 @@ function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: WorldOp
   };
   return {
     ...size,
+    continuations: size.code > 0 && traffic === 'pools' && random.fork('continuations').chance(CONTINUATIONS_SHARE),
     // After lost commits the records differ already, so it is unknown what a restore has changed.
     restores: size.losesCommits ? 'nothing' : size.restores,
     transactions: transactions ?? size.transactions,

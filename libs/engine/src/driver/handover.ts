@@ -15,7 +15,7 @@ export class Handover {
   private readonly failures = new Map<string, Failures>();
 
   constructor(
-    private readonly localParticipants: readonly string[],
+    readonly localParticipants: readonly string[],
     private readonly isAlone: () => boolean,
   ) {}
 

@@ -31,7 +31,14 @@ export function errorIn({ error }: Pick<Refusal, 'error'>): Pick<Refusal, 'error
 
 export type Outcome =
   /** `result` is the response body as JSON text, if there was one. `isMixed` is set if the step is a child saga that finished as mixed. */
-  | { readonly kind: 'succeeded'; readonly result?: string; readonly isMixed?: true; readonly named?: string }
+  | {
+      readonly kind: 'succeeded';
+      readonly result?: string;
+      readonly isMixed?: true;
+      readonly named?: string;
+      /** The next response of the saga function, if the service has added it to the result of a step. */
+      readonly continuation?: string;
+    }
   /** The op did not take effect and never will. For a saga function, `step` identifies the step whose rejection it did not catch. */
   | {
       readonly kind: 'rejected';

@@ -9,7 +9,7 @@ export { abandonedChildrenOf, childBeginOf, childGidOf, childOutcomeOf, type Par
 export { type AnswerRules, checkedAnswer } from './code.js';
 export { abortsAtMs, pendingDeadlineMs } from './deadline.js';
 export { isReadyToEnd, withCommitTime } from './decide.js';
-export { historyOf, inlineBodyOf, MAX_HISTORY_BYTES } from './history.js';
+export { exceedsBytes, historyOf, inlineBodyOf, MAX_HISTORY_BYTES } from './history.js';
 export { MAX_SIGNALS } from './limits.js';
 export { lockIdOf } from './lock.js';
 export { MAX_CALL_TIMEOUT_MS, MAX_PROGRESS_BYTES, MAX_SAGA_VERSION, MAX_SLEEP_MS } from './response.js';

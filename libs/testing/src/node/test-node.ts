@@ -39,7 +39,8 @@ export class TestNode {
     this.store = new MemoryTransactionStore(parts.database);
     const ports = { store: this.store, invoker: parts.invokerOn(clock), clock, random, monitor, watch: parts.watch };
     // All nodes share one name, so that each takes over from its predecessor immediately.
-    this.engine = new Engine(ports, { nodeName: 'test', retentionMs: RETENTION_MS, ...parts.options });
+    // Without continuations, every run of a saga function is a call that a test can see and inject faults into.
+    this.engine = new Engine(ports, { nodeName: 'test', retentionMs: RETENTION_MS, continuations: false, ...parts.options });
     this.routes = new Routes({ ...parts, engine: this.engine });
     this.started = this.engine.start();
   }

@@ -5,7 +5,7 @@
  *   makes no such promise.
  */
 import type { BranchCall } from '@assent/engine';
-import type { Outcome, Refusal } from '@assent/protocol';
+import { CONTINUATION_STATUS, memberTexts, type Outcome, type Refusal } from '@assent/protocol';
 import {
   type Body,
   COMPARE_KEYS,
@@ -18,6 +18,7 @@ import {
   successWith,
   successWithoutResult,
   unknown,
+  withContinuation,
 } from '../outcomes.js';
 import type { AnswerLimits } from '../participants.js';
 
@@ -35,6 +36,7 @@ export interface HttpAnswer {
 interface AnswerContext {
   readonly op: BranchCall['op'];
   readonly isExact?: boolean | undefined;
+  readonly invitation?: BranchCall['invitation'];
   readonly wallClockMs: number;
   readonly limits: AnswerLimits;
 }
@@ -45,6 +47,8 @@ export function outcomeOf(answer: HttpAnswer, context: AnswerContext): Outcome {
     case 201:
     case 204:
       return succeeded(answer, context);
+    case CONTINUATION_STATUS:
+      return context.invitation === undefined ? failed(answer) : continued(answer, context);
     case 409:
       return refused(answer, context);
     case 202:
@@ -72,10 +76,21 @@ function named(answer: HttpAnswer, context: AnswerContext): Outcome {
   return { kind: 'pending', ...requestedWait(answer, context), ...steps };
 }
 
-function succeeded({ status, type, body }: HttpAnswer, { op, isExact, limits }: AnswerContext): Outcome {
+/** Reads a step's result together with the next response of its saga function. The result is judged as if it had come alone. */
+function continued(answer: HttpAnswer, context: AnswerContext): Outcome {
+  const { body } = answer;
+  const members = body.kind === 'text' && isObject(parseJson(body.text)) ? memberTexts(body.text) : undefined;
+  if (!members?.has('next')) return unknown('bad_answer', `answered ${answer.status} without a readable JSON body that has "next"`);
+  const result = members.get('result');
+  const alone = { ...answer, type: 'application/json', body: { kind: 'text', text: result ?? '' } } as const;
+  return withContinuation(succeeded(alone, context), result, members.get('next'));
+}
+
+function succeeded({ status, type, body }: HttpAnswer, { op, isExact, invitation, limits }: AnswerContext): Outcome {
   const what = `answered ${status} with ${type ?? 'a body without content-type'}`;
   if (body.kind === 'unreadable') return unknown('bad_answer', `${what}: ${body.why}`);
-  const isKept = body.kind === 'text' && (op !== 'next' || Buffer.byteLength(body.text) <= limits.maxBodyBytes);
+  const isReadWithinLimit = op !== 'next' && invitation === undefined;
+  const isKept = body.kind === 'text' && (isReadWithinLimit || Buffer.byteLength(body.text) <= limits.maxBodyBytes);
   if (isKept) return successWith(body.text, { op, isExact }, what);
   const bytes = body.kind === 'text' ? Buffer.byteLength(body.text) : body.bytes;
   const size = bytes === undefined ? 'more than' : `${bytes} bytes, more than`;

@@ -63,7 +63,7 @@ export class HttpDelivery extends TimedDelivery<QueuedCall> {
     this.#dispatched = true;
     this.connection.dispatch(
       this.queued.write(this.remainingMs()),
-      new Exchange(maxAnswerBytes(this.queued.call.op, this.terms.limits), (end) => this.#exchanged(end)),
+      new Exchange(maxAnswerBytes(this.queued.call, this.terms.limits), (end) => this.#exchanged(end)),
     );
   }
 
@@ -75,7 +75,8 @@ export class HttpDelivery extends TimedDelivery<QueuedCall> {
       const { limits, wallClockMs } = this.terms;
       const { call, judge } = this.queued;
       const outcome =
-        judge?.(end.answer) ?? outcomeOf(end.answer, { op: call.op, isExact: call.isExact, wallClockMs: wallClockMs(), limits });
+        judge?.(end.answer) ??
+        outcomeOf(end.answer, { op: call.op, isExact: call.isExact, invitation: call.invitation, wallClockMs: wallClockMs(), limits });
       this.finish(this.endWith(outcome));
       return;
     }

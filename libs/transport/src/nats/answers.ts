@@ -3,7 +3,7 @@
  * error with `assent: rejected` is a rejection, which promises that the op will never take effect. Any other error is an unknown outcome.
  */
 import type { BranchCall } from '@assent/engine';
-import { memberText, type Outcome } from '@assent/protocol';
+import { MAX_CONTINUATION_BYTES, memberText, type Outcome } from '@assent/protocol';
 import {
   isObject,
   parseJson,
@@ -15,6 +15,7 @@ import {
   successWith,
   successWithoutResult,
   unknown,
+  withContinuation,
 } from '../outcomes.js';
 import { type AnswerLimits, maxAnswerBytes } from '../participants.js';
 
@@ -40,13 +41,16 @@ export function outcomeOf(data: Uint8Array, { id, op, isExact }: AnsweredCall, l
     return unknown('bad_answer', 'the response has neither a result nor the id of the request');
   if (op === 'next' && isObject(response) && response.assent === 'pending' && response.steps !== undefined) {
     const named = memberText(text, 'response') ?? '';
-    return Buffer.byteLength(named) > maxAnswerBytes(op, limits)
+    return Buffer.byteLength(named) > maxAnswerBytes({ op }, limits)
       ? unknown('bad_steps', 'answered with too many steps')
       : { kind: 'pending', named };
   }
   if (isPending(response)) return { kind: 'pending', ...requestedWait(response, limits) };
   // NestJS and other libraries send `null` or `{}` if a handler returns nothing, so these are results only if the packet has `exact`.
-  return succeeded(text, { op, isExact: isExact === true && packet.exact === true }, limits);
+  const outcome = succeeded(text, { op, isExact: isExact === true && packet.exact === true }, limits);
+  const next = op === 'run' && isObject(packet.next) ? memberText(text, 'next') : undefined;
+  if (next === undefined || Buffer.byteLength(next) > MAX_CONTINUATION_BYTES) return outcome;
+  return withContinuation(outcome, memberText(text, 'response'), next);
 }
 
 /** True for `{ assent: 'pending' }`, with or without `retryAfterMs`. With any other member, the object is a result of the participant. */

@@ -40,6 +40,7 @@ export interface NodeContext {
   readonly payloads: Payloads;
   readonly options: Partial<EngineOptions> & { readonly leaseMs: number };
   readonly bounds: CallBounds;
+  readonly localParticipants: readonly string[];
   readonly mayLoseCommits: boolean;
 }
 
@@ -82,7 +83,10 @@ export class SimNode {
     const outboxListener = { eventsStored: () => undefined };
     const engineRandom = stream.fork('engine');
     const ports = { store, participants: store, invoker, clock: process, random: engineRandom, monitor, failpoints, outboxListener };
-    const engine = new Engine({ ...ports, isUnfitFor: ({ gid }) => invoker.unfit.has(gid) }, { ...options, nodeName: this.name });
+    const engine = new Engine(
+      { ...ports, localParticipants: this.context.localParticipants, isUnfitFor: ({ gid }) => invoker.unfit.has(gid) },
+      { ...options, nodeName: this.name },
+    );
     this.running = { process, engine, store, monitor, boot };
     journal.note(this.name, 'starts');
     void engine.replaced.then(() => this.end(process));

@@ -97,6 +97,8 @@ const reached = {
   'committed with an undone step': 'a saga committed although one of its steps had failed or was undone',
   'child commit': 'a child saga followed the commit of its parent',
   'child abort': 'a child saga was aborted',
+  'continuation sent': 'the response of a step carried the next response of its saga function',
+  'engine unused_continuation': 'a continuation was dropped',
   'steps named': 'the function of a saga named further steps',
 };
 

@@ -36,6 +36,21 @@ export function answerNext(body: string, random: SimRandom): Outcome {
   return history.payload.mood === 'follows its plan' ? follow(history) : improvise(history, random);
 }
 
+/** Only sagas under rules 2 are invited to send continuations. */
+export function underRules2(outcome: Outcome): Outcome {
+  if (outcome.kind !== 'pending' || outcome.named === undefined) return outcome;
+  return { ...outcome, named: JSON.stringify({ wait: 'all', ...(JSON.parse(outcome.named) as object), rules: 2 }) };
+}
+
+/** None of the functions reads the results of steps, so the invited history needs no addition. */
+export function continuationOf(history: string, random: SimRandom): string | undefined {
+  const outcome = underRules2(answerNext(history, random));
+  if (outcome.kind === 'unknown') return undefined;
+  if (outcome.kind === 'pending') return outcome.named;
+  const end = outcome.kind === 'rejected' ? { rejected: outcome.refusal } : { result: JSON.parse(outcome.result ?? 'null') as unknown };
+  return JSON.stringify({ steps: {}, wait: 'any', end });
+}
+
 function isSubscription(history: AnyHistory): history is SubscriptionHistory {
   return history.payload.mood === 'subscribes';
 }

@@ -8,7 +8,7 @@ import { type FailpointName, type Failpoints, type Outcome, repeatedOp } from '@
 import { type Faults, type Journal, type Marks, SimProcess, type SimRandom, type Timeline } from '../kernel/index.js';
 import type { Handlers, Purchase } from '../orders/index.js';
 import { type EffectKind, type Effects, effectOf, resultOf } from '../truth/index.js';
-import { answerNext } from './checkout.js';
+import { answerNext, continuationOf, underRules2 } from './checkout.js';
 import { type CommitFate, type LocalDatabase, type LocalTransaction } from './local-database.js';
 import { carryOut, goOn, type Order } from './shop.js';
 
@@ -30,6 +30,7 @@ export interface ServiceContext {
   readonly journal: Journal;
   readonly marks: Marks;
   readonly effects: Effects;
+  readonly continuations: boolean;
   readonly nowMs: () => number;
   /** The work of its branches by contract and op; `null`: they move quantities between the places of a pool. */
   readonly handlers: Handlers | null;
@@ -142,7 +143,7 @@ export class Service {
     if (faults.strikes('work-error')) throw new Error('the function failed');
     const outcome = answerNext(payload, random);
     if (outcome.kind === 'pending') marks.reach('steps named');
-    return outcome;
+    return this.context.continuations ? underRules2(outcome) : outcome;
   }
 
   private async answer(received: BranchCall): Promise<Outcome> {
@@ -158,7 +159,14 @@ export class Service {
       return op === 'prepare' ? this.workInXa(call, tx) : this.work(call, tx, forward);
     });
     if (!process.isGone) this.noteAnswer(call, answer, hasRun);
-    return outcomeOf(answer);
+    return this.continued(call, outcomeOf(answer));
+  }
+
+  private continued({ invitation }: BranchCall, outcome: Outcome): Outcome {
+    const { continuations, random, marks } = this.context;
+    if (!continuations || invitation === undefined || outcome.kind !== 'succeeded') return outcome;
+    marks.reach('continuation sent');
+    return { ...outcome, continuation: continuationOf(invitation.history, random) };
   }
 
   /** The work of a branch, inside the local transaction of its barrier row. */

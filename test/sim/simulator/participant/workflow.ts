@@ -45,7 +45,8 @@ export const INLINE = 'inline.';
 /** The simulated services run an inline step like any other, so that its effects can be judged. Its payload is part of the plan. */
 export function asOrdinaryCall(call: BranchCall): BranchCall {
   if (call.op !== 'run' && call.op !== 'undo') return call;
-  const { chains } = (JSON.parse(call.payload) as WorkflowHistory).payload;
+  const body = JSON.parse(call.payload) as WorkflowHistory & { readonly history?: WorkflowHistory };
+  const { chains } = (body.history ?? body).payload;
   const [, named] = chains.flat().find(([id]) => id === call.branch)!;
   return { ...call, op: call.op === 'run' ? 'action' : 'compensate', payload: JSON.stringify(named.payload) };
 }

@@ -236,6 +236,7 @@ export class Durable {
     this.states.set(row.gid, later);
     if (earlier === null || !this.isTrusted) return;
     if (later.journal !== null) this.judgeJournal(later);
+    for (const id of unseenEntriesOf(later)) this.findings.add('A', row.gid, `a response was applied that had not seen the end of ${id}`);
     if (later.decision?.kind === 'commit' && later.definition.driver === 'initiator' && !this.submitted.has(row.gid))
       this.findings.add('A', row.gid, 'it was committed without a submit');
     for (const { invariant, detail } of regressions(earlier, later)) this.findings.add(invariant, row.gid, detail);
@@ -262,6 +263,14 @@ export class Durable {
     const image = { status, mixed, paused, definition, progress };
     return load({ origin: { gid, name, businessKey, createdBy, createdAtMs }, image, policy, version, finishedAtMs });
   }
+}
+
+/** The entries that count as seen although they were not in the history whose length the function has last reported as its progress. */
+function unseenEntriesOf({ journal, next, definition }: Transaction): readonly string[] {
+  const { ended } = JSON.parse(journal?.progress ?? '{}') as { readonly ended?: number };
+  if (journal === null || ended === undefined || next?.state.kind !== 'open') return [];
+  const isValue = (id: string) => definition.code!.notes.some((note) => note.id === id && note.value !== undefined);
+  return journal.ended.slice(ended, journal.seen).flatMap(({ id }) => (isValue(id) ? [] : [id]));
 }
 
 /** The mark of a change of ownership alone. */

@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { currentAttempt, errorOf, isErrorOf, runInContext, thrownOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
 import { header, MAX_TIMER_MS, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
-import { isInlineOp, type SagaAnswer } from '@assent/saga';
+import { type ContinuedAnswer, isInlineOp, type SagaAnswer } from '@assent/saga';
 import {
   type Barrier,
   type BarrierAnswer,
@@ -28,10 +28,10 @@ import type { Groups, Mover, MovingCall } from '../../features/movements/index.j
 import type { Reconciliation } from '../../features/reconciliation/index.js';
 import type { Branch, BranchOp, Handler, PlannedMoves } from '../contract/declarations.js';
 import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
-import { type BranchContract, type ContractRegistry, NEXT, type SagaContract } from '../contract/registry.js';
+import { type BranchContract, type ContractRegistry, NEXT } from '../contract/registry.js';
 import { type Admission } from './admission.js';
 import { isForbidden, mistakeBehind } from './handler-errors.js';
-import { answerSagaCall } from './saga-calls.js';
+import { answerSagaCall, continueSaga, type SagaSurroundings } from './saga-calls.js';
 import type { SignatureVerifier, VerifiedCall } from './signature.js';
 
 /** The timeout for a call without an `assent-timeout-ms` header, in milliseconds. It is the longest timeout of the built-in policies. */
@@ -68,7 +68,7 @@ interface BranchRequest {
 export type OnUnexpected = (error: unknown, call: string, fields: CallFields) => void;
 
 /** The response to a call. Saga functions bypass deduplication, and return a `SagaAnswer`. */
-export type EndpointAnswer = BarrierAnswer | SagaAnswer;
+export type EndpointAnswer = BarrierAnswer | SagaAnswer | ContinuedAnswer;
 
 interface EndpointParts {
   readonly verifier: SignatureVerifier;
@@ -145,7 +145,7 @@ export class BranchEndpoint {
     if (contract === undefined) throw this.contractUnknown(call.contract, request.headers);
     const traceparent = single(request.headers[header.traceparent]);
     const details = { endsAtMs, traceparent, fields: callFields(request.headers), isDryRun: dryRun !== null };
-    if (contract.pattern === 'code') return this.sagaCall(contract, verified, details);
+    if (contract.pattern === 'code') return answerSagaCall(contract, verified, this.surroundingsOf(details));
     const handler = contract.handlers.get(sealedOp(call.op) ?? call.op);
     if (handler === undefined) throw new ProblemError('op_unknown');
     if (!followsForward(call.op) && request.body.length > this.parts.maxBodyBytes) throw new ProblemError('body_too_large');
@@ -158,9 +158,18 @@ export class BranchEndpoint {
     const barrierCall = { gid, branch, op, begunAtMs, endedBeforeMs, remainingMs, isRepair: repeated !== null };
     if (dryRun !== null) return this.parts.dryRuns.answer(barrierCall, work);
     const planned = payload.kind === 'fits' ? contract.moves?.get(op) : undefined;
-    if (planned === undefined) return this.barrierOf(contract).answer(barrierCall, work);
+    if (planned === undefined) return this.continued(await this.barrierOf(contract).answer(barrierCall, work), request, details);
     const cause = { ...call, traceparent: details.traceparent, payload: payload.value };
-    return this.parts.barrier.answer(barrierCall, work, () => this.together(barrierCall, cause, planned));
+    const answer = await this.parts.barrier.answer(barrierCall, work, () => this.together(barrierCall, cause, planned));
+    return this.continued(answer, request, details);
+  }
+
+  /** Adds the next response of the step's saga function, if an embedded coordinator has invited it. The step has committed by now. */
+  private continued(answer: BarrierAnswer, { local }: BranchRequest, details: CallDetails): EndpointAnswer | Promise<EndpointAnswer> {
+    if (local?.next === undefined || answer.kind !== 'succeeded') return answer;
+    const saga = this.parts.registry.get(local.next.contract);
+    const surroundings = { ...this.surroundingsOf(details), remainingMs: local.timeoutMs };
+    return saga?.pattern === 'code' ? continueSaga(answer, saga, { ...local, ...local.next, op: NEXT }, surroundings) : answer;
   }
 
   /** Handles a call with declared movements in a shared local transaction. Returns `null` if the call has to run in its own. */
@@ -180,14 +189,14 @@ export class BranchEndpoint {
     return groups.answer(call, moves, cause.attempt);
   }
 
-  private sagaCall(saga: SagaContract, call: VerifiedCall, { endsAtMs, traceparent, fields }: CallDetails): Promise<SagaAnswer> {
-    return answerSagaCall(saga, call, {
+  private surroundingsOf({ endsAtMs, traceparent, fields }: CallDetails): SagaSurroundings {
+    return {
       remainingMs: this.remainingMs(endsAtMs),
       traceparent,
       warn: (message) => this.parts.warn(message, fields),
       withoutWrites: (work) => this.parts.transactions.withoutWrites(work),
       isForbidden,
-    });
+    };
   }
 
   /** Compensates a step that this service does not serve: an empty rollback, unless the barrier shows that another version ran it. */

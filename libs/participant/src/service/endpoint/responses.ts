@@ -1,5 +1,6 @@
 import type { LocalCall } from '@assent/embedded';
-import { formatMessageId, header, type ThrownError } from '@assent/protocol';
+import { CONTINUATION_STATUS, formatMessageId, header, type ThrownError } from '@assent/protocol';
+import { continuedBody } from '@assent/saga';
 import { OVERLOADED_RETRY_MS, PROBLEM_TYPE, ProblemError, problemBody, problems, refusalBody } from '../../core/problems.js';
 import { type BranchEndpoint, callFields, type EndpointAnswer, type OnUnexpected } from './branch-endpoint.js';
 
@@ -24,6 +25,8 @@ export function httpAnswer(answer: EndpointAnswer): HttpAnswer {
       return { status: 202, headers: { ...json, ...retryAfter(answer.retryAfterMs) }, body: '{}' };
     case 'next':
       return { status: 202, headers: json, body: `{${answer.members}}` };
+    case 'continued':
+      return { status: CONTINUATION_STATUS, headers: json, body: continuedBody(answer) };
     case 'busy':
       return { status: 425, headers: problem, body: problemBody('still_running', problems.still_running.title) };
     case 'sealed':

@@ -4,8 +4,10 @@
  */
 import { errorOf, isErrorOf } from '@assent/context';
 import {
+  type ContinuedAnswer,
   findInlineStep,
   forbiddenIn,
+  invitationIn,
   isInlineOp,
   readHistory,
   replay,
@@ -13,6 +15,7 @@ import {
   type SagaCall,
   SagaChangedError,
   type SagaHistory,
+  withContinuation,
 } from '@assent/saga';
 import { ProblemError } from '../../core/problems.js';
 import { parsePayload } from '../contract/payload.js';
@@ -28,29 +31,41 @@ export interface SagaSurroundings extends Pick<SagaCall, 'remainingMs' | 'tracep
 }
 
 /** Handles one call to a saga function. Throws `ProblemError`, and rethrows the function's unexpected errors. */
-export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, surroundings: SagaSurroundings): Promise<SagaAnswer> {
-  const { gid, branch, op, begunAtMs } = call;
+export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, surroundings: SagaSurroundings): Promise<SagaAnswer | ContinuedAnswer> {
+  const { branch, op } = call;
   // Never treat an ordinary step's payload as a saga history, because any initiator could forge one.
   if (op === 'action' || op === 'deliver')
     return { kind: 'rejected', code: 'handler_invalid', message: `${call.contract} is a saga and not a step. Run it with saga.child.` };
   if (op !== NEXT && !isInlineOp(op)) throw new ProblemError('op_unknown');
-  const { remainingMs, traceparent, withoutWrites, isForbidden } = surroundings;
-  const warn = (message: string) => surroundings.warn(`${call.contract} ${op}: ${message}`);
+  const { withoutWrites, isForbidden } = surroundings;
   const history = historyIn(call.text, saga);
-  const contract = { declared: saga.name, called: call.contract };
-  const details = { ...saga.options, gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload, contract };
+  const details = detailsOf(saga, call, surroundings);
   try {
     if (op === NEXT) return await withoutWrites(() => replay(saga.code, history, details));
     const perform = await withoutWrites(() => findInlineStep(saga.code, history, details, branch));
-    return await perform(op);
+    const answer = await perform(op);
+    if (op === 'undo' || answer.kind !== 'succeeded') return answer;
+    return await withContinuation(answer, saga.code, details, { step: branch, history: invitationIn(call.text), withoutWrites });
   } catch (error) {
     const isChanged = isErrorOf(SagaChangedError, error);
     // An inline step is never rejected here, because a rejection would claim that it had no effect.
     if (!isChanged && !(op === NEXT && isForbidden(error))) throw error;
-    warn(errorOf(error).message);
+    details.warn(errorOf(error).message);
     if (isChanged) throw new ProblemError('saga_changed', error.message);
     return forbiddenIn(errorOf(error));
   }
+}
+
+/** Adds the function's next response to the success of the step `call.branch`, if it can. `call.text` is the invited history. */
+export function continueSaga(success: SagaAnswer & { readonly kind: 'succeeded' }, saga: SagaContract, call: VerifiedCall, surroundings: SagaSurroundings): Promise<SagaAnswer | ContinuedAnswer> {
+  const invitation = { step: call.branch, history: call.text, withoutWrites: surroundings.withoutWrites };
+  return withContinuation(success, saga.code, detailsOf(saga, call, surroundings), invitation);
+}
+
+function detailsOf(saga: SagaContract, { gid, contract, op, begunAtMs }: VerifiedCall, surroundings: SagaSurroundings) {
+  const { remainingMs, traceparent } = surroundings;
+  const warn = (message: string) => surroundings.warn(`${contract} ${op}: ${message}`);
+  return { ...saga.options, gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload, contract: { declared: saga.name, called: contract } };
 }
 
 function historyIn(text: string, { options }: SagaContract): SagaHistory {

@@ -160,11 +160,12 @@ export function packetOf(reply: BranchReply, headers: IncomingHttpHeaders): stri
   if ('err' in reply) return `{"err":${JSON.stringify(reply.err)},${end}`;
   // Other libraries send `{}` or `null` when a handler returns nothing, so the coordinator keeps them only if marked `exact`.
   const exact = reply.response === '{}' || reply.response === 'null' ? '"exact":true,' : '';
-  return reply.response === null ? `{${end}` : `{"response":${reply.response},${exact}${end}`;
+  const next = reply.next === undefined ? '' : `"next":${reply.next},`;
+  return reply.response === null ? `{${next}${end}` : `{"response":${reply.response},${exact}${next}${end}`;
 }
 
 /** A reply before `packetOf` adds the call's id. `response` is JSON text, because an object could reorder the steps. */
-export type BranchReply = { readonly response: string | null } | { readonly err: BranchError };
+export type BranchReply = { readonly response: string | null; readonly next?: string } | { readonly err: BranchError };
 
 /**
  * Converts the result from `Barrier` or a saga function into a NATS reply. The coordinator also treats a handler result of `{ assent:
@@ -188,6 +189,8 @@ export function natsReply(answer: EndpointAnswer): BranchReply {
       return { response: JSON.stringify({ assent: 'pending', retryAfterMs: answer.retryAfterMs }) };
     case 'next':
       return { response: `{"assent":"pending",${answer.members}}` };
+    case 'continued':
+      return { response: answer.result, next: answer.next };
     case 'busy':
       return { response: '{"assent":"pending"}' };
     case 'sealed':

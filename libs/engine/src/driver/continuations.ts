@@ -1,0 +1,47 @@
+/**
+ * Invites continuations and applies them (docs/design.md#continuations). For the state machine, a continuation is an ordinary `next` call
+ * that is answered at once. In any doubt it is dropped, and the plan then makes that call.
+ */
+import { type Endpoint, type Invitation, type Invoke, invitationFor, type Outcome, type Transaction } from '@assent/protocol';
+import type { ActiveTransaction } from './active-transaction.js';
+import type { Driver, DriverPorts } from './driver.js';
+
+export class Continuations {
+  constructor(
+    private readonly ports: DriverPorts,
+    private readonly host: Pick<Driver, 'stepOnly' | 'planOf' | 'quarantine'>,
+    /** Validates the response of a saga function. */
+    private readonly checked: (active: ActiveTransaction, outcome: Outcome, atMs: number) => Outcome,
+  ) {}
+
+  /** Over the network, the body of an ordinary step is its signed payload, which leaves no place for a history. */
+  invite(tx: Transaction, invoke: Invoke): Invitation | null {
+    const { code } = tx.definition;
+    if (code === undefined || !this.ports.options.continuations) return null;
+    return invoke.op === 'run' || (this.isLocal(invoke.endpoint) && this.isLocal(code.endpoint)) ? invitationFor(tx, invoke) : null;
+  }
+
+  /** Applies the response `named` if the function is to be called now. Returns false if it was dropped. */
+  apply(active: ActiveTransaction, named: string, atMs: number): boolean {
+    const { host, ports } = this;
+    try {
+      const next = host.planOf(active).invokes.find(({ op }) => op === 'next');
+      if (next === undefined || ports.dispatch.gateTo(next.endpoint).pause !== null) return false;
+      const { branch, op, attempt } = next;
+      if (!host.stepOnly(active, { kind: 'sent', branch, op, attempt, atMs })) return false;
+      const outcome = this.checked(active, { kind: 'pending', named }, atMs);
+      if (outcome.kind === 'pending' || outcome.kind === 'succeeded')
+        return host.stepOnly(active, { kind: 'replied', branch, op, attempt, outcome, atMs, random: ports.random.fraction() });
+      // Rejections and invalid responses are left to a real call, which logs and counts them.
+      host.stepOnly(active, { kind: 'withdrawn', branch, op, attempt, atMs });
+    } catch (error) {
+      host.quarantine(active, error);
+    }
+    return false;
+  }
+
+  private isLocal(endpoint: Endpoint): boolean {
+    const { handover, invoker } = this.ports;
+    return handover.localParticipants.length > 0 && handover.localParticipants.includes(invoker.participantOf(endpoint));
+  }
+}
