@@ -4,17 +4,32 @@
  * table) tell operators which transactions are parked, paused or waiting for a long time. `ActiveTransactions` holds all transactions in
  * memory and tracks the memory limits.
  */
-import { type Image, isFinal, type Plan, type StoredText, type Transaction, type TransactionView, view } from '@assent/protocol';
+import { type Image, type Invoke, isFinal, type Plan, type StoredText, type Transaction, type TransactionView, view } from '@assent/protocol';
 import type { EngineError } from '../api.js';
 import { ChurnMap } from '../churn-map.js';
+import type { Gate } from '../dispatch/index.js';
 import type { EngineOptions } from '../options.js';
 import type { Timer } from '../ports.js';
 import type { AttemptRow, AuditRow, Incarnation } from '../transaction-store.js';
 import type { Batch } from '../writer/batch.js';
 import type { WriteItem } from '../writer/item.js';
 import { type Acknowledgement, DURABLE, type FlushOutcome } from './acknowledgements.js';
-import type { SubmittedCall } from './calls.js';
-import type { Driver } from './driver.js';
+
+/** The methods of `Driver` to which a transaction passes the writer's calls; see `WriteItem`. */
+interface WriteHost {
+  write(active: ActiveTransaction, batch: Batch): boolean;
+  flushed(active: ActiveTransaction): void;
+  conflicted(active: ActiveTransaction): void;
+  duplicate(active: ActiveTransaction): void;
+  unstorable(active: ActiveTransaction, message: string): void;
+}
+
+/** A call that the transport has queued or sent. */
+interface OpenCall {
+  readonly invoke: Invoke;
+  readonly gate: Gate<ActiveTransaction>;
+  readonly isSent: boolean;
+}
 
 /** The snapshot that the writer is currently storing. It becomes the transaction's durable state when the write is confirmed. */
 interface FlushingImage {
@@ -90,7 +105,7 @@ export class ActiveTransaction implements WriteItem {
   /** A bit set of the participants that this transaction has already called; see `Gate.mark`. */
   servedBy = 0;
   /** The calls that the transport has queued or in flight, keyed by `callKey`. */
-  readonly submittedCalls = new Map<string, SubmittedCall>();
+  readonly submittedCalls = new Map<string, OpenCall>();
   readonly watchers: Watcher[] = [];
   /** Rows of failed attempts for the next write. */
   readonly waitingAttempts: AttemptRow[] = [];
@@ -104,7 +119,7 @@ export class ActiveTransaction implements WriteItem {
   constructor(
     readonly gid: string,
     readonly contentHash: string,
-    private readonly host: Pick<Driver, 'write' | 'flushed' | 'conflicted' | 'duplicate' | 'unstorable'>,
+    private readonly host: WriteHost,
     public current: Transaction,
     /** The state that is in the store, or `null` until the transaction's first write is durable. */
     public durable: Transaction | null,

@@ -17,16 +17,8 @@ import {
 import { type BeginRequest, EngineError, type Notice } from '../api.js';
 import { StoreUnavailableError } from '../transaction-store.js';
 import type { ActiveTransaction } from './active-transaction.js';
-import type { Driver, DriverPorts } from './driver.js';
+import type { DriverLoop, DriverPorts } from './driver-ports.js';
 import type { Locks } from './locks.js';
-
-/** The operations through which parent and child sagas communicate. They throw `EngineError` or `StoreUnavailableError`. */
-export interface Relatives {
-  /** The stored state of a transaction; `null` if there is none. */
-  read(gid: string): Promise<Transaction | null>;
-  begin(request: BeginRequest): Promise<unknown>;
-  notify(gid: string, notice: Notice): Promise<void>;
-}
 
 /**
  * A child notifies its parent when it has an outcome, so polling is only a fallback for a lost notice or a rejected start. The polling
@@ -43,7 +35,7 @@ export class Children {
 
   constructor(
     private readonly ports: DriverPorts,
-    private readonly host: Pick<Driver, 'stepOnly' | 'advance'>,
+    private readonly host: DriverLoop,
     private readonly locks: Locks,
   ) {}
 

@@ -4,12 +4,12 @@
  */
 import { type Endpoint, type Invitation, type Invoke, invitationFor, type Outcome, type Transaction } from '@assent/protocol';
 import type { ActiveTransaction } from './active-transaction.js';
-import type { Driver, DriverPorts } from './driver.js';
+import type { DriverLoop, DriverPorts } from './driver-ports.js';
 
 export class Continuations {
   constructor(
     private readonly ports: DriverPorts,
-    private readonly host: Pick<Driver, 'stepOnly' | 'planOf' | 'quarantine'>,
+    private readonly host: DriverLoop,
     /** Validates the response of a saga function. */
     private readonly checked: (active: ActiveTransaction, outcome: Outcome, atMs: number) => Outcome,
   ) {}

@@ -4,8 +4,8 @@
  */
 export { type FlushOutcome, outcomeUnknown, storeUnavailable } from './acknowledgements.js';
 export { ActiveTransaction } from './active-transaction.js';
-export type { Relatives } from './children.js';
-export { Driver, type DriverPorts } from './driver.js';
+export { Driver } from './driver.js';
+export type { DriverPorts, Relatives } from './driver-ports.js';
 export { Handover } from './handover.js';
 export { attentionOfHeld, heldRestOf, stepWithinRowSize } from './images.js';
 export { endOfTry, forwardOf, hasOutcome } from './registration.js';

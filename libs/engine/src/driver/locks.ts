@@ -8,7 +8,7 @@ import { EngineError } from '../api.js';
 import type { LockState } from '../lock-store.js';
 import { StoreUnavailableError } from '../transaction-store.js';
 import type { ActiveTransaction } from './active-transaction.js';
-import type { Driver, DriverPorts } from './driver.js';
+import type { DriverLoop, DriverPorts } from './driver-ports.js';
 
 /** Visits use the store's pool, in which the failure detector must still find a connection. */
 const MAX_VISITS_AT_ONCE = 6;
@@ -31,7 +31,7 @@ export class Locks {
 
   constructor(
     private readonly ports: DriverPorts,
-    private readonly host: Pick<Driver, 'advance'>,
+    private readonly host: DriverLoop,
   ) {}
 
   /** Gets a stored transaction its lock, a ticket or a rejection, unless it has one. */
