@@ -5,8 +5,11 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { AssentClient, startCoordinator } from '@assent/client';
 import { createParticipant } from '@assent/participant/standalone';
+import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
+import { runService } from '../../libs/participant/test/support/running-service.js';
 import { send, type TestFolder, testFolder, until } from './support/coordinators.js';
 import { type Handler, type Instance, Instances, respond, sqliteIn, succeeds, untilFinal } from './support/embedded.js';
+import { opsOfMixedSaga, shopProviders } from './support/saga-service.js';
 
 const ADMIN_KEY = `assent_${'a'.repeat(43)}`;
 
@@ -122,6 +125,15 @@ describe('An embedded coordinator', () => {
     await coordinator.stop();
     await until('the second instance listens', () => second.coordinator.url === url);
     expect((await fetch(`${url}/console/`)).status).toBe(200);
+  });
+
+  it('calls a saga function only once if the application hosts all its steps', async () => {
+    const service = await runService(await openSqlite()(), { name: 'shop', coordinator: { database: sqliteIn(folder) } }, shopProviders);
+    try {
+      expect(await opsOfMixedSaga(service.app.get(AssentClient))).toEqual(['next', 'run', 'run', 'action']);
+    } finally {
+      await service.close();
+    }
   });
 
   it('has no thread until it is started', () => {

@@ -10,7 +10,7 @@ import { describeOnCoordinatorServer } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { startCoordinator, testFolder, until } from './support/coordinators.js';
 import { effects, effectsOf, reserveAll, type SagaCase, sagaCases, undoWork, work } from './support/saga-cases.js';
-import { deployment, expectEnding, expectOnCoordinator, type Shop, shopProviders, untilShown } from './support/saga-service.js';
+import { deployment, expectEnding, expectOnCoordinator, opsOfMixedSaga, type Shop, shopProviders, untilShown } from './support/saga-service.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 
@@ -78,6 +78,10 @@ describe('On a coordinator, a saga function', () => {
     deployment.code = code;
     return shop.assent.saga('deployed', { policy: 'standard', deadlineMs: 30 * 86_400_000, ...(key && { key }) }).code('shop.deployed', {});
   };
+
+  it('needs no call after an inline step', async () => {
+    expect(await opsOfMixedSaga(shop.assent)).toEqual(['next', 'run', 'run', 'action', 'next']);
+  });
 
   it('receives a number that a double cannot hold as text', async () => {
     legacy.on('legacy.create', 'action', () => ({ status: 200, body: '{"id":7615917337495251231}' }));
@@ -194,6 +198,10 @@ describeOnNats('Over NATS, a saga function', () => {
   afterAll(close);
 
   it.each(table)('%s', (_name, sagaCase) => expectOnCoordinator(shop, sagaCase));
+
+  it('needs no call after an inline step', async () => {
+    expect(await opsOfMixedSaga(shop.assent)).toEqual(['next', 'run', 'run', 'action', 'next']);
+  });
 
   it('names the step whose rejection it has not caught', async () => {
     deployment.code = (saga) => saga.step('shop.op', { refuse: 'FULL' }, { id: 'hotel' });

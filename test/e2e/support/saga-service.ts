@@ -2,6 +2,7 @@
 import type { AssentClient, TransactionResult } from '@assent/client';
 import { Action, type BranchContext, Compensate, Saga, type SagaContext, SagaStep } from '@assent/participant';
 import { Injectable } from '@nestjs/common';
+import { BranchEndpoint } from '../../../libs/participant/src/service/endpoint/branch-endpoint.js';
 import type { RunningService } from '../../../libs/participant/test/support/running-service.js';
 import { type TestCoordinator, until } from './coordinators.js';
 import { effectsOf, type Job, reserveAll, type SagaCase, sagaCases, undoWork, work } from './saga-cases.js';
@@ -28,6 +29,12 @@ class Sagas {
   @Saga('shop.reserveAll')
   reserveAll(...parameters: Parameters<typeof reserveAll>) {
     return reserveAll(...parameters);
+  }
+
+  @Saga('shop.mixed')
+  async mixed(_payload: object, saga: SagaContext) {
+    await saga.run('nothing', () => undefined, { undo: 'none' });
+    return saga.step('shop.op', { echo: await saga.run('empty', () => ({}), { undo: 'none' }) });
   }
 
   @Saga('shop.deployed')
@@ -92,4 +99,14 @@ export async function expectOnCoordinator(shop: Shop, sagaCase: SagaCase): Promi
   }
   const { status, result, decision } = await assent.wait(gid, 'final', 60_000);
   expectEnding(sagaCase, gid, { status, result, rejection: decision?.reason });
+}
+
+/** Runs a saga of two inline steps and an ordinary one, and returns the ops of the calls that the service has received for it. */
+export async function opsOfMixedSaga(assent: AssentClient): Promise<readonly string[]> {
+  const answer = jest.spyOn(BranchEndpoint.prototype, 'answer');
+  const { gid, result } = await assent.saga('mixed', { policy: 'patient' }).code('shop.mixed', {}).run({ wait: 'final', timeoutMs: 60_000 });
+  const ops = answer.mock.calls.flatMap(([{ op, headers }]) => (headers['webhook-id']?.includes(gid) ? [op] : []));
+  answer.mockRestore();
+  expect(result).toEqual({ echo: {} });
+  return ops;
 }
