@@ -10,7 +10,15 @@ import { describeOnCoordinatorServer } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { startCoordinator, testFolder, until } from './support/coordinators.js';
 import { effects, effectsOf, reserveAll, type SagaCase, sagaCases, undoWork, work } from './support/saga-cases.js';
-import { deployment, expectEnding, expectOnCoordinator, opsOfMixedSaga, type Shop, shopProviders, untilShown } from './support/saga-service.js';
+import {
+  deployment,
+  expectEnding,
+  expectOnCoordinator,
+  opsOfMixedSaga,
+  type Shop,
+  shopProviders,
+  untilShown,
+} from './support/saga-service.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 

@@ -4,7 +4,16 @@
  * table) tell operators which transactions are parked, paused or waiting for a long time. `ActiveTransactions` holds all transactions in
  * memory and tracks the memory limits.
  */
-import { type Image, type Invoke, isFinal, type Plan, type StoredText, type Transaction, type TransactionView, view } from '@assent/protocol';
+import {
+  type Image,
+  type Invoke,
+  isFinal,
+  type Plan,
+  type StoredText,
+  type Transaction,
+  type TransactionView,
+  view,
+} from '@assent/protocol';
 import type { EngineError } from '../api.js';
 import { ChurnMap } from '../churn-map.js';
 import type { Gate } from '../dispatch/index.js';

@@ -103,7 +103,7 @@ describe('a continuation', () => {
     script(sagas, 'a', { version: 2, ...ending('continued') });
     await sagas.begin();
     await sagas.until('the step is sent', () => sagas.sent('a').length > 0);
-    await sagas.act(byHand({ kind: 'lower-version', version: 1 }));
+    await sagas.act(byHand({ kind: 'lower-version', to: 1 }));
     await expectResult(sagas, 'called');
   });
 

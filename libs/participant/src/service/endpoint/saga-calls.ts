@@ -31,7 +31,11 @@ export interface SagaSurroundings extends Pick<SagaCall, 'remainingMs' | 'tracep
 }
 
 /** Handles one call to a saga function. Throws `ProblemError`, and rethrows the function's unexpected errors. */
-export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, surroundings: SagaSurroundings): Promise<SagaAnswer | ContinuedAnswer> {
+export async function answerSagaCall(
+  saga: SagaContract,
+  call: VerifiedCall,
+  surroundings: SagaSurroundings,
+): Promise<SagaAnswer | ContinuedAnswer> {
   const { branch, op } = call;
   // Never treat an ordinary step's payload as a saga history, because any initiator could forge one.
   if (op === 'action' || op === 'deliver')
@@ -57,7 +61,12 @@ export async function answerSagaCall(saga: SagaContract, call: VerifiedCall, sur
 }
 
 /** Adds the function's next response to the success of the step `call.branch`, if it can. `call.text` is the invited history. */
-export function continueSaga(success: SagaAnswer & { readonly kind: 'succeeded' }, saga: SagaContract, call: VerifiedCall, surroundings: SagaSurroundings): Promise<SagaAnswer | ContinuedAnswer> {
+export function continueSaga(
+  success: SagaAnswer & { readonly kind: 'succeeded' },
+  saga: SagaContract,
+  call: VerifiedCall,
+  surroundings: SagaSurroundings,
+): Promise<SagaAnswer | ContinuedAnswer> {
   const invitation = { step: call.branch, history: call.text, withoutWrites: surroundings.withoutWrites };
   return withContinuation(success, saga.code, detailsOf(saga, call, surroundings), invitation);
 }
@@ -65,7 +74,16 @@ export function continueSaga(success: SagaAnswer & { readonly kind: 'succeeded' 
 function detailsOf(saga: SagaContract, { gid, contract, op, begunAtMs }: VerifiedCall, surroundings: SagaSurroundings) {
   const { remainingMs, traceparent } = surroundings;
   const warn = (message: string) => surroundings.warn(`${contract} ${op}: ${message}`);
-  return { ...saga.options, gid, begunAtMs, remainingMs, traceparent, warn, schema: saga.payload, contract: { declared: saga.name, called: contract } };
+  return {
+    ...saga.options,
+    gid,
+    begunAtMs,
+    remainingMs,
+    traceparent,
+    warn,
+    schema: saga.payload,
+    contract: { declared: saga.name, called: contract },
+  };
 }
 
 function historyIn(text: string, { options }: SagaContract): SagaHistory {
