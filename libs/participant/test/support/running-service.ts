@@ -8,10 +8,12 @@ import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import { Webhook } from 'standardwebhooks';
 import type { DataSource } from 'typeorm';
 import { Client } from 'undici';
-import { Barrier, LocalTransactions, ParticipantModule, type ParticipantOptions } from '../../src/index.js';
+import { Barrier, LocalTransactions, ParticipantModule } from '../../src/index.js';
 import type { OpenedDatabase } from './data-sources.js';
 import { Latch, until } from './latch.js';
 import { Applaud, HoldSeat, PrintTicket, RaiseCurtain, Stage } from './test-service.js';
+
+type ServiceOptions = Partial<Parameters<typeof ParticipantModule.forRoot>[0]>;
 
 export const KEY = `whsec_${Buffer.from('the key of the theatre, 32 bytes').toString('base64')}`;
 
@@ -59,7 +61,7 @@ export interface RunningService<App extends INestApplication = NestFastifyApplic
 /** Returns the application before its start, for tests of the start and for calls over NATS. */
 export async function buildService(
   database: OpenedDatabase,
-  options: Partial<ParticipantOptions> = {},
+  options: ServiceOptions = {},
   providers?: Provider[],
 ): Promise<NestFastifyApplication> {
   const module = await compileService(database, options, providers);
@@ -68,7 +70,7 @@ export async function buildService(
 
 function compileService(
   database: OpenedDatabase,
-  options: Partial<ParticipantOptions>,
+  options: ServiceOptions,
   providers: Provider[] = [HoldSeat, PrintTicket, RaiseCurtain, Applaud],
 ): Promise<TestingModule> {
   return Test.createTestingModule({
@@ -80,18 +82,14 @@ function compileService(
   }).compile();
 }
 
-export async function runService(
-  database: OpenedDatabase,
-  options: Partial<ParticipantOptions> = {},
-  providers?: Provider[],
-): Promise<RunningService> {
+export async function runService(database: OpenedDatabase, options: ServiceOptions = {}, providers?: Provider[]): Promise<RunningService> {
   return listen(await buildService(database, options, providers), database);
 }
 
 /** The same on Express, Nest's default. */
 export async function runServiceOnExpress(
   database: OpenedDatabase,
-  options: Partial<ParticipantOptions> = {},
+  options: ServiceOptions = {},
 ): Promise<RunningService<INestApplication>> {
   const module = await compileService(database, options);
   return listen(module.createNestApplication({ logger: false }), database);
