@@ -40,24 +40,43 @@ export function compileLibraries() {
 function compile(libraries) {
   const program = ts.createProgram({
     rootNames: libraries.map((library) => `${join(root, modules.get(library))}.ts`),
-    options: { ...options, types: ['node'], rootDir: root, outDir: root, declaration: true, stripInternal: true, sourceMap: false },
+    options: {
+      ...options,
+      types: ['node'],
+      rootDir: root,
+      outDir: root,
+      declaration: true,
+      stripInternal: true,
+      sourceMap: false,
+      noCheck: true,
+    },
   });
-  const outputs = new Map();
-  const addTypes = (path, types, _mark, _onError, [{ fileName, text }]) => {
-    const [js, commonJs] = [ts.ModuleKind.ESNext, ts.ModuleKind.CommonJS].map((format) => transpile(fileName, text, format));
-    outputs.set(moduleOf(path), { js, commonJs: withoutImportMeta(commonJs), types });
-  };
+  const sources = new Map();
+  const addTypes = (_path, types, _mark, _onError, [{ fileName, text }]) => sources.set(fileName, { text, types });
   const { diagnostics } = program.emit(undefined, addTypes, undefined, ONLY_DECLARATIONS);
   if (diagnostics.length > 0) giveUp('pack', `The libraries do not compile:\n${ts.formatDiagnostics(diagnostics, host)}`);
-  return outputs;
+  const [js, commonJs] = [ts.ModuleKind.ESNext, ts.ModuleKind.CommonJS].map((format) => transpile(sources, format));
+  return new Map(
+    [...sources].map(([file, { types }]) => [moduleOf(file), { js: js.get(file), commonJs: withoutImportMeta(commonJs.get(file)), types }]),
+  );
 }
 
 const host = { getCurrentDirectory: () => root, getCanonicalFileName: (path) => path, getNewLine: () => '\n' };
 
-function transpile(fileName, text, module) {
+/** Gives the same code as `ts.transpileModule`, which takes several times as long because it sets up a compiler for each file. */
+function transpile(sources, module) {
   // Comments are in the declarations.
-  const compilerOptions = { ...options, module, moduleResolution: ts.ModuleResolutionKind.Bundler, sourceMap: false, removeComments: true };
-  return ts.transpileModule(text, { fileName, compilerOptions }).outputText;
+  const output = { module, moduleResolution: ts.ModuleResolutionKind.Bundler, sourceMap: false, removeComments: true };
+  const isolated = { ...options, ...output, noCheck: true, noResolve: true, noLib: true, lib: undefined, types: [] };
+  const program = ts.createProgram([...sources.keys()], isolated, {
+    ...ts.createCompilerHost(isolated),
+    fileExists: () => false,
+    resolveModuleNameLiterals: (names) => names.map(() => ({ resolvedModule: undefined })),
+    getSourceFile: (file, target) => ts.createSourceFile(file, sources.get(file).text, target),
+  });
+  const code = new Map();
+  program.emit(undefined, (_path, text, _mark, _onError, [{ fileName }]) => code.set(fileName, text));
+  return code;
 }
 
 function withoutImportMeta(commonJs) {
@@ -66,9 +85,13 @@ function withoutImportMeta(commonJs) {
   return converted;
 }
 
+/** By text, because the files are walked several times for each package. */
+const scanned = new Map();
+
 /** The imports of a compiled file: `{ name, module, isDynamic, at }`. `module` is null for packages and for modules of Node. */
 export function importsOf(module, text) {
-  return ts.preProcessFile(text, true, true).importedFiles.map(({ fileName: name, pos: at }) => ({
+  if (!scanned.has(text)) scanned.set(text, ts.preProcessFile(text, true, true).importedFiles);
+  return scanned.get(text).map(({ fileName: name, pos: at }) => ({
     name,
     module: modules.get(name) ?? (name.startsWith('.') ? moduleOf(join(root, module, '..', name)) : null),
     isDynamic: text.slice(0, at).endsWith('import('),
