@@ -103,7 +103,8 @@ export class ParticipantService {
 
   private async countWaiting() {
     const { search } = this.store.get();
-    return { causes: await search.attentionCounts(), waiting: await search.waitingCounts() };
+    const [causes, waiting] = await Promise.all([search.attentionCounts(), search.waitingCounts()]);
+    return { causes, waiting };
   }
 
   /** All participants as this node sees them; `states` come from its engine. */
