@@ -5,6 +5,7 @@
 import { begin, isFinal, type Transaction } from '@assent/protocol';
 import { contradictoryEffects, effectsTwice, mixedEffects, stalled, type Violation, wrongDelivery } from '../sim/invariants.js';
 import { Keys } from './key.js';
+import { memoized } from './memoized.js';
 import { AFTER_WAITS_MS, Moves } from './moves.js';
 import { Reloads } from './reloads.js';
 import { observe, untouched } from './site.js';
@@ -26,7 +27,7 @@ export interface Exploration {
 const STORIES = 3;
 
 export function explore(machine: Machine, scenario: Scenario): Exploration {
-  return new Explorer(machine, scenario).run();
+  return new Explorer(memoized(machine), scenario).run();
 }
 
 class Explorer {

@@ -9,7 +9,7 @@ import type { World } from './world.js';
 type OpState = Transaction['branches'][number]['forward'];
 
 export class Keys {
-  readonly #states = new WeakMap<Transaction, string>();
+  readonly #states = new Map<Transaction, string>();
 
   constructor(
     private readonly reloads: Reloads,

@@ -2,7 +2,7 @@ import type { Transaction } from '@assent/protocol';
 import type { Machine, Scenario } from './world.js';
 
 export class Reloads {
-  readonly #known = new WeakMap<Transaction, Transaction>();
+  readonly #known = new Map<Transaction, Transaction>();
 
   constructor(
     private readonly machine: Machine,
