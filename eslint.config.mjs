@@ -165,7 +165,7 @@ export default tseslint.config(
   },
   {
     // Jest requires default exports here.
-    files: ['test/support/global-setup.ts', 'test/support/global-teardown.ts', 'test/support/suite-environment.ts'],
+    files: ['test/support/{global-setup,global-teardown,suite-environment}.ts', 'test/sim/mutants/until-failure.ts'],
     rules: { 'no-restricted-syntax': 'off' },
   },
 );

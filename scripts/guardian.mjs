@@ -12,16 +12,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { descendants } from './processes.mjs';
 import { cache } from './programs/provide.mjs';
 import { root } from './root.mjs';
-
-/**
- * Also for the workers of Jest. Each suite makes much garbage, and runs most of its code only a few times: to collect it more rarely, and to
- * compile only hot functions for speed, saves a quarter of the CPU time.
- */
-const isNode20 = Number.parseInt(process.versions.node, 10) < 22;
-const V8_OPTIONS = [
-  ...['--min-semi-space-size=32', '--max-semi-space-size=64'],
-  isNode20 ? '--interrupt-budget=2000000' : '--invocation-count-for-turbofan=45000',
-];
+import { V8_OPTIONS } from './test-workers.mjs';
 
 /** A process that waits for a device does not end at once when it is killed. */
 const MAX_END_MS = 60_000;

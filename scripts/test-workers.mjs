@@ -1,4 +1,4 @@
-/** The number of concurrent suites, limited by the cores and the memory that this process may use. */
+/** The number of concurrent suites, limited by the cores and the memory that this process may use, and the options of their processes. */
 import { readFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 
@@ -8,6 +8,16 @@ const SHARED = 1.25 * 2 ** 30;
 const EACH = 1.25 * 2 ** 30;
 /** Jest replaces a worker that uses more than this after a suite. */
 export const WORKER_MEMORY_LIMIT = '1GB';
+
+const isNode20 = Number.parseInt(process.versions.node, 10) < 22;
+/**
+ * For Jest and its workers. Each suite makes much garbage, and runs most of its code only a few times: to collect it more rarely, and to
+ * compile only hot functions for speed, saves a quarter of the CPU time.
+ */
+export const V8_OPTIONS = [
+  ...['--min-semi-space-size=32', '--max-semi-space-size=64'],
+  isNode20 ? '--interrupt-budget=2000000' : '--invocation-count-for-turbofan=45000',
+];
 
 export function testWorkers(cores = availableCores(), memory = availableMemory()) {
   return Math.max(1, Math.min(Math.floor(cores), Math.floor((memory - SHARED) / EACH)));

@@ -9,5 +9,6 @@ export default {
   ...run,
   ...project,
   rootDir: fileURLToPath(new URL('../../..', import.meta.url)),
+  testEnvironment: '<rootDir>/test/sim/mutants/until-failure.ts',
   transform: { [pattern]: [transform, swc] },
 };

@@ -7,6 +7,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { testWorkers, V8_OPTIONS } from '../../../scripts/test-workers.mjs';
 import { compileTree, root, sources } from '../compile.mjs';
 import { mutants } from './registry.mjs';
 
@@ -29,7 +30,18 @@ if (options.list) {
 
 const killed = [];
 const survivors = [];
-for (const mutant of chosen) {
+const waiting = chosen.values();
+await Promise.all(
+  Array.from({ length: testWorkers() }, async () => {
+    for (const mutant of waiting) await judge(mutant);
+  }),
+);
+figures?.writeMutantFigures(killed.length, chosen.length, measured);
+const seconds = ((Date.now() - started) / 1_000).toFixed(0);
+console.log(`${killed.length} passed, ${survivors.length} failed: ${killed.length} of ${chosen.length} mutants killed in ${seconds} s`);
+process.exitCode = survivors.length === 0 && chosen.length > 0 ? 0 : 1;
+
+async function judge(mutant) {
   const verdict = fits(mutant) ? await (mutant.suite === undefined ? bySimulation(mutant) : bySuite(mutant)) : null;
   if (verdict === null || verdict.by === null) {
     survivors.push(mutant);
@@ -39,17 +51,13 @@ for (const mutant of chosen) {
     console.log(`killed    ${mutant.name}: ${verdict.by}`);
   }
 }
-figures?.writeMutantFigures(killed.length, chosen.length, measured);
-const seconds = ((Date.now() - started) / 1_000).toFixed(0);
-console.log(`${killed.length} passed, ${survivors.length} failed: ${killed.length} of ${chosen.length} mutants killed in ${seconds} s`);
-process.exitCode = survivors.length === 0 && chosen.length > 0 ? 0 : 1;
 
 function fits({ file, original }) {
   return (sources.get(file) ?? readFileSync(join(root, file), 'utf8')).split(original).length === 2;
 }
 
 async function bySimulation(mutant) {
-  const folder = compileTree('sim-mutant', mutant);
+  const folder = compileTree(`sim-mutant-${chosen.indexOf(mutant)}`, mutant);
   const script = fileURLToPath(new URL('kill.mjs', import.meta.url));
   const { output, code } = await run([script, folder, String(SEEDS)], {});
   rmSync(folder, { recursive: true, force: true });
@@ -76,7 +84,11 @@ async function bySuite(mutant) {
 
 function run(args, more) {
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, args, { cwd: root, env: { ...process.env, ...more }, stdio: ['ignore', 'pipe', 'ignore'] });
+    const child = spawn(process.execPath, [...V8_OPTIONS, ...args], {
+      cwd: root,
+      env: { ...process.env, ...more },
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
     let output = '';
     const timer = setTimeout(() => child.kill('SIGKILL'), MAX_DURATION_MS);
     child.stdout.on('data', (chunk) => {
