@@ -41,9 +41,10 @@ export async function run(given) {
     provideSqliteDriver('test');
     // Processes, and the thread of an embedded coordinator, run from the build.
     build('test');
+    await (await import('../pack/coordinator.mjs')).bundleForTests();
     // System suites spend much of their time waiting.
     if (!args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
-      process.argv.push(`--maxWorkers=${testWorkers(availableCores() + 1)}`);
+      process.argv.push(`--maxWorkers=${testWorkers(availableCores() * 2)}`);
   }
   await import(jest);
 }

@@ -2,16 +2,18 @@
  * Bundles the coordinator and its command line in a few files. With ordinary dependencies it would install 194 MB in 177 packages; bundled it needs only the
  * SQLite drivers, which are native.
  */
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { consoleInputs } from '../build-console.mjs';
+import { whileNobodyElsePacks } from '../build-lock.mjs';
 import { root } from '../root.mjs';
 import { licensesOf, packagesOf } from './licenses.mjs';
 import { SBOM_FILE, sbomOf } from './sbom.mjs';
 import { monorepo } from './staging.mjs';
 
-const ENTRY = join(root, 'dist/apps/coordinator/src/cli.js');
+const [CLI, MAIN] = ['cli', 'main'].map((entry) => join(root, `dist/apps/coordinator/src/${entry}.js`));
 const MAX_LINE_LENGTH = 160;
 /** The first two are optional packages. npm skips `better-sqlite3-node-api` on Node 20; its own name is for those who install it there. */
 const SQLITE = ['libsql', 'better-sqlite3-node-api', 'better-sqlite3'];
@@ -27,9 +29,9 @@ const __filename = pathOfBundle(import.meta.url);
 const __dirname = dirnameOfBundle(__filename);`;
 
 /** Writes the bundle and what it serves to `folder`. Expects a current build in `dist`. */
-export async function bundleCoordinator(folder) {
+export async function bundleCoordinator(folder, entryPoints = { assent: CLI }) {
   const { metafile } = await build({
-    entryPoints: { assent: ENTRY },
+    entryPoints,
     outdir: folder,
     outExtension: { '.js': '.mjs' },
     // What is imported on demand, such as Swagger and the database drivers, is not even parsed otherwise. All files share one folder,
@@ -62,6 +64,14 @@ export async function bundleCoordinator(folder) {
   writeFileSync(join(folder, SBOM_FILE), `${JSON.stringify(sbomOf(monorepo, packages), null, 2)}\n`);
 }
 
+/** The system suites start hundreds of coordinators from this bundle. The next build deletes it, so it is never out of date. */
+export function bundleForTests() {
+  const folder = join(root, 'dist/apps/bundle');
+  return whileNobodyElsePacks('test', async () => {
+    if (!existsSync(join(folder, SBOM_FILE))) await bundleCoordinator(folder, { cli: CLI, main: MAIN });
+  });
+}
+
 function copySwaggerUi(folder) {
   for (const file of SWAGGER_UI) cpSync(join(root, 'node_modules/swagger-ui-dist', file), join(folder, 'swagger-ui', file));
 }
@@ -81,9 +91,13 @@ const withoutNestExtensions = {
 const leaveOptionalPackages = {
   name: 'leave-optional-packages',
   setup(build) {
+    // Each `resolve` reads its folders anew, so it runs only once for all files of a package.
+    const resolved = new Map();
     build.onResolve({ filter: /^[^./]/ }, async ({ path, resolveDir, kind, pluginData }) => {
-      if (pluginData === 'resolving') return undefined;
-      const { errors } = await build.resolve(path, { resolveDir, kind, pluginData: 'resolving' });
+      if (pluginData === 'resolving' || isBuiltin(path)) return undefined;
+      const key = [path, kind, /^.*node_modules.(?:@[\w.-]+.)?[\w.-]+/.exec(resolveDir)].join();
+      if (!resolved.has(key)) resolved.set(key, build.resolve(path, { resolveDir, kind, pluginData: 'resolving' }));
+      const { errors } = await resolved.get(key);
       return errors.length > 0 ? { path, external: true } : undefined;
     });
   },

@@ -120,8 +120,8 @@ export const catalogue = {
   },
   chromium: {
     title: 'Chromium',
-    commands: { chromium: at('usr/lib/chromium/chromium') },
-    download: debianPackages(['chromium', 'chromium-common']),
+    commands: { 'chromium-headless-shell': at('usr/lib/chromium/chromium-headless-shell') },
+    download: debianPackages(['chromium-headless-shell', 'chromium-common']),
     variable: 'ASSENT_BROWSER',
     usedBy: ['test/console/support/stage.ts', 'test/bench/src/console/browser.ts'],
   },

@@ -7,12 +7,13 @@ import fc from 'fast-check';
 import { request } from 'undici';
 import { routes } from '../../apps/coordinator/src/features.js';
 import { allErrors } from '../documents/errors.js';
-import { runsOnPostgres, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
+import { runsAllDatabases } from '../support/databases.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { storedVersions } from './support/stored.js';
 
 const GID = '0199c2a0-7c1e-7a0b-9c55-0242ac120002';
-/** Most inputs are rejected before they reach the database, so the second pass in the full matrix tries fewer. */
-const RUNS = runsOnPostgres ? 60 : 250;
+/** Mutations for each route. Every run draws new ones, and the full matrix draws the most. */
+const RUNS = runsAllDatabases ? 250 : 60;
 
 const legal = {
   begin: {

@@ -28,7 +28,6 @@ const WITHIN_MS = 300_000 + ORDERS * 60;
 
 const suite = natsIsInstalled() ? describeOnMariadb : describe.skip;
 const root = new URL('../../', import.meta.url);
-const typescript = new URL('./support/typescript.mjs', import.meta.url).href;
 const contentType = { 'content-type': 'application/json' };
 
 suite('Orders over NATS', () => {
@@ -83,7 +82,7 @@ suite('Orders over NATS', () => {
   async function spawnSecond(name: 'inventory' | 'payment'): Promise<ChildProcess> {
     const prefix = name.toUpperCase();
     const port = await freePort();
-    const child = spawn(process.execPath, ['--import', typescript, fileURLToPath(new URL(`apps/${name}/src/main.ts`, root))], {
+    const child = spawn(process.execPath, [fileURLToPath(new URL(`dist/apps/${name}/src/main.js`, root))], {
       env: {
         PATH: process.env.PATH ?? '',
         [`${prefix}_HTTP_PORT`]: String(port),

@@ -280,13 +280,17 @@ it('npm run assent starts further processes, such as the playground, like itself
   expect(node(['scripts/run.mjs', 'assent', 'dev', 'a=http://b']).stdout.trim()).toBe(`${program},dev,a=http://b`);
 });
 
-it('better-sqlite3 is compiled again if that was interrupted', () => {
+it('better-sqlite3 is compiled again if that was interrupted, and afterwards comes from the cache', () => {
   const folder = join(copy, 'node_modules/better-sqlite3');
-  standIn('npm', `test -e ${folder} || { mkdir -p ${folder}/build/Release; touch ${folder}/build/Release/better_sqlite3.node asked; }`);
+  const release = 'node_modules/better-sqlite3/build/Release';
+  standIn('npm', `mkdir -p ${release}; touch ${release}/better_sqlite3.node ${copy}/asked`);
   mkdirSync(join(folder, 'build'), { recursive: true });
   const older = "data:text/javascript,Object.defineProperty(process.versions,'napi',{value:'9'})";
-  const provide = () => node(['--import', older, 'scripts/sqlite-driver.mjs']).stderr.split('\n').length - 1;
+  const provide = () =>
+    node(['--import', older, 'scripts/sqlite-driver.mjs'], { XDG_CACHE_HOME: join(copy, 'cache') }).stderr.split('\n').length - 1;
   expect([provide(), existsSync(join(copy, 'asked')), provide()]).toEqual([1, true, 0]);
+  rmSync(folder, { recursive: true });
+  expect([provide(), existsSync(join(copy, release, 'better_sqlite3.node'))]).toEqual([0, true]);
 });
 
 describe('installed packages', () => {

@@ -1,12 +1,9 @@
 /** A coordinator as a process of its own, for what only a process can show: signals, exit codes, a kill -9. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { main } from './built.js';
 import { type Answer, databaseOf, send, type TestFolder, until } from './coordinators.js';
 
-const main = fileURLToPath(new URL('../../../apps/coordinator/src/main.ts', import.meta.url));
-const typescript = new URL('./typescript.mjs', import.meta.url).href;
-/** It compiles itself first, which a busy machine needs much time for. */
 const READY_WITHIN_MS = 90_000;
 
 export class CoordinatorProcess {
@@ -38,7 +35,7 @@ export class CoordinatorProcess {
 
   /** Starts it with its state in `folder`; returns before it listens. */
   static spawn(folder: TestFolder, port: number, environment: Readonly<Record<string, string>>): CoordinatorProcess {
-    const child = spawn(process.execPath, ['--import', typescript, main], {
+    const child = spawn(process.execPath, [main], {
       env: {
         PATH: process.env.PATH ?? '',
         ASSENT_MODE: 'development',

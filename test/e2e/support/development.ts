@@ -1,11 +1,8 @@
 /** `assent dev` as a process. */
 import { type ChildProcess, fork, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { cli } from './built.js';
 import type { TestFolder } from './coordinators.js';
 
-const cli = fileURLToPath(new URL('../../../apps/coordinator/src/cli.ts', import.meta.url));
-const typescript = new URL('./typescript.mjs', import.meta.url).href;
-/** The process compiles itself first, which takes long on a busy machine. */
 export const STARTS_WITHIN_MS = 200_000;
 
 export class Development {
@@ -20,7 +17,7 @@ export class Development {
   }
 
   static runWith(environment: Readonly<Record<string, string>>, folder: TestFolder, ...args: readonly string[]): Development {
-    const child = spawn(process.execPath, ['--import', typescript, cli, 'dev', ...args], {
+    const child = spawn(process.execPath, [cli, 'dev', ...args], {
       cwd: folder.path,
       env: { PATH: process.env.PATH ?? '', ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -44,7 +41,7 @@ export class Development {
 export async function abandonPlayground(folder: TestFolder, port: number): Promise<number | null> {
   const child = fork(cli, ['playground', '--port', String(port)], {
     cwd: folder.path,
-    execArgv: ['--import', typescript],
+    execArgv: [],
     stdio: 'ignore',
   });
   child.disconnect();
