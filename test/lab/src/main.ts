@@ -13,7 +13,7 @@ import { type Speed, speedsOf } from './speed.js';
 const help = `Usage: npm run lab -- [options]
   --quick         A fifth of the customers, and no measurement of speed
   --scheme A,B    Only these schemes
-  --report        Write the measured speeds to docs/stock.md
+  --report        Write the measured speeds to test/lab/README.md
   --list          List the schemes, and the checks that must catch them`;
 
 const QUICK = 0.2;

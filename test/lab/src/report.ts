@@ -1,12 +1,12 @@
-/** Writes the measured part of docs/stock.md, and its plot. */
+/** Writes the measured part of test/lab/README.md, and its plot. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { commitAtHand, machineAtHand } from '../../bench/src/report/report.js';
 import { rowOf } from '../../support/page-rows.js';
 import { drawPoints } from '../../support/plot.js';
 import { type Load, loads, type Speed } from './speed.js';
 
-const PAGE = 'docs/stock.md';
-const PLOT = 'images/stock.svg';
+const PAGE = 'test/lab/README.md';
+const PLOT = 'stock.svg';
 const HEADING = '\n## Speed\n';
 
 const columns = {
@@ -51,5 +51,5 @@ export async function writeReport(speeds: readonly Speed[]): Promise<void> {
   const [text] = readFileSync(PAGE, 'utf8').split(HEADING);
   writeFileSync(PAGE, text + speedSection(speeds, origin));
   const points = speeds.map(({ scheme, load, perSecond }) => ({ name: scheme, group: load, value: Math.round(perSecond) }));
-  writeFileSync(`docs/${PLOT}`, drawPoints('orders a second', points));
+  writeFileSync(`test/lab/${PLOT}`, drawPoints('orders a second', points));
 }

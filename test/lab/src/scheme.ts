@@ -47,7 +47,7 @@ export interface Servers {
 
 export interface Scheme {
   readonly name: string;
-  /** For docs/stock.md. */
+  /** For test/lab/README.md. */
   readonly how: string;
   /** The checks that must catch it; none for a safe scheme. */
   readonly breaks: readonly CheckName[];

@@ -1,4 +1,4 @@
-/** All schemes, in the order of docs/stock.md. */
+/** All schemes, in the order of test/lab/README.md. */
 import type { Scheme } from '../scheme.js';
 import { inventorySchemes } from './inventory.js';
 import { redisSchemes } from './redis.js';
