@@ -55,7 +55,7 @@ beforeAll(async () => {
   writeFileSync(join(folder.path, 'package.json'), '{ "type": "module" }');
   for (const [, path = '', text = ''] of sources) {
     // A slow machine may need longer than the five seconds for which the page waits.
-    const patient = text.replace("{ wait: 'final' }", "{ wait: 'final', timeoutMs: order.quantity === 1 ? 1_000 : 120_000 }");
+    const patient = text.replace('timeoutMs: 5000', 'timeoutMs: order.quantity === 1 ? 1_000 : 120_000');
     writeFileSync(join(folder.path, basename(path)), withPorts(patient));
   }
 });

@@ -9,6 +9,7 @@ import { expectSagasToRun } from './support/any-stack.js';
 import { itRunsTheCinema } from './support/cinema.js';
 import { COMMAND_WITHIN_MS, runCommand } from './support/command.js';
 import { type SourceFile, sourceFilesFor, steps } from './support/document.js';
+import { expectFirstSagaToRun, expectOwnStepsToRun } from './support/first-sagas.js';
 import { OutsideProject } from './support/project.js';
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
@@ -119,7 +120,9 @@ describe('the package assent', () => {
     'runs sagas in a project %s',
     async (_, service) => {
       await npm('install', tarball);
+      if (service === 'standalone') await expectFirstSagaToRun(folder);
       await expectSagasToRun(folder, service);
+      if (service === 'standalone') await expectOwnStepsToRun(folder);
     },
     COMMAND_WITHIN_MS,
   );
@@ -145,7 +148,7 @@ function bytesOf(paths: readonly string[]): number {
   return files.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0);
 }
 
-/** Follows docs/getting-started.md from its first to its last command. Returns the project, for further tests. */
+/** Follows the part of docs/getting-started.md about NestJS. Returns the project, for further tests. */
 function itFollowsThePage(open: () => Promise<OutsideProject>, written: readonly SourceFile[]): () => OutsideProject {
   let project: OutsideProject;
 
@@ -175,25 +178,31 @@ async function openProject(sample: string, assent: string, environment: Readonly
   return new OutsideProject({ sample, assent, environment, firstPort: await freePortsInARow(2) });
 }
 
-/** A slow machine may need longer than the five seconds for which the page waits. */
-function patiently({ path, text }: SourceFile): SourceFile {
-  return { path, text: text.replace("{ wait: 'final' }", "{ wait: 'final', timeoutMs: order.pauseMs ? 1_000 : 120_000 }") };
+/** Lets an order pause between its steps, and adds a route that counts the rows. */
+function withPause({ path, text }: SourceFile): SourceFile {
+  const changed = text
+    .replace('{ Body,', '{ Body, Get,')
+    .replace('await saga.step(ChargeCard', "if (order.card === 'slow') await saga.sleep(3_000);\n$&")
+    .replace('{ gid: order.id }', "{ gid: order.id, policy: 'patient', wait: 'suspended' }")
+    .replace('@Post()', "@Get('before') count() { return Promise.all([Parcel, Payment].map((one) => one.countBy({ id: 'w' }))); }\n$&");
+  return { path, text: changed };
 }
 
-it('getting started has at most 50 lines of code without imports', () => {
+it('getting started has at most 35 lines of code for NestJS, including the imports', () => {
   const lines = sourceFilesFor('better-sqlite3')[0]?.text.split('\n');
-  expect(lines?.filter((line) => !/^(import |\/\/|$)/.test(line)).length).toBeLessThanOrEqual(50);
+  expect(lines?.filter((line) => !/^(\/\/|$)/.test(line)).length).toBeLessThanOrEqual(35);
+  expect(lines?.filter((line) => line.length > 110)).toEqual([]);
 });
 
 describe('getting started with NestJS 12 and SQLite, installed from the folder', () => {
-  const project = itFollowsThePage(() => openProject('nest-12', repository), sourceFilesFor('better-sqlite3').map(patiently));
+  const project = itFollowsThePage(() => openProject('nest-12', repository), sourceFilesFor('better-sqlite3'));
   itRunsTheCinema(project);
 });
 
 // This project has no better-sqlite3, so its coordinator uses libsql.
 describeOnMariadb('getting started with NestJS 11, CommonJS and MariaDB, installed from the tarball', () => {
   const filesFor = (type: 'mysql' | 'postgres') =>
-    sourceFilesFor(type).map(({ path, text }) => patiently({ path, text: text.replace(/(from '\.\/.*)\.js'/g, "$1'") }));
+    sourceFilesFor(type).map(({ path, text }) => ({ path, text: text.replace(/(from '\.\/.*)\.js'/g, "$1'") }));
   let database: TestDatabase;
   afterAll(() => database.drop());
 
@@ -205,13 +214,13 @@ describeOnMariadb('getting started with NestJS 11, CommonJS and MariaDB, install
   it(
     'a saga survives a restart by nest start --watch',
     async () => {
-      const order = `curl -s localhost:3000/orders -H 'content-type: application/json' -d '{ "quantity": 1, "pauseMs": 3000 }'`;
+      const order = `curl -s localhost:3000/orders -H 'content-type: application/json' -d '{ "id": "w", "card": "slow" }'`;
       await project().untilFree();
+      for (const file of filesFor('mysql')) project().write(withPause(file));
       await project().serve('npx nest start --watch', project().port);
       expect(await project().run(order)).toContain('"status":"active"');
-      await project().run(`sed -i "s/'balances'/'books'/" src/app.module.ts`);
-      // The test under every fault has ended with its rejected order, which leaves the balances of the beginning.
-      const finished = { commands: 'curl -s localhost:3000/books || true', expected: ['"amount":1500', '"amount":9'] };
+      await project().run(`sed -i "s/'before'/'after'/" src/app.module.ts`);
+      const finished = { commands: 'curl -s localhost:3000/orders/after || true', expected: ['[1,1]'] };
       const output = await project().follow(finished);
       for (const words of finished.expected) expect(output).toContain(words);
     },

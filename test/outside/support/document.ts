@@ -15,23 +15,37 @@ export interface Step {
 
 const text = readFileSync('docs/getting-started.md', 'utf8');
 
-/** The files of the page, with the constant `database` that it shows for this type of TypeORM. */
+const [plain = '', nest = ''] = text.split(/^## 4\. In NestJS$/m);
+
+/** The files and commands of the parts without a framework. */
+export const withoutNest = { files: filesIn(plain), steps: stepsIn(plain) };
+
+/** The files of the Nest project, with the constant `database` that the page shows for this type of TypeORM. */
 export function sourceFilesFor(type: 'better-sqlite3' | 'mysql' | 'postgres'): readonly SourceFile[] {
-  const [database = ''] = new RegExp(`^const database = \\{ type: '${type}'.*$`, 'm').exec(text) ?? [];
-  return blocksIn('ts').flatMap((block) => {
+  const [database = ''] = new RegExp(`^const database = \\{ type: '${type}'.*$`, 'm').exec(nest) ?? [];
+  return filesIn(nest.replace(/^const database = .*$/m, database));
+}
+
+/** The commands for the Nest project. */
+export const steps = stepsIn(nest);
+
+function filesIn(part: string): readonly SourceFile[] {
+  return blocksIn(part, '[jt]s').flatMap((block) => {
     const [, path] = /^\/\/ (\S+)\n/.exec(block) ?? [];
-    return path === undefined ? [] : [{ path, text: block.replace(/^const database = .*$/m, database) }];
+    return path === undefined ? [] : [{ path, text: block }];
   });
 }
 
-export const steps: readonly Step[] = blocksIn('sh').map((block) => {
-  const lines = block.trim().split('\n');
-  return {
-    commands: lines.filter((line) => !line.startsWith('# ')).join('\n'),
-    expected: lines.filter((line) => line.startsWith('# ')).map((line) => line.slice(2)),
-  };
-});
+function stepsIn(part: string): readonly Step[] {
+  return blocksIn(part, 'sh').map((block) => {
+    const lines = block.trim().split('\n');
+    return {
+      commands: lines.filter((line) => !line.startsWith('# ')).join('\n'),
+      expected: lines.filter((line) => line.startsWith('# ')).map((line) => line.slice(2)),
+    };
+  });
+}
 
-function blocksIn(language: string): readonly string[] {
-  return [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'gm'))].map(([, block = '']) => block);
+function blocksIn(part: string, language: string): readonly string[] {
+  return [...part.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'gm'))].map(([, block = '']) => block);
 }

@@ -67,7 +67,7 @@ export class OutsideProject {
       return this.serve(`${commands}\nwait`, firstPort);
     }
     // An order must not be placed twice.
-    if (commands.includes('/orders')) return this.run(commands);
+    if (commands.includes('/orders ')) return this.run(commands);
     const untilMs = Date.now() + ANSWER_WITHIN_MS;
     for (;;) {
       const output = await this.run(commands);

@@ -1,0 +1,30 @@
+/** Follows the parts of `docs/getting-started.md` that need no framework, in a folder that has installed the package. */
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { postgres } from '../../support/databases.js';
+import { runCommand } from './command.js';
+import { withoutNest } from './document.js';
+
+/** Expects exactly the lines that the page shows, so a step that runs twice is noticed. */
+async function follow(folder: string, file: string, variables = {}): Promise<void> {
+  for (const { path, text } of withoutNest.files) writeFileSync(join(folder, path), text);
+  const steps = withoutNest.steps.filter(({ commands }) => commands.includes(file));
+  expect(steps).not.toEqual([]);
+  for (const { commands, expected } of steps) {
+    const script = commands.replace('npx tsc', resolve('node_modules/.bin/tsc')).replace(/^CRASH.*/, '$& || test $? = 137');
+    const env = { ...process.env, FORCE_COLOR: '0', ...variables };
+    const output = await runCommand('bash', ['-ec', script], { cwd: folder, env });
+    expect(output.trim().split('\n')).toEqual(expected);
+  }
+}
+
+export function expectFirstSagaToRun(folder: string): Promise<void> {
+  return follow(folder, 'first.mjs');
+}
+
+/** The folder must also have `pg` and its types. */
+export async function expectOwnStepsToRun(folder: string): Promise<void> {
+  if (postgres.url === null) return;
+  const { url, drop } = await postgres.createDatabase();
+  await follow(folder, 'shop.mts', { DATABASE_URL: url }).finally(drop);
+}
