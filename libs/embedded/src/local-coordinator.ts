@@ -33,6 +33,8 @@ export interface LocalCall {
   readonly next?: { readonly contract: string; readonly text: string } | undefined;
   /** The mode of the coordinator. Defaults to `production`. */
   readonly mode?: 'production' | 'development' | undefined;
+  /** Lets a test coordinator see the unexpected error of a handler, which the response may withhold. */
+  readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 /** A request to the REST API of a coordinator in the same process. */
@@ -69,6 +71,8 @@ export interface LocalBranches {
 export interface LocalParticipant extends LocalBranches {
   /** The participant's current name, followed by its former names. The current name also identifies it as the sender of requests. */
   readonly names: readonly string[];
+  /** The handlers that the application has declared, such as `shop.charge compensate`. A test reports those that it has not run. */
+  readonly handlers?: readonly string[] | undefined;
   /** The signing key, if the application has configured one. */
   readonly key?: string | undefined;
   /** Sends the transactions and signals that are waiting in the outbox, and resolves with the reasons why some were not accepted. */

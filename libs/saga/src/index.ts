@@ -21,4 +21,5 @@ export { SagaChangedError, StepFailedError, StepRefusedError } from './errors.js
 export { type PayloadSchema, readHistory, type SagaCall, type SagaHistory } from './history.js';
 export { findInlineStep, type InlineOp, isInlineOp } from './inline.js';
 export { type SagaOptions, sagaOptionsIn } from './options.js';
+export { isInSagaFunction } from './promise-watcher.js';
 export { checkHistory, replay } from './replay.js';

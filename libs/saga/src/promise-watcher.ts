@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 // These are imported because tests of sagas may replace the global timers.
 import { setImmediate, setTimeout } from 'node:timers';
 import { promiseHooks } from 'node:v8';
-import { currentContext, runInContext, type TransactionContext } from '@assent/context';
+import { currentContext, runInContext, shared, type TransactionContext } from '@assent/context';
 import type { Arm } from './arm.js';
 import { OutsideWork } from './outside-work.js';
 import { PromiseGraph, type PromiseNode } from './promise-graph.js';
@@ -24,6 +24,15 @@ const watchers = new WeakMap<TransactionContext, PromiseWatcher>();
 const nodes = new WeakMap<object, PromiseNode>();
 /** The hooks stay installed during a run and for `AFTERMATH_MS` after it. While `isMuted` is set, new promises are not observed. */
 const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0, microtasks: 0 };
+
+/** The `watchers` of every copy of this library, because the test kit and the application may have loaded different ones. */
+const allWatchers = shared('saga-watchers.v1', () => new Set<typeof watchers>()).add(watchers);
+
+/** True if the calling code belongs to a saga function, and not to one of its callbacks. */
+export function isInSagaFunction(): boolean {
+  const context = currentContext();
+  return context !== undefined && [...allWatchers].some((ofCopy) => ofCopy.get(context)?.currentArm !== undefined);
+}
 
 function onInit(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
   if (hooks.isMuted) return;

@@ -178,7 +178,7 @@ export class ParticipantService<Tx = unknown> {
     const { name, formerly = [] } = this.options;
     const participant = { names: [name, ...formerly], contracts: registry.callable, key: this.keys[0], flushOutbox: this.flushOutbox };
     const responding: Promise<ReturnType<typeof localResponderOf>> = coordinator
-      .start({ ...participant, answer: async (call) => (await responding)(call) })
+      .start({ ...participant, handlers: registry.handlers, answer: async (call) => (await responding)(call) })
       .then(async (key) => {
         if (this.keys.length === 0) this.keys = [key];
         try {

@@ -51,7 +51,7 @@ describe('underEveryFault with an application', () => {
         assent.saga('pair').step('store.book', { amount: 1 }, { id: 'one' }).step('store.book', { amount: 10 }, { id: 'ten' }).run(),
       check: async ({ transactions: [{ status }] }) => expect((await totals()).booked).toBe(status === 'committed' ? 11 : 0),
     });
-    expect(runs).toBe(19);
+    expect(runs).toBe(26);
   });
 
   it.each([
@@ -78,7 +78,7 @@ describe('underEveryFault with an application', () => {
       check: async ({ transactions: [{ status }] }) => expect((await totals()).charged).toBe(status === 'committed' ? 5 : 0),
     });
     await expect(scenario).rejects.toThrow(
-      "1 of 10 runs failed.\n\ncoordinator.inject({ kind: 'rolled_back', contract: 'store.chargeInAction', op: 'action', forMs: 60000 });",
+      "2 of 14 runs failed.\n\ncoordinator.inject({ kind: 'rolled_back', contract: 'store.chargeInAction', op: 'action', forMs: 60000 });",
     );
   });
 

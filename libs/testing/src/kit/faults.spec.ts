@@ -21,9 +21,9 @@ async function open(bug?: Bug, coordinator = new TestCoordinator({ 'mail.send': 
 }
 
 describe('underEveryFault', () => {
-  it('runs a saga of two steps 19 times, and reports nothing if it is correct', async () => {
+  it('runs a saga of two steps 26 times, and reports nothing if it is correct', async () => {
     const { transfer, underEveryFault } = await open();
-    expect(await underEveryFault(() => transfer().run())).toEqual({ runs: 19 });
+    expect(await underEveryFault(() => transfer().run())).toEqual({ runs: 26, warnings: [], neverRan: [] });
   });
 
   it('reports nothing for a correct saga that is rejected, nor for TCC, XA and messages', async () => {
@@ -57,7 +57,7 @@ describe('underEveryFault', () => {
     const { coordinator, ledger, transfer, underEveryFault } = await open('reads before it writes');
     const { message } = (await underEveryFault(() => transfer().run()).catch((error: unknown) => error)) as Error;
     expect(message.split('\n').slice(0, 6)).toEqual([
-      '2 of 19 runs failed.',
+      '2 of 26 runs failed.',
       '',
       "coordinator.inject({ kind: 'duplicate', contract: 'ledger.debit', op: 'action' });",
       '  ledger.debit action: duplicate',
@@ -77,8 +77,9 @@ describe('underEveryFault', () => {
       run: () => assent.saga('greeting').step('mail.send', {}).run({ wait: 'final' }),
       check: ({ result, transactions: [{ status, rejection }] }) => outcomes.push(`${result?.status} ${status} ${rejection?.code}`),
     });
+    const aborted = 'aborted aborted aborted_by_request';
     const committed = 'committed committed undefined';
-    expect(outcomes).toEqual([committed, 'active committed undefined', committed, 'active aborted deadline']);
+    expect(outcomes).toEqual([committed, 'active committed undefined', committed, 'active aborted deadline', aborted, aborted]);
   });
 
   it('does not pass a scenario that starts nothing', async () => {
@@ -203,7 +204,7 @@ describe('TestCoordinator', () => {
     jest.useFakeTimers({ doNotFake: ['nextTick'] });
     try {
       const { transfer, underEveryFault } = await open();
-      expect(await underEveryFault(() => transfer().run())).toEqual({ runs: 19 });
+      expect(await underEveryFault(() => transfer().run())).toEqual({ runs: 26, warnings: [], neverRan: [] });
     } finally {
       jest.useRealTimers();
     }

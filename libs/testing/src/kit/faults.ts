@@ -10,8 +10,20 @@ import type { FakeCall } from '../fake/fake-branch.js';
  * - `duplicate`: the call is delivered twice at once.
  * - `late`: the call times out, and is delivered after all transactions have finished (in `TestCoordinator.settle`).
  * - `crash`: the handler commits, and the coordinator crashes before it receives the response.
+ * - `restart`: like `crash`, but the application restarts too.
+ * - `abort`: the transaction is aborted while the call is in flight, as by an operator. Another fault may affect the same call.
+ * - `rejected`: the handler does not run, and the call is rejected with the code `REJECTED_BY_TEST`.
  */
-export type FaultKind = 'request_lost' | 'response_lost' | 'rolled_back' | 'duplicate' | 'late' | 'crash';
+export type FaultKind =
+  | 'request_lost'
+  | 'response_lost'
+  | 'rolled_back'
+  | 'duplicate'
+  | 'late'
+  | 'crash'
+  | 'restart'
+  | 'abort'
+  | 'rejected';
 
 /** A fault to inject in a test, and a filter that selects which of the coordinator's calls to participants it affects. */
 export interface Fault {
@@ -26,8 +38,30 @@ export interface Fault {
   readonly skip?: number;
   /** How long the fault lasts from the first affected call, in virtual milliseconds. By default, it affects only one call. */
   readonly forMs?: number;
+  /** Closes the application and starts a new one. The kind `restart` needs it. */
+  readonly restart?: () => unknown;
 }
 
+/** How long an outage lasts. It outlasts the `standard` policy's deadline, and so forces an abort. */
+export const OUTAGE_MS = 60_000;
+
+/** Completes the sentence "This usually reveals ...". */
+export const REVEALS: Readonly<Record<FaultKind, string>> = {
+  request_lost: 'a compensation that assumes that its action has run, or code that relies on the timing of steps',
+  response_lost: 'work that is not idempotent, such as a request to a provider without the key of its step',
+  rolled_back: "an effect outside the handler's database transaction, such as a request to a provider or a change in memory",
+  duplicate: 'a handler that checks and then acts, without a lock or an idempotency key',
+  late: 'an action that takes effect again, or after its compensation',
+  crash: 'a step or a saga function that has another effect when it is repeated',
+  restart: 'state that the application keeps in memory between two calls',
+  abort: 'a compensation that is missing, or that does not undo exactly what its action did',
+  rejected: 'a saga function that swallows a rejection, or that undoes a step which the coordinator also compensates',
+};
+
+export const faultKind = oneOf(...Object.keys(REVEALS));
+export const aFunction = { allowed: 'a function', accepts: (value: unknown) => typeof value === 'function' };
+
+/** The faults that can happen to the delivery of any call. */
 const KINDS: readonly FaultKind[] = ['request_lost', 'response_lost', 'rolled_back', 'duplicate', 'late', 'crash'];
 const OPS: readonly Op[] = [
   'action',
@@ -73,8 +107,9 @@ export class InjectedFault {
   /** Throws `OptionError` if `fault` is invalid. */
   constructor(readonly fault: Fault) {
     const forMs = fault.forMs === Number.POSITIVE_INFINITY ? undefined : fault.forMs;
-    const rules = { kind: required(oneOf(...KINDS)), contract: required(text), op: oneOf(...OPS), step: text, skip: count, forMs: count };
-    checkOptions('TestCoordinator.inject', { ...fault, forMs }, rules);
+    const rules = { kind: required(faultKind), contract: required(text), op: oneOf(...OPS), step: text, skip: count, forMs: count };
+    const restart = { ...aFunction, isRequired: fault.kind === 'restart' };
+    checkOptions('TestCoordinator.inject', { ...fault, forMs }, { ...rules, restart });
   }
 
   /** Counts the call if it matches, and returns whether the fault should affect it. */
@@ -83,8 +118,8 @@ export class InjectedFault {
     return this.untilMs === null || nowMs < this.untilMs;
   }
 
-  hit(nowMs: number): FaultKind {
+  hit(nowMs: number): Fault {
     this.untilMs ??= nowMs + (this.fault.forMs ?? 0);
-    return this.fault.kind;
+    return this.fault;
   }
 }

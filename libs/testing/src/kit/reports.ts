@@ -36,6 +36,14 @@ export function endedTransactionsOf(views: readonly TransactionView[]): EndedTra
   return ended.toSorted((a, b) => Number(a.parent !== undefined) - Number(b.parent !== undefined));
 }
 
+/** Returns the gid of the transaction whose outcome this one shares: itself, or the topmost saga that waits for it. */
+export function rootOf(gid: string, views: readonly TransactionView[]): string {
+  const parent = views.find(({ branches }) =>
+    branches.some(({ childGid, kind, detached }) => kind === 'child' && childGid === gid && !detached),
+  );
+  return parent === undefined ? gid : rootOf(parent.gid, views);
+}
+
 /** Explains in one line why a transaction has not finished. */
 export function whyOpen({ gid, name, status, branches, code, checkBack, waitsFor = [] }: TransactionView): string {
   const ops = [

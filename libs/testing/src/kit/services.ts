@@ -1,23 +1,16 @@
 /** Delivers `TestCoordinator`'s calls to the test's applications and fakes, and applies the injected faults to them. */
+import { errorOf } from '@assent/context';
 import type { LocalCall, LocalParticipant, LocalResponse } from '@assent/embedded';
 import type { BranchInvoker, Clock } from '@assent/engine';
 import { participantOfContract } from '@assent/protocol';
 import { LocalBranchInvoker } from '@assent/transport/local';
 import { type FakeBranch, type FakeCall, fakeCallOf, jsonResponse, responseOf } from '../fake/fake-branch.js';
+import { errorIn, type LoggedCall, ROLLBACKS } from './call-log.js';
 import { type FaultKind, type InjectedFault, kindsFor } from './faults.js';
 import type { Polls } from './idle-time.js';
 import type { VirtualClock } from './virtual-clock.js';
 
 const SAGA_OPS: ReadonlySet<string> = new Set(['next', 'run', 'undo']);
-
-/** The record of one call and its outcome. */
-export interface LoggedCall {
-  readonly call: FakeCall;
-  readonly handler: 'real' | 'fake';
-  readonly fault: FaultKind | undefined;
-  /** The response that the coordinator received. */
-  response?: LocalResponse;
-}
 
 interface ServicesParts {
   readonly fakes: ReadonlyMap<string, FakeBranch>;
@@ -26,8 +19,13 @@ interface ServicesParts {
   /** The minimum real time that a handler is given, in milliseconds, so that a short timeout does not fail a test on a slow machine. */
   readonly minTimeoutMs: number;
   readonly maxResultBytes: number;
+  readonly isInScenario: () => boolean;
   readonly called: (call: FakeCall) => void;
+  readonly failed: (call: LoggedCall) => void;
   readonly crash: () => void;
+  readonly restart: (restartApplication: () => unknown) => void;
+  /** Resolves when the abort is stored or refused. */
+  readonly abort: (gid: string) => Promise<unknown>;
 }
 
 export class Services {
@@ -37,6 +35,8 @@ export class Services {
   readonly missing = new Set<string>();
   /** How many handlers of applications and stubs have been called and have not returned yet. */
   runningHandlers = 0;
+  /** Set while an application restarts. Calls wait for it. */
+  restarted: Promise<unknown> | undefined;
   /** The connected applications, keyed by participant name, including former names. */
   private readonly participants = new Map<string, LocalParticipant>();
   private readonly running = new Set<LocalParticipant>();
@@ -61,6 +61,11 @@ export class Services {
   remove(): void {
     this.starts = Math.max(0, this.starts - 1);
     if (this.starts === 0) this.running.clear();
+  }
+
+  /** The handlers of the running applications, except those that a stub replaces. */
+  get handlers(): readonly string[] {
+    return [...this.running].flatMap(({ handlers = [] }) => handlers).filter((name) => !this.parts.fakes.has(name.split(' ')[0]!));
   }
 
   named(name: string): LocalParticipant | undefined {
@@ -97,6 +102,7 @@ export class Services {
 
   /** Flushes the applications' outboxes, and resolves with the errors of any messages that could not be sent. */
   async flushOutboxes(): Promise<readonly string[]> {
+    if (this.restarted !== undefined) await this.restarted;
     const problems: string[] = [];
     for (const participant of this.running) problems.push(...((await participant.flushOutbox?.()) ?? []));
     return problems;
@@ -112,31 +118,65 @@ export class Services {
   reset(): void {
     for (const list of [this.log, this.faults, this.late]) list.length = 0;
     this.missing.clear();
+    this.restarted = undefined;
   }
 
   /** Delivers a call, and passes its response to `answered`. If a fault suppresses the response, the invoker's timeout ends the call. */
   private send(local: LocalCall, answered: (response: LocalResponse) => void): void {
-    const { clock, fakes, called, crash } = this.parts;
+    const { clock, fakes, called, failed, crash, restart, abort } = this.parts;
     const call = fakeCallOf(local);
-    const fault = this.faults.filter((injected) => injected.isDueAt(call, clock.nowMs))[0]?.hit(clock.nowMs);
-    const logged: LoggedCall = { call, fault, handler: fakes.has(call.contract) ? 'fake' : 'real' };
+    const due = this.faults.filter((injected) => injected.isDueAt(call, clock.nowMs));
+    const aborting = due.find(({ fault }) => fault.kind === 'abort')?.hit(clock.nowMs);
+    const fault = due.find((injected) => injected.fault.kind !== 'abort')?.hit(clock.nowMs);
+    const faults = [aborting, fault].flatMap((one) => one?.kind ?? []);
+    const handler = fakes.has(call.contract) ? 'fake' : 'real';
+    const logged: LoggedCall = {
+      call,
+      local,
+      faults,
+      handler,
+      hasFunction: this.hasFunction(call),
+      position: this.log.length,
+      atMs: clock.nowMs,
+    };
     this.log.push(logged);
     called(call);
-    const respond = (response: LocalResponse) => {
-      logged.response = response;
-      answered(response);
+    const end = (response: LocalResponse | undefined) => {
+      if (fault?.kind === 'crash') crash();
+      else if (fault?.kind === 'restart') restart(fault.restart!);
+      else if (response !== undefined) {
+        logged.response = response;
+        logged.answeredAfter = this.log.length;
+        answered(response);
+        if (logged.error !== undefined) failed(logged);
+      }
     };
-    const hold = (work: Promise<LocalResponse>, then: typeof respond) => clock.hold(nameOf(local), work, then);
-    if (fault === undefined) hold(this.deliver(local), respond);
-    else if (fault === 'response_lost') hold(this.deliver(local), () => undefined);
-    else if (fault === 'rolled_back') hold(this.rollBack(local, logged), respond);
-    else if (fault === 'duplicate')
-      hold(
-        Promise.all([this.deliver(local), this.deliver(local)]).then(([first]) => first),
-        respond,
-      );
-    else if (fault === 'crash') hold(this.deliver(local), crash);
-    else if (fault === 'late') this.late.push(local);
+    clock.hold(nameOf(local), this.responseUnder(fault?.kind, logged), (response) => {
+      if (aborting === undefined) end(response);
+      else void abort(call.gid).then(() => this.log.includes(logged) && end(response));
+    });
+  }
+
+  private async responseUnder(fault: FaultKind | undefined, logged: LoggedCall): Promise<LocalResponse | undefined> {
+    const { local, handler } = logged;
+    if (fault === undefined) {
+      const response = await this.deliver({ ...local, onError: (error) => Object.assign(logged, { error: errorOf(error) }) });
+      if (handler === 'real') logged.error ??= errorIn(response);
+      return response;
+    }
+    if (fault === 'rolled_back') return this.rollBack(local, logged);
+    if (fault === 'rejected') return jsonResponse(409, { code: 'REJECTED_BY_TEST', message: 'the test has rejected the call' });
+    if (fault === 'duplicate') return (await Promise.all([this.deliver(local), this.deliver(local)]))[0];
+    if (fault === 'late') this.late.push(local);
+    else if (fault !== 'request_lost') await this.deliver(local);
+    return undefined;
+  }
+
+  private hasFunction({ contract, op }: FakeCall): boolean {
+    const fake = this.parts.fakes.get(contract);
+    if (fake !== undefined) return !ROLLBACKS.has(op) || op in fake;
+    const { handlers = [] } = this.named(participantOfContract(contract)) ?? {};
+    return op !== 'compensate' || handlers.includes(`${contract} compensate`) || !handlers.includes(`${contract} action`);
   }
 
   private async rollBack(local: LocalCall, { call, handler }: LoggedCall): Promise<LocalResponse> {
@@ -144,13 +184,17 @@ export class Services {
     return jsonResponse(500, { message: 'the test has rolled the call back' });
   }
 
-  private async deliver(call: LocalCall): Promise<LocalResponse> {
+  /** Calls the stub or the application. The promise never rejects. */
+  async deliver(call: LocalCall): Promise<LocalResponse> {
+    if (this.restarted !== undefined) await this.restarted;
     const fake = this.parts.fakes.get(call.contract);
     if (fake !== undefined) return this.counted(() => responseOf(fake, fakeCallOf(call)));
     const participant = this.named(participantOfContract(call.contract));
     if (participant === undefined || !this.running.has(participant)) return jsonResponse(503, { message: 'the application is closed' });
     try {
-      const timeoutMs = Math.max(call.timeoutMs, this.parts.minTimeoutMs);
+      const { minTimeoutMs, isInScenario } = this.parts;
+      // A function that has changed must say so before the test gives up on it. Only a scenario then stops calling it.
+      const timeoutMs = call.op === 'next' && isInScenario() ? minTimeoutMs : Math.max(call.timeoutMs, minTimeoutMs);
       // The saga library checks the date of a sleep against this time.
       const text = SAGA_OPS.has(call.op) ? call.text.replace('{', `{"nowMs":${this.parts.clock.nowMs},`) : call.text;
       const response = await this.counted(() => participant.answer({ ...call, text, timeoutMs }));

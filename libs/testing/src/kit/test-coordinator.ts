@@ -1,16 +1,22 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/testing.md). */
+import { errorOf } from '@assent/context';
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
 import { type StoredTransaction } from '@assent/engine';
 import { checkOptions, MAX_BRANCHES, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
 import type { FakeBranch, FakeBranches, FakeCall } from '../fake/fake-branch.js';
 import { MemoryDatabase } from '../memory/index.js';
 import { TestNode } from '../node/index.js';
-import { runUnderEveryFault, type Scenario } from './every-fault.js';
+import type { LoggedCall } from './call-log.js';
+import { runUnderEveryFault } from './every-fault.js';
 import { type Fault, InjectedFault } from './faults.js';
 import { Polls } from './idle-time.js';
-import { endedTransactionsOf, whyOpen } from './reports.js';
+import { Mistakes } from './mistakes.js';
+import { rootOf, whyOpen } from './reports.js';
+import { Requests } from './requests.js';
+import type { Stage } from './runs.js';
+import type { Scenario, ScenarioReport } from './scenario.js';
 import { Services } from './services.js';
-import { VirtualClock } from './virtual-clock.js';
+import { StuckError, VirtualClock } from './virtual-clock.js';
 
 export interface TestCoordinatorOptions {
   /** The retry policies of your deployment, by name. For each policy, list only the fields that differ from the `standard` policy. */
@@ -55,13 +61,17 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   private readonly clock: VirtualClock;
   private readonly polls = new Polls(() => this.clock.nowMs);
   private readonly services: Services;
-  /** The requests in flight, keyed by the function that fails each of them. */
-  private readonly requests = new Map<(error: Error) => void, LocalRequest>();
+  private readonly requests: Requests;
   private readonly alarms: string[] = [];
   private database: MemoryDatabase;
   private node: TestNode;
   private seed = 1;
-  private isInScenario = false;
+  /** Set while a scenario runs. */
+  private mistakes: Mistakes | undefined;
+  /** Why the test cannot go on until the next `reset`. */
+  private stoppedBy: Error | undefined;
+  private advancing = 0;
+  private starts = 0;
 
   constructor(
     fakes: NoInfer<Partial<FakeBranches<C>>> = {},
@@ -77,9 +87,10 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
       maxWorkMs: handlerTimeoutMs,
       // Let time pass while an outbox sends a signal. Sending holds the clock, but after a crash the engine accepts the signal only once it
       // has taken over the saga.
-      isWorkWaiting: () => this.services.runningHandlers === 0 && [...this.requests.values()].some(isSignalWithoutWait),
+      isWorkWaiting: () => this.services.runningHandlers === 0 && this.requests.needTime,
       idleUntilMs: () => this.polls.idleUntilMs(this.node.engine, () => this.open()),
     });
+    this.requests = new Requests(this.clock, (request) => this.node.answer(request));
     this.services = new Services({
       fakes: new Map(Object.entries(fakes as Readonly<Record<string, FakeBranch>>)),
       clock: this.clock,
@@ -87,7 +98,13 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
       minTimeoutMs: Math.floor(handlerTimeoutMs * 0.8),
       maxResultBytes: Math.max(DEFAULT_PAYLOAD_BYTES, maxPayloadBytes),
       called: (call) => this.calls.push(call),
+      isInScenario: () => this.mistakes !== undefined,
+      failed: (call) => this.judge(call),
       crash: () => this.crash(),
+      // Time passes only while the test waits and no handler runs, so the delay keeps both from using a half-closed application.
+      restart: (restartApplication) => this.clock.after(1, () => this.restart(restartApplication)),
+      // An abort is refused after the pivot or the decision.
+      abort: (gid) => this.abort(gid).catch(() => undefined),
     });
     this.database = this.newDatabase();
     this.node = this.boot();
@@ -107,6 +124,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
    * Runs a scenario once without faults, and then once for each combination of a call and a kind of fault. Every run starts with an empty
    * coordinator and calls the scenario's `before` and `run`, waits until all transactions have finished (`settle`), and calls the
    * scenario's `check`. If any run fails, this method throws an error that lists each failed run with the `inject` call that reproduces it.
+   * It also throws if a handler keeps failing or a saga function is not deterministic, and warns about what it could not test.
    *
    * @example
    * ```ts
@@ -117,20 +135,22 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
    * });
    * ```
    */
-  async underEveryFault<Result>(scenario: Scenario<Result>): Promise<{ readonly runs: number }> {
-    if (this.isInScenario) throw new Error('This TestCoordinator is already running a scenario. Await it, or use another coordinator.');
-    this.isInScenario = true;
-    const stage = {
-      log: this.services.log,
+  async underEveryFault<Result>(scenario: Scenario<Result>): Promise<ScenarioReport> {
+    if (this.mistakes !== undefined)
+      throw new Error('This TestCoordinator is already running a scenario. Await it, or use another coordinator.');
+    this.mistakes = new Mistakes(scenario.expectedErrors);
+    const stage: Stage = {
+      services: this.services,
+      mistakes: this.mistakes,
       reset: () => this.reset(),
-      inject: (fault: Fault) => this.inject(fault),
-      settle: (withinMs?: number) => this.settle(withinMs),
-      transactions: async () => endedTransactionsOf(await this.viewsOf([...this.database.transactions.values()])),
+      inject: (fault) => this.inject(fault),
+      settle: (withinMs) => this.settle(withinMs),
+      views: () => this.viewsOf([...this.database.transactions.values()]),
     };
     try {
-      return { runs: await runUnderEveryFault(stage, scenario) };
+      return await runUnderEveryFault(stage, scenario);
     } finally {
-      this.isInScenario = false;
+      this.mistakes = undefined;
       await this.reset();
     }
   }
@@ -162,7 +182,8 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     checkDuration('advance', ms);
     this.polls.restart();
     await this.flushOutboxes();
-    await this.clock.until(() => false, ms);
+    this.advancing += 1;
+    await this.clock.until(() => false, ms).finally(() => (this.advancing -= 1));
     this.throwProblems([]);
   }
 
@@ -185,6 +206,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     const contracts = this.services.faults.map(({ fault }) => this.services.problemOf(fault.contract));
     this.throwProblems([
       ...open,
+      ...(open.length === 0 ? [] : new Set(new Mistakes(undefined).lastingIn(this.services.log))),
       ...unsent.map((problem) => `A message is still in the outbox: ${problem}`),
       ...contracts.flatMap((problem) => (problem === null ? [] : [`An injected fault can never hit. ${problem}`])),
     ]);
@@ -202,6 +224,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     this.calls.length = 0;
     this.alarms.length = 0;
     this.seed = 1;
+    this.stoppedBy = undefined;
     this.database = this.newDatabase();
     this.node = this.boot();
   }
@@ -209,29 +232,57 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   /** Connects an application to this coordinator. The participant library calls it at startup, so tests do not have to. */
   async start(participant: LocalParticipant): Promise<string> {
     this.services.add(participant);
+    this.starts += 1;
+    this.requests.keepSuspended();
     return participant.key ?? KEY;
   }
 
   /** Called by an application when it shuts down. The transactions are kept, so a test can restart the application. */
   async stop(): Promise<void> {
     this.services.remove();
-    await this.handlersEnded();
+    this.requests.keepSuspended();
+    if (this.services.restarted === undefined) await this.handlersEnded();
   }
 
   /** Clients and outboxes send their requests through this method. */
   send(request: LocalRequest): Promise<LocalResponse> {
-    return new Promise((resolve, reject) => {
-      const end = <Value>(finish: (value: Value) => void, value: Value) => {
-        this.requests.delete(fail);
-        this.clock.wake();
-        finish(value);
-      };
-      const fail = (error: Error) => end(reject, error);
-      const timeOut = () => fail(Object.assign(new Error(`No response within ${request.timeoutMs} ms.`), { code: 'timeout' }));
-      this.requests.set(fail, request);
-      this.node.answer(request).then((response) => end(resolve, response), fail);
-      this.clock.until(() => !this.requests.has(fail), request.timeoutMs).then(() => this.requests.has(fail) && timeOut(), fail);
+    return this.stoppedBy === undefined ? this.requests.send(request) : Promise.reject(this.stoppedBy);
+  }
+
+  private async abort(gid: string): Promise<void> {
+    const reason = { code: 'aborted_by_request', message: 'the test has aborted the transaction', by: 'anonymous' };
+    await this.node.engine.abort(rootOf(gid, await this.viewsOf(this.open())), reason);
+  }
+
+  private restart(restartApplication: () => unknown): void {
+    const { starts } = this;
+    const restarting = async () => {
+      await restartApplication();
+      if (this.starts === starts) throw new Error('It must start a new application with this TestCoordinator, and await the start.');
+    };
+    this.requests.suspend();
+    this.node.kill();
+    this.node = this.boot();
+    const restarted = Promise.resolve()
+      .then(restarting)
+      .then(() => undefined, errorOf);
+    this.services.restarted = restarted;
+    this.clock.hold('The function "restart"', restarted, (cause) => {
+      this.services.restarted = undefined;
+      if (cause === undefined) this.requests.resume();
+      else this.stopWith(new StuckError(`The function "restart" has failed: ${cause.message}`, { cause }));
     });
+  }
+
+  private judge(failed: LoggedCall): void {
+    const fatal = this.mistakes?.fatalIn(failed, this.services.log, this.advancing > 0 ? 'advancing' : 'waiting');
+    if (fatal !== undefined && this.stoppedBy === undefined) this.stopWith(fatal);
+  }
+
+  private stopWith(error: Error): void {
+    this.stoppedBy = error;
+    this.halt(error);
+    this.clock.failWaits(error);
   }
 
   private boot(): TestNode {
@@ -260,7 +311,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
 
   private halt(error: Error): void {
     this.node.kill();
-    for (const fail of [...this.requests.keys()]) fail(error);
+    this.requests.failAll(error);
   }
 
   private newDatabase(): MemoryDatabase {
@@ -278,6 +329,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   }
 
   private async flushOutboxes(): Promise<readonly string[]> {
+    if (this.stoppedBy !== undefined) throw this.stoppedBy;
     let unsent: readonly string[] | null = null;
     const flushing = this.services.flushOutboxes().catch((error: unknown) => [String(error)]);
     this.clock.hold('Sending the outbox', flushing, (problems) => {
@@ -313,10 +365,6 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     this.seed = (this.seed * 48_271) % 2_147_483_647;
     return this.seed / 2_147_483_647;
   }
-}
-
-function isSignalWithoutWait({ path, body }: LocalRequest): boolean {
-  return path.endsWith('/signals') && (JSON.parse(body ?? '{}') as { readonly wait?: string }).wait === undefined;
 }
 
 function checkDuration(method: string, ms: number): void {

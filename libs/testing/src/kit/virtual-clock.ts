@@ -48,7 +48,7 @@ export interface ClockParts {
   readonly maxWorkMs: number;
 }
 
-/** Thrown when work takes too long. It extends `TypeError`, so that a client rethrows it instead of retrying its request. */
+/** Thrown when a test cannot go on. It extends `TypeError`, so that a client rethrows it instead of retrying its request. */
 export class StuckError extends TypeError {}
 
 export class VirtualClock implements Clock {
@@ -109,6 +109,12 @@ export class VirtualClock implements Clock {
     this.tasks.clear();
     this.endWaits(() => true);
     this.nowMs = Date.now();
+  }
+
+  failWaits(error: Error): void {
+    for (const { reject } of this.waits) reject(error);
+    this.waits.clear();
+    this.wake();
   }
 
   /** Makes the clock re-evaluate its timers and waits. */
@@ -192,8 +198,6 @@ export class VirtualClock implements Clock {
     const names = stuck.map(({ name }) => name).join(' and ');
     const advice = 'Virtual time stands still meanwhile. Make it return, or raise the option "handlerTimeoutMs".';
     for (const work of stuck) this.works.delete(work);
-    for (const { reject } of this.waits) reject(new StuckError(`${names} did not end within ${this.parts.maxWorkMs} ms. ${advice}`));
-    this.waits.clear();
-    this.wake();
+    this.failWaits(new StuckError(`${names} did not end within ${this.parts.maxWorkMs} ms. ${advice}`));
   }
 }

@@ -91,11 +91,12 @@ export class TransactionRelay {
       const sent: DeliveredMessage[] = [];
       for (const message of messages) {
         const delivery = await begin(message);
-        if (delivery.kind === 'sent') sent.push({ message, delivery });
+        // A signal for a saga that has ended must not stay behind for the next test.
+        if (delivery.kind === 'sent' || delivery.problem.includes('signal_refused')) sent.push({ message, delivery });
         else problems.push(delivery.problem);
       }
       await rows.storeOutcomes(sent);
-      for (const { message } of sent) log.sent(message);
+      for (const { message, delivery } of sent) if (delivery.kind === 'sent') log.sent(message);
       messages = await rows.waiting(0, messages.at(-1)!.seq, this.options.maxOutstanding);
     }
     return problems;

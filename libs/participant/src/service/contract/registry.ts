@@ -94,6 +94,11 @@ export class ContractRegistry {
     return [...this.contracts.values()].map(({ contract }) => contract);
   }
 
+  /** The declared handlers, each as its contract and its role. */
+  get handlers(): readonly string[] {
+    return this.all.flatMap((one) => (one.pattern === 'code' ? [NEXT] : (one.roles ?? [])).map((role) => `${one.name} ${role}`));
+  }
+
   /** The names of the declared contracts as one string, for log and error messages. */
   get names(): string {
     return this.contracts.size === 0 ? 'none' : [...this.contracts.keys()].sort().join(', ');
@@ -136,6 +141,8 @@ export interface BranchContract extends NamedContract {
   readonly pattern: Declaration['pattern'] | 'message';
   /** The handlers, keyed by op. */
   readonly handlers: ReadonlyMap<string, Handler>;
+  /** The roles for which the application has declared a handler or a movement. */
+  readonly roles?: readonly HandlerRole[];
   /** The declared movements, keyed by op. Knowing them in advance lets many calls share one local transaction. */
   readonly moves?: ReadonlyMap<string, PlannedMoves>;
   /** True for a saga step that cannot be compensated. */
@@ -201,7 +208,8 @@ function contractOf(declaration: DeclaredBranch, movements: Mover | undefined): 
     });
   }
   const { contract: name, pattern, payload } = declaration;
-  return { name, pattern, payload, handlers, isPivot: declaration.undo === 'impossible', ...(moves !== undefined && { moves }) };
+  const roles = permittedRoles[pattern].filter((role) => role !== 'compensate' || declaration.undo === 'handler');
+  return { name, pattern, payload, handlers, roles, isPivot: declaration.undo === 'impossible', ...(moves !== undefined && { moves }) };
 }
 
 /** Returns the declared movements by op, where a rollback reverses the forward op. Returns `undefined` if the contract uses handlers. */

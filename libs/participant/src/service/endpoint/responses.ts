@@ -59,7 +59,10 @@ export function localResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexp
     try {
       return httpAnswer(await endpoint.answer({ contract, op, headers, body: Buffer.from(local.text), local }));
     } catch (error) {
-      if (!(error instanceof ProblemError)) onUnexpected(error, `${contract} ${op}`, callFields(headers));
+      if (!(error instanceof ProblemError)) {
+        onUnexpected(error, `${contract} ${op}`, callFields(headers));
+        local.onError?.(error);
+      }
       return errorAnswer(error, endpoint.disclosed(error, { headers, local }));
     }
   };

@@ -1,0 +1,134 @@
+/**
+ * Aborts a scenario's transactions at each step, so that every compensation runs (docs/test-kit.md#aborts). No other fault aborts a
+ * transaction without a deadline, so a valid `check` may insist on a commit. Its failure counts only where a compensation is to blame.
+ */
+import type { Op } from '@assent/protocol';
+import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, requestOf } from './call-log.js';
+import { type FaultKind, kindsFor } from './faults.js';
+import { rootOf } from './reports.js';
+import { type Run, type Runs, targetsIn } from './runs.js';
+
+const STEPS: ReadonlySet<Op> = new Set(['action', 'try', 'prepare', 'run']);
+/** An outage that is meant to outlast a step's own `attempts` or `timeoutMs`. */
+const LONG_OUTAGE_MS = 3_600_000;
+
+/** A step of the run without faults, and the run that was aborted there. */
+interface Point {
+  readonly step: LoggedCall;
+  readonly run: Run;
+  /** The call that has undone the step in that run. */
+  readonly rollback: LoggedCall | undefined;
+  /** True if the abort came too late, because the step is a pivot. */
+  readonly isRefused: boolean;
+}
+
+export class Aborts {
+  constructor(
+    private readonly runs: Runs,
+    private readonly first: Run,
+  ) {}
+
+  async playAll(): Promise<void> {
+    const { calls, views } = this.first;
+    for (const root of new Set(calls.map(({ call }) => rootOf(call.gid, views)))) {
+      const own = targetsIn(calls).filter(({ call }) => rootOf(call.gid, views) === root && (STEPS.has(call.op) || call.op === 'next'));
+      const steps = own.filter((logged) => STEPS.has(logged.call.op) && isAccepted(logged));
+      if (steps.length === 0 || !this.runs.allows('abort') || !(await this.acceptsAbort(own))) continue;
+      const points = await this.abortAtEach(steps);
+      this.excuse(points);
+      for (const point of points.filter(({ run }) => run.failure === undefined)) {
+        await this.disturb(point);
+        await this.reject(point);
+        await this.exhaust(point);
+      }
+    }
+  }
+
+  /** Aborts the transaction before any step has taken effect. If that fails, the scenario cannot tell whether a compensation is right. */
+  private async acceptsAbort(own: readonly LoggedCall[]): Promise<boolean> {
+    const start = own[0]!;
+    const concurrent = own.filter((logged) => logged.call.op !== 'next' && !this.follows(logged, start));
+    const run = await this.runs.play(this.at('abort', start), ...concurrent.map((logged) => this.at('request_lost', logged)));
+    if (run.failure === undefined) return true;
+    run.doubt = `Aborts were not tested, because the scenario fails even if no step has taken effect. Make "check" accept an abort, or set without: ['abort'].`;
+    return false;
+  }
+
+  private async abortAtEach(steps: readonly LoggedCall[]): Promise<Point[]> {
+    const points: Point[] = [];
+    for (const step of steps) {
+      if (!this.runs.allows('abort') || points.at(-1)?.isRefused === true) break;
+      const run = await this.runs.play(this.at('abort', step));
+      const hit = run.calls.find(({ faults }) => faults.includes('abort'));
+      if (hit === undefined) continue;
+      const rollback = run.calls.find((logged) => isSameStep(logged, hit) && ROLLBACKS.has(logged.call.op) && logged.hasFunction);
+      const isRefused = run.views.some(({ gid, status }) => gid === rootOf(hit.call.gid, run.views) && status === 'committed');
+      points.push({ step, run, rollback, isRefused });
+    }
+    return points;
+  }
+
+  /** Turns the failures that no compensation could have prevented into warnings. */
+  private excuse(points: readonly Point[]): void {
+    const failed = points.filter(({ run }) => run.isFromCheck);
+    const canMoveBack = (step: LoggedCall) =>
+      step.handler === 'real' && points.some((later) => (later.rollback ?? later.isRefused) && this.follows(later.step, step));
+    for (const { step } of failed.filter((point) => point.rollback === undefined && !point.isRefused && !canMoveBack(point.step))) {
+      const remedy = step.handler === 'fake' ? 'Give its stub one' : 'If that must not happen, make it the pivot or run it after one';
+      const isStep = ({ call }: LoggedCall) => call.contract === step.call.contract && call.branch === step.call.branch;
+      for (const { run } of failed.filter((point) => point.run.calls.some(isStep)))
+        run.doubt ??= `${nameOf(step.call)} has no compensation, so it stays in effect after an abort. ${remedy}.`;
+    }
+    // Of two orders for the last item, one commits. That no longer holds if the winner is aborted after the other has been rejected.
+    const accepted = Math.max(1, ...this.runs.all.filter(({ failure }) => failure === undefined).map(abortsIn));
+    for (const { run } of failed.filter((point) => abortsIn(point.run) > accepted))
+      run.doubt ??= 'More transactions have aborted than in any run that "check" has accepted.';
+  }
+
+  /** Adds a second fault to an abort: one that hides the outcome of the step, or one that repeats its compensation. */
+  private async disturb({ step, run, rollback }: Point): Promise<void> {
+    if (rollback?.handler !== 'real') return;
+    const { runs } = this;
+    // The barrier already protects all but inline steps from lost and repeated calls.
+    const isInline = step.call.op === 'run';
+    const atStep: readonly FaultKind[] = isInline ? ['request_lost', 'response_lost', 'restart'] : ['rolled_back', 'restart'];
+    const atRollback: readonly FaultKind[] = isInline ? ['response_lost', 'duplicate'] : ['rolled_back'];
+    const isTested = this.first.calls.some((logged) => isSameStep(logged, step) && ROLLBACKS.has(logged.call.op));
+    const possible = isTested ? [] : kindsFor(rollback.call.op, 'real');
+    const faults = [
+      ...atStep.map((kind) => this.at(kind, step)),
+      ...atRollback.filter((kind) => possible.includes(kind)).map((kind) => runs.faultAt(kind, rollback, run.calls)),
+    ];
+    for (const fault of faults) if (runs.allows(fault.kind)) await runs.play(...run.faults, fault);
+  }
+
+  /** Rejects a step of a saga function, which runs the function's own error handling. */
+  private async reject({ step, rollback }: Point): Promise<void> {
+    // A stub has no barrier, so its compensation would undo what has not happened.
+    if (rollback?.handler === 'fake' || requestOf(step, this.first.calls) === undefined || !this.runs.allows('rejected')) return;
+    if (this.first.calls.find((logged) => isSameStep(logged, step)) !== step) return;
+    const run = await this.runs.play(this.at('rejected', step));
+    run.doubt = `The scenario fails if a step is rejected. If that cannot happen, or another scenario covers it, set without: ['rejected'].`;
+  }
+
+  /** Makes a step exceed its own limit, which runs the function's fallback while the outcome of the step is unknown. */
+  private async exhaust({ step }: Point): Promise<void> {
+    if (step.handler === 'fake' || !hasOwnLimit(step, this.first.calls) || !this.runs.allows('response_lost')) return;
+    const { contract, op, branch } = step.call;
+    const run = await this.runs.play({ kind: 'response_lost', contract, op, step: branch, forMs: LONG_OUTAGE_MS });
+    run.doubt = 'The scenario fails if a step exceeds its "attempts" or "timeoutMs". If its fallback is right, make "check" accept it.';
+  }
+
+  private at(kind: FaultKind, logged: LoggedCall) {
+    return this.runs.faultAt(kind, logged, this.first.calls);
+  }
+
+  /** True if `later` was sent after the response to `earlier`. */
+  private follows(later: LoggedCall, earlier: LoggedCall): boolean {
+    return later.position >= (earlier.answeredAfter ?? earlier.position + 1);
+  }
+}
+
+function abortsIn({ views }: Run): number {
+  return views.filter(({ gid, status }) => status === 'aborted' && rootOf(gid, views) === gid).length;
+}

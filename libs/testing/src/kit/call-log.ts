@@ -1,0 +1,111 @@
+/** The record of `TestCoordinator`'s calls, and what it tells about the handlers and saga functions that have responded. */
+import type { LocalCall, LocalResponse } from '@assent/embedded';
+import type { Op, Refusal } from '@assent/protocol';
+import type { FakeCall } from '../fake/fake-branch.js';
+import type { FaultKind } from './faults.js';
+
+export const ROLLBACKS: ReadonlySet<Op> = new Set(['compensate', 'cancel', 'rollback', 'undo']);
+
+/** The record of one call and its outcome. */
+export interface LoggedCall {
+  readonly call: FakeCall;
+  readonly local: LocalCall;
+  readonly handler: 'real' | 'fake';
+  /** False for a rollback that does nothing, because the step or the stub has no function for it. */
+  readonly hasFunction: boolean;
+  readonly faults: readonly FaultKind[];
+  /** How many calls were sent before this one. */
+  readonly position: number;
+  /** The virtual time at which the call was sent. */
+  readonly atMs: number;
+  /** The response that the coordinator received, and how many calls it had sent by then. */
+  response?: LocalResponse;
+  answeredAfter?: number;
+  /** The unexpected error of an application's handler. It is set only if no fault has disturbed the call. */
+  error?: Error | undefined;
+}
+
+/** A step as its saga function has requested it. */
+interface RequestedStep {
+  readonly compensate?: 'none';
+  readonly pivot?: true;
+  readonly timeoutMs?: number;
+  readonly attempts?: number;
+}
+
+interface Body extends Partial<Refusal> {
+  readonly detail?: string;
+  readonly steps?: Readonly<Record<string, RequestedStep>>;
+  readonly end?: { readonly rejected?: Refusal };
+}
+
+export function bodyOf(response: LocalResponse | undefined): Body {
+  try {
+    return Object(JSON.parse(response?.body || '{}')) as Body;
+  } catch {
+    return { message: response?.body ?? '' };
+  }
+}
+
+export function isSagaChanged(response: LocalResponse | undefined): boolean {
+  return response?.status === 500 && bodyOf(response).code === 'saga_changed';
+}
+
+/** Returns the error that a response stands for, unless it is a success, a rejection, or a request to try again later. */
+export function errorIn(response: LocalResponse): Error | undefined {
+  if (response.status < 400 || [409, 425, 429, 503].includes(response.status)) return undefined;
+  const { code = `the status ${response.status}`, detail, message } = bodyOf(response);
+  return Object.assign(new Error(detail ?? message), { name: code, stack: '' });
+}
+
+export function rejectionOf({ call, response }: LoggedCall): Partial<Refusal> | undefined {
+  if (response?.status === 409) return bodyOf(response);
+  return call.op === 'next' && response?.status === 202 ? bodyOf(response).end?.rejected : undefined;
+}
+
+/** True if the call has succeeded or is pending. */
+export function isAccepted({ response }: LoggedCall): boolean {
+  return response !== undefined && response.status < 300;
+}
+
+export function isSameStep({ call: a }: LoggedCall, { call: b }: LoggedCall): boolean {
+  return a.gid === b.gid && a.branch === b.branch;
+}
+
+/** All calls of the same operation of the same step. */
+export function attemptsOf(logged: LoggedCall, log: readonly LoggedCall[]): LoggedCall[] {
+  return log.filter((other) => other.call.op === logged.call.op && isSameStep(other, logged));
+}
+
+/** Returns `undefined` unless a saga function has requested the step. */
+export function requestOf({ call: { gid, branch } }: LoggedCall, log: readonly LoggedCall[]): RequestedStep | undefined {
+  const stepIn = (logged: LoggedCall | undefined) => bodyOf(logged?.response).steps?.[branch];
+  return stepIn(log.findLast((logged) => logged.call.gid === gid && logged.call.op === 'next' && stepIn(logged) !== undefined));
+}
+
+/** True if the saga function has prepared for the failure of this step. */
+export function hasOwnLimit(logged: LoggedCall, log: readonly LoggedCall[]): boolean {
+  const step = ROLLBACKS.has(logged.call.op) ? undefined : requestOf(logged, log);
+  return (step?.attempts ?? step?.timeoutMs) !== undefined;
+}
+
+export function nameOf({ contract, op, branch }: FakeCall): string {
+  return op === 'run' || op === 'undo' ? `${contract} ${op} "${branch}"` : `${contract} ${op}`;
+}
+
+/** Returns the declared handlers, and the compensations of the inline steps in `logs`, that none of these calls has run. */
+export function neverRanIn(logs: readonly (readonly LoggedCall[])[], declared: readonly string[]): string[] {
+  const known = new Set(declared);
+  const ran = new Set<string>();
+  for (const log of logs) {
+    for (const logged of log.filter(({ handler, response }) => handler === 'real' && response !== undefined)) {
+      const { call } = logged;
+      const step = call.op === 'run' ? requestOf(logged, log) : undefined;
+      if (step !== undefined && (step.compensate ?? step.pivot) === undefined) known.add(nameOf({ ...call, op: 'undo' }));
+      // The barrier answers the rollback of a step that has had no effect without calling its handler.
+      const tookEffect = (other: LoggedCall) => isSameStep(other, logged) && !ROLLBACKS.has(other.call.op) && isAccepted(other);
+      if (!ROLLBACKS.has(call.op) || log.some(tookEffect)) ran.add(nameOf(call.op === 'deliver' ? { ...call, op: 'action' } : call));
+    }
+  }
+  return [...known].filter((name) => !ran.has(name));
+}

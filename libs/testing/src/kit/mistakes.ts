@@ -1,0 +1,109 @@
+/** Finds the mistakes in a run that a scenario's `check` cannot see, because an abort leaves the data consistent (docs/test-kit.md#errors). */
+import { thrownOf } from '@assent/context';
+import { attemptsOf, hasOwnLimit, isSagaChanged, type LoggedCall, nameOf, rejectionOf } from './call-log.js';
+import { OUTAGE_MS } from './faults.js';
+import type { EndedTransaction } from './reports.js';
+import { StuckError } from './virtual-clock.js';
+
+/** A handler may fail for as long as an outage keeps another step from running, so its failures must outlast one. */
+const [EQUAL_FAILURES, FAILING_FOR_MS] = [5, 1.5 * OUTAGE_MS];
+
+/** The rejections that come from Assent itself, and are therefore no business decision. */
+const TECHNICAL: ReadonlySet<string> = new Set([
+  'attempts_exhausted',
+  'bad_steps',
+  'barrier_expired',
+  'gid_reused',
+  'lock_wait',
+  'op_differs',
+  'payload_invalid',
+  'result_invalid',
+  'rolled_back',
+  'saga_too_large',
+  'timed_out',
+  'undone',
+]);
+
+export const BE_DETERMINISTIC = 'A saga function must read the clock, random numbers and changing data inside saga.value.';
+
+/** Quotes the error of a call, with the first place in the application's own code that its stack names. */
+export function quote({ call, error }: LoggedCall): string {
+  const { name, message } = thrownOf(error);
+  const place = String(error?.stack).split('\n').find(isOwnFrame);
+  return `${nameOf(call)} fails with ${name}: ${message}${place === undefined ? '' : `\n${place}`}`;
+}
+
+export function isOwnFrame(line: string): boolean {
+  return /^\s+at .*:\d+\)?$/.test(line) && !/node_modules|[( ]node:/.test(line);
+}
+
+export class Mistakes {
+  /** `expected` matches the messages of the errors that the scenario provokes on purpose. */
+  constructor(private readonly expected: RegExp | undefined) {}
+
+  /** Returns the error with which the run must stop after this response. While a test is `advancing`, it may be simulating an outage. */
+  fatalIn(logged: LoggedCall, log: readonly LoggedCall[], test: 'advancing' | 'waiting'): Error | undefined {
+    if (!this.isUnexpected(logged)) return undefined;
+    if (isSagaChanged(logged.response)) return new StuckError(`${quote(logged)}\n${BE_DETERMINISTIC}`);
+    if (!isBug(logged) && (test === 'advancing' || hasOwnLimit(logged, log))) return undefined;
+    const attempts = attemptsOf(logged, log);
+    // Messages are not compared, because they often contain a time or an id.
+    const failures = attempts.slice(attempts.findLastIndex(({ error }) => error === undefined) + 1);
+    if (failures.length < EQUAL_FAILURES || logged.atMs - failures[0]!.atMs < FAILING_FOR_MS) return undefined;
+    return new StuckError(`${quote(logged)}\nThe run was stopped, because this call kept failing.`, { cause: logged.error });
+  }
+
+  /** Throws if the library has refused what a handler or a saga function did. */
+  requireValidHandlers(log: readonly LoggedCall[]): void {
+    for (const logged of log) {
+      const { code, message = '' } = rejectionOf(logged) ?? {};
+      if (code === 'handler_invalid' && !this.isExpected(message))
+        throw new Error(`${nameOf(logged.call)} is rejected with ${code}: ${message}`);
+    }
+  }
+
+  /** Judges the run without faults. Throws for an error that the application does not overcome, and returns warnings. */
+  reviewFirst(log: readonly LoggedCall[], transactions: readonly EndedTransaction[]): string[] {
+    const codes = new Set(log.map((logged) => rejectionOf(logged)?.code));
+    const isBusiness = (code = '') => codes.has(code) && !TECHNICAL.has(code);
+    const aborted = transactions.filter((one) => one.status === 'aborted' && one.parent === undefined && !isBusiness(one.rejection?.code));
+    const failed = log.filter((logged) => this.isUnexpected(logged));
+    const isOvercome = (logged: LoggedCall) => hasRecovered(logged, log) || (hasOwnLimit(logged, log) && aborted.length === 0);
+    const fatal = failed.find((logged) => isBug(logged) || !isOvercome(logged));
+    if (fatal !== undefined) {
+      const advice = 'To reject a call, throw a BusinessRejection. If the test provokes this error, set "expectedErrors".';
+      throw new Error(`${quote(fatal)}\n${advice}`, { cause: fatal.error });
+    }
+    return [
+      ...failed.map((logged) => `Without any fault, ${quote(logged)}`),
+      ...aborted.map(
+        ({ name, rejection }) =>
+          `Without any fault, "${name}" aborts with ${rejection?.code} (${rejection?.message}), which is not a business rejection. It may never be able to commit.`,
+      ),
+    ];
+  }
+
+  /** Describes the errors that no retry has overcome. */
+  lastingIn(log: readonly LoggedCall[]): string[] {
+    const isLast = (logged: LoggedCall) => attemptsOf(logged, log).at(-1) === logged;
+    return log.filter((logged) => this.isUnexpected(logged) && isLast(logged)).map(quote);
+  }
+
+  private isUnexpected({ error }: LoggedCall): boolean {
+    return error !== undefined && !this.isExpected(error.message);
+  }
+
+  private isExpected(message: string): boolean {
+    return this.expected !== undefined && String(message).search(this.expected) >= 0;
+  }
+}
+
+/** True for the errors with which JavaScript reports wrong code. `fetch` also uses a `TypeError` for a network failure. */
+function isBug({ error }: LoggedCall): boolean {
+  return error?.name === 'ReferenceError' || (error?.name === 'TypeError' && error.message !== 'fetch failed');
+}
+
+function hasRecovered(logged: LoggedCall, log: readonly LoggedCall[]): boolean {
+  const last = attemptsOf(logged, log).findLast(({ response }) => response !== undefined);
+  return last?.error === undefined;
+}

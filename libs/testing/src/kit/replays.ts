@@ -1,0 +1,101 @@
+/** Replays finished sagas with another clock and other random numbers, to find functions that depend on them (docs/test-kit.md#replays). */
+import { Scope } from '@assent/context';
+import type { LocalCall, LocalResponse } from '@assent/embedded';
+import { isInSagaFunction, readHistory } from '@assent/saga';
+import { bodyOf, isAccepted, isSagaChanged, type LoggedCall, rejectionOf } from './call-log.js';
+import { BE_DETERMINISTIC, isOwnFrame } from './mistakes.js';
+import { StuckError } from './virtual-clock.js';
+
+const HOUR_MS = 3_600_000;
+
+/** What a function sees in one replay. */
+interface Variant {
+  readonly source?: 'the clock' | 'Math.random';
+  readonly aheadMs?: number;
+  readonly random?: number;
+}
+
+/** Steps of 25 hours reach every hour, weekday and day of the month. The first variant changes all the fields of a date. */
+const VARIANTS: readonly Variant[] = [
+  { source: 'the clock', aheadMs: 400 * 24 * HOUR_MS + 5_555_555 },
+  ...Array.from({ length: 31 }, (_, step) => ({ source: 'the clock' as const, aheadMs: (step + 1) * 25 * HOUR_MS })),
+  ...[0, 0.25, 0.5, 0.75, 1 - Number.EPSILON].map((random) => ({ source: 'Math.random' as const, random })),
+];
+
+/** The replay that has last replaced the globals. Tests may run concurrently, but their replays must not. */
+let latest: Promise<unknown> = Promise.resolve();
+
+export class Replays {
+  /** The paths through the functions that have been tried. */
+  private readonly paths = new Set<string>();
+
+  constructor(private readonly deliver: (call: LocalCall) => Promise<LocalResponse>) {}
+
+  /** Throws if a function that has ended in `log` no longer matches its history. Returns warnings about reads that changed no step. */
+  async review(log: readonly LoggedCall[]): Promise<string[]> {
+    const warnings: string[] = [];
+    for (const { local } of log.filter(endsFunction)) {
+      const path = JSON.stringify([local.contract, Object.keys(readHistory(local.text).steps).sort()]);
+      if (this.paths.has(path)) continue;
+      this.paths.add(path);
+      warnings.push(...(await this.vary(local)));
+    }
+    return warnings;
+  }
+
+  private async vary(call: LocalCall): Promise<string[]> {
+    const reads = new Map<string, Variant['source']>();
+    const replay = (variant: Variant) => {
+      const replaying = latest.then(() => withGlobals(variant, reads, () => this.deliver(call)));
+      latest = replaying;
+      return replaying;
+    };
+    const plain = await replay({});
+    if (isSagaChanged(plain))
+      return [`${call.contract} cannot be replayed after its saga has ended: ${bodyOf(plain).detail}. ${BE_DETERMINISTIC}`];
+    const placesOf = (source: Variant['source']) => [...reads.keys()].filter((frame) => reads.get(frame) === source);
+    for (const variant of VARIANTS.filter(({ source }) => placesOf(source).length > 0)) {
+      const response = await replay(variant);
+      if (!isSagaChanged(response)) continue;
+      const problem = `${call.contract} reads ${variant.source}, so a later replay fails with saga_changed: ${bodyOf(response).detail}`;
+      throw new StuckError([problem, ...placesOf(variant.source), BE_DETERMINISTIC].join('\n'));
+    }
+    // Loggers and database drivers read the clock too.
+    const own = [...reads].filter(([frame]) => isOwnFrame(frame));
+    return own.map(
+      ([frame, source]) => `${call.contract} reads ${source} outside saga.value, so each replay sees another value.\n${frame}`,
+    );
+  }
+}
+
+function endsFunction(logged: LoggedCall): boolean {
+  const { call, handler, response } = logged;
+  if (call.op !== 'next' || handler === 'fake') return false;
+  return response?.status === 202 ? bodyOf(response).end !== undefined : isAccepted(logged) || rejectionOf(logged) !== undefined;
+}
+
+/** Replaces `Date` and `Math.random` during `work`. Only the saga function that `work` runs sees the variant; `reads` gets its stack frames. */
+async function withGlobals<T>(variant: Variant, reads: Map<string, Variant['source']>, work: () => Promise<T>): Promise<T> {
+  const [RealDate, realRandom] = [Date, Reflect.get(Math, 'random')];
+  const replay = new Scope();
+  const isRead = (source: Variant['source'], below: (...given: never[]) => unknown) => {
+    if (!replay.isOpen || !isInSagaFunction()) return false;
+    const trace = { stack: '' };
+    Error.captureStackTrace(trace, below);
+    reads.set(String(trace.stack).split('\n')[1] ?? '', source);
+    return true;
+  };
+  const timeFor = (below: (...given: never[]) => unknown) => RealDate.now() + (isRead('the clock', below) ? (variant.aheadMs ?? 0) : 0);
+  const now = (): number => timeFor(now);
+  const construct = (target: DateConstructor, given: unknown[], derived: DateConstructor): object =>
+    Reflect.construct(target, given.length === 0 ? [timeFor(construct)] : given, derived) as object;
+  const random = (): number => (isRead('Math.random', random) ? variant.random : undefined) ?? realRandom();
+  globalThis.Date = new Proxy(RealDate, { construct, get: (target, key) => (key === 'now' ? now : (Reflect.get(target, key) as unknown)) });
+  Math.random = random;
+  try {
+    return await replay.run(work);
+  } finally {
+    globalThis.Date = RealDate;
+    Math.random = realRandom;
+  }
+}

@@ -1,0 +1,90 @@
+/** The requests of clients and outboxes that `TestCoordinator` has not answered yet. */
+import * as timers from 'node:timers';
+import type { LocalRequest, LocalResponse } from '@assent/embedded';
+import type { VirtualClock } from './virtual-clock.js';
+
+// Capture the real timers at load time, before a test can install fake ones.
+const { setTimeout, clearTimeout } = timers;
+
+/** An HTTP server closes only after its requests. If a restart has not got past that after this much real time, those requests fail. */
+const CLOSING_MS = 1_000;
+
+interface Waiting {
+  readonly request: LocalRequest;
+  readonly resolve: (response: LocalResponse) => void;
+  readonly reject: (error: Error) => void;
+  /** The response of the current node. It is `undefined` while the request is suspended. */
+  answer?: Promise<LocalResponse> | undefined;
+}
+
+export class Requests {
+  private readonly waiting = new Set<Waiting>();
+  private isRestarting = false;
+  private closing: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly clock: VirtualClock,
+    private readonly answer: (request: LocalRequest) => Promise<LocalResponse>,
+  ) {}
+
+  /** True if work that holds the clock may be waiting for one of the requests: an outbox for its signal, or a restart for any. */
+  get needTime(): boolean {
+    return [...this.waiting].some(({ request, answer }) => answer !== undefined && (this.isRestarting || isSignalWithoutWait(request)));
+  }
+
+  send(request: LocalRequest): Promise<LocalResponse> {
+    return new Promise((resolve, reject) => {
+      const one: Waiting = { request, resolve, reject };
+      const fail = (error: Error) => this.end(one).reject(error);
+      const timeOut = () => fail(Object.assign(new Error(`No response within ${request.timeoutMs} ms.`), { code: 'timeout' }));
+      this.waiting.add(one);
+      this.ask(one);
+      this.clock.until(() => !this.waiting.has(one), request.timeoutMs).then(() => this.waiting.has(one) && timeOut(), fail);
+    });
+  }
+
+  failAll(error: Error): void {
+    for (const one of this.waiting) this.end(one).reject(error);
+    this.resume();
+  }
+
+  /** Keeps the waiting requests until `resume`, so that the scenario goes on only when the new application runs. */
+  suspend(): void {
+    const suspended = [...this.waiting];
+    for (const one of suspended) one.answer = undefined;
+    this.isRestarting = true;
+    this.closing = setTimeout(() => {
+      for (const one of suspended) this.end(one).reject(new TypeError('The application was restarted while this request was waiting.'));
+    }, CLOSING_MS);
+  }
+
+  /** Notes that the restart does not wait for the suspended requests. */
+  keepSuspended(): void {
+    clearTimeout(this.closing);
+  }
+
+  resume(): void {
+    clearTimeout(this.closing);
+    this.isRestarting = false;
+    for (const one of this.waiting) if (one.answer === undefined) this.ask(one);
+  }
+
+  private ask(one: Waiting): void {
+    const answer = this.answer(one.request);
+    one.answer = answer;
+    answer.then(
+      (response) => one.answer === answer && this.end(one).resolve(response),
+      (error: Error) => one.answer === answer && this.end(one).reject(error),
+    );
+  }
+
+  private end(one: Waiting): Waiting {
+    this.waiting.delete(one);
+    this.clock.wake();
+    return one;
+  }
+}
+
+function isSignalWithoutWait({ path, body }: LocalRequest): boolean {
+  return path.endsWith('/signals') && (JSON.parse(body ?? '{}') as { readonly wait?: string }).wait === undefined;
+}

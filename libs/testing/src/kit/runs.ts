@@ -1,0 +1,121 @@
+/** Runs a scenario with given faults, and collects the failures and warnings of all its runs. */
+import { errorOf } from '@assent/context';
+import type { TransactionView } from '@assent/protocol';
+import { attemptsOf, isSagaChanged, type LoggedCall } from './call-log.js';
+import { type Fault, type FaultKind, matches } from './faults.js';
+import type { Mistakes } from './mistakes.js';
+import { Replays } from './replays.js';
+import { endedTransactionsOf } from './reports.js';
+import type { Scenario } from './scenario.js';
+import type { Services } from './services.js';
+import { StuckError } from './virtual-clock.js';
+
+/** The coordinator on which the scenario runs. */
+export interface Stage {
+  readonly services: Pick<Services, 'log' | 'handlers' | 'deliver'>;
+  readonly mistakes: Mistakes;
+  reset(): Promise<void>;
+  inject(fault: Fault): void;
+  settle(withinMs?: number): Promise<void>;
+  views(): Promise<readonly TransactionView[]>;
+}
+
+export interface Run {
+  readonly faults: readonly Fault[];
+  calls: readonly LoggedCall[];
+  /** The transactions, once they have all ended. */
+  views: readonly TransactionView[];
+  failure?: Error;
+  /** True if the failure comes from the scenario's `check`. */
+  isFromCheck?: true;
+  /** Set if the failure is only a warning. It says why a correct application can cause it too. */
+  doubt?: string;
+}
+
+export class Runs<Result = unknown> {
+  readonly all: Run[] = [];
+  readonly warnings = new Set<string>();
+  private readonly replays: Replays;
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly scenario: Scenario<Result>,
+  ) {
+    this.replays = new Replays((call) => stage.services.deliver(call));
+  }
+
+  /** Returns the fault of this kind that hits `logged` when the run with `calls` is repeated. */
+  faultAt(kind: FaultKind, logged: LoggedCall, calls: readonly LoggedCall[]): Fault {
+    const { contract, op, branch } = logged.call;
+    const where = { contract, op, ...((op === 'run' || op === 'undo') && { step: branch }) };
+    const skip = calls.slice(0, calls.indexOf(logged)).filter(({ call }) => matches(where, call)).length;
+    return { kind, ...where, ...(skip > 0 && { skip }), ...(kind === 'restart' && { restart: () => this.scenario.restart?.() }) };
+  }
+
+  allows(kind: FaultKind): boolean {
+    // Each replay that does not match its history may take seconds, so the first one ends the search.
+    const last = this.all.at(-1);
+    if (last?.failure !== undefined && last.doubt === undefined && last.calls.some(({ response }) => isSagaChanged(response))) return false;
+    return this.scenario.without?.includes(kind) !== true && (kind !== 'restart' || this.scenario.restart !== undefined);
+  }
+
+  async play(...faults: readonly Fault[]): Promise<Run> {
+    const { stage, scenario } = this;
+    await stage.reset();
+    await scenario.before?.();
+    const from = stage.services.log.length;
+    const run: Run = { faults, calls: [], views: [] };
+    for (const fault of faults) stage.inject(fault);
+    try {
+      await this.runAndCheck(run, from);
+    } catch (error) {
+      run.failure = errorOf(error);
+    }
+    run.calls = stage.services.log.slice(from);
+    this.all.push(run);
+    return run;
+  }
+
+  private async runAndCheck(run: Run, from: number): Promise<void> {
+    const { stage, scenario } = this;
+    let result: Awaited<Result> | undefined;
+    let error: unknown;
+    try {
+      result = await scenario.run();
+    } catch (thrown) {
+      if (thrown instanceof StuckError) throw thrown;
+      error = thrown;
+    }
+    const threw = error === undefined ? '' : `\n"run" threw ${String(errorOf(error))}`;
+    await stage.settle(scenario.withinMs).catch((cause: Error) => {
+      throw threw === '' || cause instanceof StuckError ? cause : new Error(cause.message + threw, { cause });
+    });
+    const calls = stage.services.log.slice(from);
+    run.views = await stage.views();
+    const [first, ...others] = endedTransactionsOf(run.views);
+    if (first === undefined || (calls.length === 0 && error !== undefined))
+      throw new Error(`"run" did not make the coordinator call a branch.${threw}`, { cause: error });
+    stage.mistakes.requireValidHandlers(calls);
+    if (run.faults.length === 0) this.warn(stage.mistakes.reviewFirst(calls, [first, ...others]));
+    try {
+      await scenario.check({ result, error, transactions: [first, ...others] });
+    } catch (thrown) {
+      run.isFromCheck = true;
+      throw thrown;
+    }
+    this.warn(await this.replays.review(calls));
+    const [lasting] = stage.mistakes.lastingIn(calls);
+    if (lasting === undefined || run.faults.length === 0 || this.all[0]?.calls.some((call) => call.error !== undefined)) return;
+    run.doubt = 'The data is consistent, but a call fails until the coordinator gives up.';
+    throw new Error(lasting);
+  }
+
+  private warn(warnings: readonly string[]): void {
+    for (const warning of warnings) this.warnings.add(warning);
+  }
+}
+
+/** The calls that get faults: all but the polls and retries between the first and the last call of an operation. */
+export function targetsIn(calls: readonly LoggedCall[]): LoggedCall[] {
+  return calls.filter((logged) => logged.call.op === 'next' || !attemptsOf(logged, calls).slice(1, -1).includes(logged));
+}

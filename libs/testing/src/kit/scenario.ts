@@ -1,0 +1,46 @@
+/** What a test passes to `underEveryFault`, and what it gets back (docs/testing.md#every-fault). */
+import type { FaultKind } from './faults.js';
+import type { EndedTransaction } from './reports.js';
+
+/** A test scenario, which `underEveryFault` runs repeatedly with different faults. */
+export interface Scenario<Result> {
+  /** Resets the test data before each run. */
+  before?(): unknown;
+  /** Starts the transactions, usually by calling one of the application's services. It need not wait for them to finish. */
+  run(): Result;
+  /**
+   * Verifies the data after all transactions have finished, and throws if it is wrong. An injected fault may abort a transaction, so the
+   * check must accept both a commit and an abort.
+   */
+  check(ended: EndedScenario<Awaited<Result>>): unknown;
+  /** The virtual time within which the transactions must finish, in milliseconds. The default is 30 days. */
+  readonly withinMs?: number;
+  /** Closes the application and starts a new one on the same database. It enables the fault `restart`, which exposes state in memory. */
+  restart?(): unknown;
+  /** Matches the messages of the errors that the scenario provokes on purpose, for example with a provider that is down. */
+  readonly expectedErrors?: RegExp;
+  /** The kinds of fault to leave out. */
+  readonly without?: readonly FaultKind[];
+  /** Makes every warning fail the test. */
+  readonly strict?: boolean;
+}
+
+/** The outcome of one run of a test scenario, which `underEveryFault` runs repeatedly with different faults. */
+export interface EndedScenario<Result> {
+  /** What `run` returned. It is `undefined` if `run` threw. */
+  readonly result: Result | undefined;
+  /** What `run` threw, or `undefined`. */
+  readonly error: unknown;
+  /** All transactions in the order in which they started, with child sagas last. */
+  readonly transactions: readonly [EndedTransaction, ...EndedTransaction[]];
+}
+
+/** The result of a scenario that has passed. */
+export interface ScenarioReport {
+  /** How often the scenario ran. */
+  readonly runs: number;
+  /** The findings that may be bugs, but that a correct application can also cause. */
+  readonly warnings: readonly string[];
+  /** The applications' handlers that no run has reached, such as `shop.charge compensate`. */
+  readonly neverRan: readonly string[];
+}
