@@ -75,6 +75,8 @@ it('bills each month and applies each command once under every fault', () =>
       await billing.command('ada', 'cancel', { type: 'cancel' });
     },
     check: ({ error }) => expect([error, charges()]).toEqual([undefined, [`${year}-01 900`, `${year}-02 4500`]]),
+    // An abort ends the subscription, and no month is refunded.
+    without: ['abort'],
   }));
 
 it('bills each month once for 100 years, and its stored row does not grow', async () => {

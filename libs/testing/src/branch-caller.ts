@@ -1,12 +1,13 @@
 /** Sends calls to a participant under test. The calls are signed with the Standard Webhooks library. */
+import { type ContractRef, contractNameOf } from '@assent/context';
 import { beginId, formatMessageId, header } from '@assent/protocol';
 import { Webhook } from 'standardwebhooks';
 
 /** Describes one call to a branch. `attempt` defaults to 1, and `payload` defaults to `{}`. */
-export interface BranchCallOptions {
+export interface BranchCallOptions<Contract extends ContractRef = string> {
   readonly gid: string;
   readonly branch: string;
-  readonly contract: string;
+  readonly contract: Contract;
   readonly op: string;
   readonly attempt?: number;
   readonly payload?: object;
@@ -53,7 +54,7 @@ export class BranchCaller {
   }
 
   /** Signs and sends one call, and returns the response. Throws if there is no response. */
-  call(options: BranchCallOptions): Promise<BranchAnswer> {
+  call(options: BranchCallOptions<ContractRef>): Promise<BranchAnswer> {
     return this.send(this.sign(options));
   }
 
@@ -61,7 +62,9 @@ export class BranchCaller {
    * Signs a call without sending it, so that a test can modify it first. `at` is the timestamp of the signature, and `begunAt` is the time
    * at which the transaction started.
    */
-  sign({ gid, branch, contract, op, attempt = 1, payload = {} }: BranchCallOptions, at = new Date(), begunAt = at): SignedCall {
+  sign(options: BranchCallOptions<ContractRef>, at = new Date(), begunAt = at): SignedCall {
+    const { gid, branch, op, attempt = 1, payload = {} } = options;
+    const contract = contractNameOf(options.contract);
     const id = formatMessageId({ gid, branch, contract, op, attempt });
     const body = JSON.stringify(payload);
     const begun = String(begunAt.getTime());

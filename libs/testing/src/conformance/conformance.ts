@@ -2,6 +2,7 @@
  * Checks that a participant in any language follows its contract with the coordinator (docs/participants.md#the-contract). The checks run
  * either as tests in the user's own Jest or Vitest suite (`conformance`), or sequentially without a test runner (`runChecks`).
  */
+import { type ContractRef, contractNameOf } from '@assent/context';
 import { concurrentCalls, delivery, emptyRollback, keptRefusal, lateCalls, repeatedCalls } from './calls.js';
 import { type Check, UncheckedError } from './check.js';
 import { forgedCalls, interruptedCalls, restarts } from './failures.js';
@@ -43,17 +44,17 @@ const TIMEOUT_MS = 120_000;
  *   conformance({ caller, contract: 'hotel.room', payload: { rooms: 1 }, refused: { rooms: 5_000 }, observe: () => hotel.countRooms() }));
  * ```
  */
-export function conformance({ it = globalIt('conformance'), ...options }: ConformanceOptions): void {
+export function conformance({ it = globalIt('conformance'), ...options }: Omit<ConformanceOptions, 'contract'> & { readonly contract: ContractRef }): void {
   let opened: Promise<TestedContract> | undefined;
   for (const check of checks) {
     if (check.needs !== undefined && options[check.needs] === undefined) continue;
     const test = async () => {
-      opened ??= TestedContract.open(options);
+      opened ??= TestedContract.open({ ...options, contract: contractNameOf(options.contract) });
       const contract = await opened;
       const result = await runCheck(check, contract);
       // A test that has started cannot be marked as skipped.
       if (result.outcome === 'skipped' && check.skips(contract) === null)
-        process.emitWarning(`${options.contract}: "${check.title}" was not checked: ${result.because}.`);
+        process.emitWarning(`${contractNameOf(options.contract)}: "${check.title}" was not checked: ${result.because}.`);
       if (result.outcome === 'failed') throw new ConformanceError(`${result.fault}\n\nWhy it matters: ${check.why}`);
     };
     it(check.title, test, TIMEOUT_MS);

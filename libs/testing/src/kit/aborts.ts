@@ -4,7 +4,7 @@
  */
 import type { Op } from '@assent/protocol';
 import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, requestOf } from './call-log.js';
-import { type FaultKind, kindsFor } from './faults.js';
+import { type FaultKind, kindsFor, REVEALS } from './faults.js';
 import { rootOf } from './reports.js';
 import { type Run, type Runs, targetsIn } from './runs.js';
 
@@ -50,7 +50,7 @@ export class Aborts {
     const concurrent = own.filter((logged) => logged.call.op !== 'next' && !this.follows(logged, start));
     const run = await this.runs.play(this.at('abort', start), ...concurrent.map((logged) => this.at('request_lost', logged)));
     if (run.failure === undefined) return true;
-    run.doubt = `Aborts were not tested, because the scenario fails even if no step has taken effect. Make "check" accept an abort, or set without: ['abort'].`;
+    run.doubt = `Aborts were not tested, because the scenario fails even if no step has taken effect. Make "check" accept an abort and any error of "run" that it causes, or set without: ['abort'].`;
     return false;
   }
 
@@ -108,14 +108,15 @@ export class Aborts {
     if (rollback?.handler === 'fake' || requestOf(step, this.first.calls) === undefined || !this.runs.allows('rejected')) return;
     if (this.first.calls.find((logged) => isSameStep(logged, step)) !== step) return;
     const run = await this.runs.play(this.at('rejected', step));
-    run.doubt = `The scenario fails if a step is rejected. If that cannot happen, or another scenario covers it, set without: ['rejected'].`;
+    run.doubt = `The scenario fails if a step is rejected, which usually reveals ${REVEALS.rejected}. If the step cannot reject, or another scenario covers it, set without: ['rejected'].`;
   }
 
-  /** Makes a step exceed its own limit, which runs the function's fallback while the outcome of the step is unknown. */
+  /** Makes a step exceed its own limit, which runs the function's fallback. */
   private async exhaust({ step }: Point): Promise<void> {
-    if (step.handler === 'fake' || !hasOwnLimit(step, this.first.calls) || !this.runs.allows('response_lost')) return;
+    if (step.handler === 'fake' || !hasOwnLimit(step, this.first.calls) || !this.runs.allows('rolled_back')) return;
     const { contract, op, branch } = step.call;
-    const run = await this.runs.play({ kind: 'response_lost', contract, op, step: branch, forMs: LONG_OUTAGE_MS });
+    // Lost calls would open the circuit breaker, whose probes use no attempts.
+    const run = await this.runs.play({ kind: 'rolled_back', contract, op, step: branch, forMs: LONG_OUTAGE_MS });
     run.doubt = 'The scenario fails if a step exceeds its "attempts" or "timeoutMs". If its fallback is right, make "check" accept it.';
   }
 

@@ -149,6 +149,14 @@ describe('TestCoordinator with an application', () => {
     await expect(coordinator.settle()).rejects.toThrow('No application of the test serves "store.boko"');
   });
 
+  it('leaves no signal in the outbox for a saga that has ended', async () => {
+    const { gid } = await checkout(0).run({ wait: 'final' });
+    await inTransaction((outbox, manager) => outbox.signal(manager, gid, 'approved', {}));
+    await coordinator.settle();
+    await coordinator.reset();
+    await expect(coordinator.settle()).resolves.toBeUndefined();
+  });
+
   it('reports a message that cannot leave the outbox', async () => {
     await inTransaction((outbox, manager) => outbox.signal(manager, 'nobody', 'approved', {}));
     await expect(coordinator.settle()).rejects.toThrow(/still in the outbox: .*not_found/);

@@ -44,7 +44,8 @@ export function describe(run: Run): string {
     .filter((line) => line.trim() !== '')
     .map((line) => `  > ${line}`);
   const body = [...shortened(story, MAX_CALL_LINES), ...shortened(message, MAX_ERROR_LINES)];
-  return (faults.length === 0 ? body : [codeOf(faults), ...body, `  This fault usually reveals ${revealedBy(run)}.`]).join('\n');
+  if (faults.length === 0) return body.join('\n');
+  return [codeOf(faults), ...body, ...(run.doubt === undefined ? [`  This fault usually reveals ${revealedBy(run)}.`] : [])].join('\n');
 }
 
 function revealedBy({ faults, calls }: Run): string {

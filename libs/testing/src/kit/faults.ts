@@ -1,4 +1,5 @@
 /** The faults that a test can inject (docs/testing.md#faults), and the rules for which calls they affect. */
+import { type ContractRef, contractNameOf } from '@assent/context';
 import { checkOptions, type Op, oneOf, required, textLike, wholeNumberFrom } from '@assent/protocol';
 import type { FakeCall } from '../fake/fake-branch.js';
 
@@ -26,10 +27,10 @@ export type FaultKind =
   | 'rejected';
 
 /** A fault to inject in a test, and a filter that selects which of the coordinator's calls to participants it affects. */
-export interface Fault {
+export interface Fault<Contract extends ContractRef = string> {
   readonly kind: FaultKind;
-  /** The contract of the call. For an inline step (`saga.run`), this is the contract of its saga. */
-  readonly contract: string;
+  /** The contract of the call, or its handle. For an inline step (`saga.run`), this is the contract of its saga. */
+  readonly contract: Contract;
   /** The operation, such as `compensate`. By default, every operation matches. */
   readonly op?: Op;
   /** The id of the step or branch. By default, all steps and branches match. */
@@ -100,12 +101,15 @@ const count = wholeNumberFrom(0, Number.MAX_SAFE_INTEGER);
 
 /** A fault that a test has injected, together with its progress so far. */
 export class InjectedFault {
+  readonly fault: Fault;
   private seen = 0;
   /** When the fault ends, in virtual time. It is `null` until the fault first affects a call. */
   private untilMs: number | null = null;
 
-  /** Throws `OptionError` if `fault` is invalid. */
-  constructor(readonly fault: Fault) {
+  /** Throws `OptionError` if the fault is invalid. */
+  constructor(given: Fault<ContractRef>) {
+    const fault = { ...given, contract: given.contract && contractNameOf(given.contract) };
+    this.fault = fault;
     const forMs = fault.forMs === Number.POSITIVE_INFINITY ? undefined : fault.forMs;
     const rules = { kind: required(faultKind), contract: required(text), op: oneOf(...OPS), step: text, skip: count, forMs: count };
     const restart = { ...aFunction, isRequired: fault.kind === 'restart' };

@@ -125,10 +125,14 @@ it.each<[string, Case, RegExp]>([
     /Aborts were not tested/,
   ],
   [
-    'a swallowed timeout',
+    'a swallowed failure',
     {
-      without: [...under('response_lost').without, 'rejected'],
-      ...inOrder((saga) => saga.step('kiosk.take', {}, { attempts: 3 }).catch(() => undefined), charge),
+      without: [...under('rolled_back').without, 'rejected'],
+      ...inOrder((saga) =>
+        chargeWith({ undo: (_, { key }) => pay(key, -5), attempts: 3 })
+          .checkout(saga)
+          .catch(() => undefined),
+      ),
     },
     /exceeds its "attempts"/,
   ],

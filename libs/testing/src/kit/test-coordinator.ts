@@ -1,5 +1,5 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/testing.md). */
-import { errorOf } from '@assent/context';
+import { type ContractRef, errorOf } from '@assent/context';
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
 import { type StoredTransaction } from '@assent/engine';
 import { checkOptions, MAX_BRANCHES, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
@@ -164,7 +164,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
    * coordinator.inject({ kind: 'response_lost', contract: 'shop.charge' });
    * ```
    */
-  inject(fault: Fault): void {
+  inject(fault: Fault<ContractRef>): void {
     this.services.faults.push(new InjectedFault(fault));
   }
 

@@ -2,7 +2,14 @@
  * Runs a saga that is written as code (docs/code-sagas.md#test-it) with functions in place of participants. The coordinator's real state
  * machine drives it on a virtual clock, so races, limits, signals and compensation behave as they do in production.
  */
-import type { ContractMap, ContractName, SignalName } from '@assent/context';
+import {
+  type ContractMap,
+  type ContractName,
+  type HandlePayload,
+  type HandleResult,
+  type SignalName,
+  type TypedHandle,
+} from '@assent/context';
 import {
   type Definition,
   historyOf,
@@ -16,7 +23,7 @@ import {
 } from '@assent/protocol';
 import { type PayloadSchema, type SagaFunction, type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import type { FakeBranch, FakeBranches } from '../fake/fake-branch.js';
-import { contractOf, type PlayedFunction, PlayedServices } from './played-services.js';
+import { contractOf, type PlayedFunction, PlayedServices, playedFunctionOf } from './played-services.js';
 import { replaySaga } from './replay-saga.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { VirtualCoordinator } from './virtual-coordinator.js';
@@ -64,7 +71,7 @@ export interface PlayOptions<Signal extends string = string> extends SagaOptions
   /** The signals to send, each `afterMs` milliseconds after the start. With `key`, a signal goes to the child with that key. */
   readonly signals?: readonly { readonly name: Signal; readonly payload?: object; readonly afterMs?: number; readonly key?: string }[];
   /** The functions of child sagas, keyed by contract. A child that is not listed here is replaced by a stub, like any other step. */
-  readonly children?: Readonly<Record<string, (payload: never, saga: never) => unknown>>;
+  readonly children?: Readonly<Record<string, ((payload: never, saga: never) => unknown) | TypedHandle<'saga'>>>;
 }
 
 const GID = 'played';
@@ -92,6 +99,13 @@ export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends
   branches: Partial<FakeBranches<NoInfer<C>>>,
   options?: PlayOptions<NoInfer<SignalName<C, Self>>>,
 ): Promise<PlayedSaga<Awaited<Result>>>;
+/** Runs the saga of a standalone participant, with the schema and the options of its declaration. */
+export function playSaga<Saga extends TypedHandle<'saga'>>(
+  saga: Saga,
+  payload: HandlePayload<Saga>,
+  branches: Readonly<Record<string, FakeBranch>>,
+  options?: PlayOptions,
+): Promise<PlayedSaga<HandleResult<Saga>>>;
 /**
  * Runs a saga that is written as a function, for a test without a coordinator. It first parses `payload` with `options.schema`. The saga
  * function receives the schema's output, so `payload` does not need to have the type that the function expects.
@@ -105,9 +119,9 @@ export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends
 export async function playSaga(code: unknown, payload: unknown, branches: object, options: PlayOptions = {}): Promise<PlayedSaga<unknown>> {
   const { schema, deadlineMs, takesMs = {}, children = {} } = options;
   const functions = new Map<string, PlayedFunction>(
-    Object.entries(children).map(([name, child]) => [name, { code: child, rules: options.rules }]),
+    Object.entries(children).map(([name, child]) => [name, playedFunctionOf(child, { rules: options.rules })]),
   );
-  functions.set(GID, { code: code as SagaFunction, schema, ...sagaOptionsIn('playSaga', options) });
+  functions.set(GID, playedFunctionOf(code, { schema, ...sagaOptionsIn('playSaga', options) }));
   const hasPolicy = options.policy !== undefined || deadlineMs !== undefined;
   const services = new PlayedServices({ functions, fakes: branches as Readonly<Record<string, FakeBranch>>, takesMs, hasPolicy });
   const begunAtMs = Date.now();

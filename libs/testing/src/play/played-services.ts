@@ -1,5 +1,5 @@
 /** Handles the calls that `playSaga` makes, by running the saga functions themselves and the test's fakes in place of participants. */
-import { BusinessRejection, errorOf, isErrorOf, RepeatableWorkError, ResultError, resultText } from '@assent/context';
+import { BusinessRejection, declaredSagaOf, errorOf, isErrorOf, RepeatableWorkError, ResultError, resultText } from '@assent/context';
 import {
   childBeginOf,
   type Invoke,
@@ -8,6 +8,7 @@ import {
   RESULT_INVALID,
   type Refusal,
   type Transaction,
+  withDefaults,
 } from '@assent/protocol';
 import {
   findInlineStep,
@@ -34,6 +35,14 @@ export const RUN_MS = 3_000;
 export interface PlayedFunction extends SagaOptions {
   readonly code: SagaFunction;
   readonly schema?: PayloadSchema | undefined;
+}
+
+/** Accepts a function or the handle of a standalone saga, whose declaration supplies the options that the test has not set. */
+export function playedFunctionOf(saga: unknown, options: Omit<PlayedFunction, 'code'>): PlayedFunction {
+  const { code = saga, payload, options: declared } = declaredSagaOf(saga) ?? {};
+  if (typeof code !== 'function' || /^class[ {]/.test(String(code)))
+    throw new TypeError('Pass a saga function or the result of participant.saga. For a class, pass the method, bound to an instance.');
+  return withDefaults<PlayedFunction>({ ...declared, code: code as SagaFunction, schema: payload as PayloadSchema | undefined }, options);
 }
 
 interface Cast {

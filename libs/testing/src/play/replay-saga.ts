@@ -1,8 +1,8 @@
 /** Checks before a deployment that a changed saga function still matches sagas that have already run. */
-import type { ContractMap, ContractName } from '@assent/context';
+import type { ContractMap, ContractName, TypedHandle } from '@assent/context';
 import { memberTexts } from '@assent/protocol';
 import { checkHistory, type PayloadSchema, readHistory, SagaChangedError, type SagaFunction, type SagaOptions } from '@assent/saga';
-import { RUN_MS } from './played-services.js';
+import { playedFunctionOf, RUN_MS } from './played-services.js';
 
 /** The fields in the output of `assent history`, apart from `history` itself. */
 interface Exported {
@@ -23,10 +23,11 @@ interface Exported {
  * ```
  */
 export async function replaySaga<C extends ContractMap<C>, Payload, Self extends ContractName<C> = never>(
-  code: SagaFunction<C, Payload, unknown, Self>,
+  saga: SagaFunction<C, Payload, unknown, Self> | TypedHandle<'saga'>,
   exported: string | object,
-  options: SagaOptions & { readonly schema?: PayloadSchema | undefined } = {},
+  given: SagaOptions & { readonly schema?: PayloadSchema | undefined } = {},
 ): Promise<void> {
+  const { code, ...options } = playedFunctionOf(saga, given);
   const text = typeof exported === 'string' ? exported.trim() : JSON.stringify(exported);
   const { gid, begunAt = '', status } = Object(JSON.parse(text)) as Exported;
   const history = typeof gid === 'string' ? memberTexts(text).get('history') : undefined;
@@ -35,7 +36,7 @@ export async function replaySaga<C extends ContractMap<C>, Payload, Self extends
   // Without the option, the test is about the code and not about its version number.
   const version = options.version ?? recorded.version;
   const call = { gid: gid as string, begunAtMs: Date.parse(begunAt), remainingMs: RUN_MS, schema: options.schema, version };
-  const answer = await checkHistory(code as unknown as SagaFunction, recorded, call);
+  const answer = await checkHistory(code, recorded, call);
   const isMistake = answer.kind === 'rejected' && answer.code === 'handler_invalid';
   if (isMistake && status !== 'aborted' && status !== 'aborting') throw new SagaChangedError(answer.message);
 }
