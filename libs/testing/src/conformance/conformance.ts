@@ -44,7 +44,10 @@ const TIMEOUT_MS = 120_000;
  *   conformance({ caller, contract: 'hotel.room', payload: { rooms: 1 }, refused: { rooms: 5_000 }, observe: () => hotel.countRooms() }));
  * ```
  */
-export function conformance({ it = globalIt('conformance'), ...options }: Omit<ConformanceOptions, 'contract'> & { readonly contract: ContractRef }): void {
+export function conformance({
+  it = globalIt('conformance'),
+  ...options
+}: Omit<ConformanceOptions, 'contract'> & { readonly contract: ContractRef }): void {
   let opened: Promise<TestedContract> | undefined;
   for (const check of checks) {
     if (check.needs !== undefined && options[check.needs] === undefined) continue;

@@ -107,5 +107,8 @@ export function neverRanIn(logs: readonly (readonly LoggedCall[])[], declared: r
       if (!ROLLBACKS.has(call.op) || log.some(tookEffect)) ran.add(nameOf(call.op === 'deliver' ? { ...call, op: 'action' } : call));
     }
   }
-  return [...known].filter((name) => !ran.has(name));
+  // The contracts that the scenario uses come first, because the others probably belong to other scenarios.
+  const used = new Set(logs.flat().map(({ call }) => call.contract));
+  const rankOf = (name: string) => (used.has(name.split(' ')[0]!) ? 0 : 1);
+  return [...known].filter((name) => !ran.has(name)).sort((a, b) => rankOf(a) - rankOf(b));
 }

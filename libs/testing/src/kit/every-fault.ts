@@ -10,6 +10,8 @@ import type { Scenario, ScenarioReport } from './scenario.js';
 
 /** The faults that are also injected as an outage. */
 const LASTING: ReadonlySet<FaultKind> = new Set(['request_lost', 'response_lost', 'rolled_back']);
+/** How many handlers a warning names. */
+const MAX_NAMED = 8;
 
 /** Throws an error that describes the failed runs, if there are any. */
 export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknown>): Promise<ScenarioReport> {
@@ -37,7 +39,8 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
   if (scenario.strict === true && warnings.length > 0) throw new Error(['The strict scenario has warnings.', ...warnings].join('\n\n'));
   const logs = runs.all.map(({ calls }) => calls);
   const neverRan = neverRanIn(logs, stage.services.handlers);
-  const untested = neverRan.length === 0 ? [] : [`These handlers never ran in the scenario: ${neverRan.join(', ')}.`];
+  const named = neverRan.slice(0, MAX_NAMED).join(', ') + (neverRan.length > MAX_NAMED ? ` and ${neverRan.length - MAX_NAMED} more` : '');
+  const untested = neverRan.length === 0 ? [] : [`These handlers never ran in the scenario: ${named}.`];
   for (const warning of [...warnings, ...untested]) process.emitWarning(warning, 'AssentTestWarning');
   return { runs: runs.all.length, warnings, neverRan };
 }
