@@ -36,6 +36,10 @@ export interface EngineOptions {
    * last row of a flush may be large and exceed this limit.
    */
   readonly maxFlushChars: number;
+  /** A busy node paces its flushes only if it has this many transactions in memory. Fewer would leave the CPU idle during the pauses. */
+  readonly minPacedTransactions: number;
+  /** The longest time for which a busy node lets rows gather for a flush. */
+  readonly maxFlushPauseMs: number;
   /** The delay before writing changes that no request awaits. After a crash, their calls are resent (docs/design.md#send-horizon). */
   readonly lazyFlushMs: number;
   /** A transaction with no work due within this time is evicted: it is stored without an owner and removed from memory. */
@@ -77,6 +81,8 @@ export const defaultEngineOptions: Omit<EngineOptions, 'nodeName'> = {
   maxPendingRequests: 40_000,
   maxFlushRows: 512,
   maxFlushChars: 1_048_576,
+  minPacedTransactions: 32,
+  maxFlushPauseMs: 40,
   lazyFlushMs: 1_000,
   restAfterMs: 10_000,
   acknowledgeWithinMs: 5_000,

@@ -53,6 +53,20 @@ export const engineMutants = [
     mutated: '        this.flushes = verdict.flushes;',
   },
   {
+    name: 'lets a paced flush wait for rows without a time limit',
+    file: `${engine}/writer/writer.ts`,
+    original: 'this.pause ??= this.clock.after(pauseMs, this.endPause);',
+    mutated: '',
+    suite: `${engine}/writer/pacing.spec.ts`,
+  },
+  {
+    name: 'lets a heartbeat wait for more rows',
+    file: `${engine}/writer/writer.ts`,
+    original: 'const isUrgent = this.isHeartbeatDue || ',
+    mutated: 'const isUrgent = ',
+    suite: `${engine}/writer/pacing.spec.ts`,
+  },
+  {
     name: 'sends calls without a valid lease',
     file: `${engine}/time.ts`,
     original: 'return !this.isRevoked && this.clock.monotonicMs() - this.fromMs < this.lengthMs;',

@@ -354,5 +354,7 @@ function engineOptions(random: SimRandom): Partial<EngineOptions> & Pick<EngineO
     ordersEveryMs: 300,
     participantShare: random.pick([0.25, 1]),
     breaker: { ...defaultBreakerPolicy, silenceMs: random.pick([100, 500]), probeEveryMs: random.pick([200, 1_000]) },
+    minPacedTransactions: 1,
+    maxFlushPauseMs: random.pick([0, 0, 0, 0, 0, 100]),
   };
 }

@@ -1,6 +1,7 @@
 /** The shared dependencies that Nest injects into services: logs and metrics, the clock, the database and the engine. */
 import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
+import { isMainThread } from 'node:worker_threads';
 import type { Clock, Engine, Timer } from '@assent/engine';
 import type { EngineMetrics, EngineMonitor, TransactionTracer } from '@assent/observability';
 import type { OpenedStore } from '@assent/store';
@@ -83,6 +84,13 @@ function readBoot(): string | undefined {
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   uptime: () => (boot === undefined ? undefined : { boot, ms: Math.round(uptime() * 1_000) }),
+  busyMs() {
+    // Unlike CPU time, this includes the time for which a busy machine made the process wait for a core.
+    if (isMainThread) return performance.eventLoopUtilization().active;
+    // The transactions of an embedded coordinator also need the application's thread.
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  },
   after(delayMs: number, run: () => void): Timer {
     // Round up, because Node truncates fractions: the timer would fire early, and the caller would have to sleep again repeatedly.
     const timer = setTimeout(run, Math.ceil(delayMs));

@@ -5,16 +5,16 @@
  */
 import type { Failpoints } from '@assent/protocol';
 import { ChurnMap } from '../churn-map.js';
-import type { Clock, Monitor, Random } from '../ports.js';
+import type { Clock, Monitor, Random, Timer } from '../ports.js';
 import { Backoff } from '../time.js';
 import type { Declaration, FlushResult, Incarnation, TransactionStore } from '../transaction-store.js';
 import { Batch } from './batch.js';
 import type { WriteItem } from './item.js';
 import { LockedItems } from './locked-items.js';
+import { Pacer, type PacerLimits } from './pacer.js';
 import { resolveUnknownCommit } from './unknown-commit.js';
 
-export interface WriterLimits {
-  readonly maxFlushRows: number;
+export interface WriterLimits extends PacerLimits {
   readonly maxFlushChars: number;
   readonly firstBackoffMs: number;
   readonly largestBackoffMs: number;
@@ -22,6 +22,8 @@ export interface WriterLimits {
 
 /** The writer's callbacks for events that affect the whole incarnation. `NodeSession` implements them. */
 export interface WriterHost {
+  /** The number of transactions in this node's memory. */
+  readonly inMemory: number;
   /** Database time. */
   nowMs(): number;
   /** A flush has committed at this database time, which renews the lease. `sentAtMs`, `receivedAtMs`: monotonic time. */
@@ -47,6 +49,9 @@ export class Writer {
   private readonly declarations = new Map<Incarnation, Declaration>();
   private readonly locked: LockedItems;
   private readonly backoff: Backoff;
+  private readonly pacer: Pacer;
+  /** Set while the next flush waits for more rows. */
+  private pause: Timer | null = null;
   /** The number of committed flushes; the fence compares it with the node's row. */
   private flushes = 0;
   /** The duration of the last committed flush. */
@@ -71,6 +76,7 @@ export class Writer {
     private readonly failpoints: Failpoints,
   ) {
     this.locked = new LockedItems(store, clock, (item) => this.enqueue(item));
+    this.pacer = new Pacer(clock, limits);
     this.backoff = new Backoff(clock, random, limits.firstBackoffMs, limits.largestBackoffMs);
   }
 
@@ -115,6 +121,7 @@ export class Writer {
   /** Stops writing. The response to a flush in flight is ignored. */
   stop(): void {
     this.stopped = true;
+    this.pause?.cancel();
     this.queue.clear();
     this.locked.clear();
     this.groups.length = 0;
@@ -123,9 +130,26 @@ export class Writer {
   /** Starts `run` after the current events of the event loop, so that their writes share a flush. */
   private startSoon(): void {
     if (this.isStartScheduled || this.isRunning || this.stopped) return;
+    const pauseMs = this.pauseMs();
+    if (pauseMs > 0) {
+      this.pause ??= this.clock.after(pauseMs, this.endPause);
+      return;
+    }
+    this.endPause();
+  }
+
+  /** Only the writes of transactions wait for more rows, and nothing that concerns a lease or a rejected batch. */
+  private pauseMs(): number {
+    const isUrgent = this.isHeartbeatDue || this.groups.length > 0 || this.declarations.size > 0;
+    return isUrgent ? 0 : this.pacer.pauseMs(this.queue.size, this.host.inMemory);
+  }
+
+  private readonly endPause = (): void => {
+    this.pause?.cancel();
+    this.pause = null;
     this.isStartScheduled = true;
     this.clock.soon(this.start);
-  }
+  };
 
   private readonly start = (): void => {
     this.isStartScheduled = false;
@@ -137,18 +161,18 @@ export class Writer {
   };
 
   /**
-   * Sends one flush after the other until the queue is empty. When a flush completes, the next one is sent before the items of the
+   * Sends one flush after the other until the queue is empty or has to wait. The next flush is sent before the items of the
    * completed one are notified, so that the database and this process work at the same time (measured on two cores).
    */
   private async run(): Promise<void> {
     // The last committed batch, until its items are notified.
     let flushed: Batch | null = null;
     while (!this.stopped) {
-      const batch = this.nextBatch();
-      const answer = batch === null ? null : this.send(batch);
+      const batch: Batch | null = flushed !== null && this.pauseMs() > 0 ? null : this.nextBatch();
+      const answer: Promise<FlushResult> | null = batch === null ? null : this.send(batch);
       if (flushed !== null) deliver(flushed);
       if (batch === null || answer === null) break;
-      const result = await answer;
+      const result: FlushResult = await answer;
       flushed = this.stopped ? null : await this.conclude(batch, result);
     }
     this.isRunning = false;
@@ -179,6 +203,7 @@ export class Writer {
   private async send(batch: Batch): Promise<FlushResult> {
     this.isHeartbeatDue = false;
     batch.sentAtMs = this.clock.monotonicMs();
+    this.pacer.sent(batch.items.length);
     this.failpoints.hit('engine.before-flush');
     try {
       return await this.store.flush(batch.withFence(this.incarnation, this.flushes));

@@ -61,6 +61,11 @@ export class SimProcess implements Clock {
     return this.offsetMs + this.timeline.nowMs * this.rate;
   }
 
+  /** Always busy, so the options of the world decide whether a node paces its flushes. */
+  busyMs(): number {
+    return this.monotonicMs();
+  }
+
   after(delayMs: number, run: () => void): Timer {
     let isCancelled = false;
     const timer = this.timeline.after(delayMs / this.rate, () => {
