@@ -55,6 +55,21 @@ describe('An embedded coordinator without a port', () => {
   });
   afterAll(close);
 
+  it('responds to start requests exactly as their route does', async () => {
+    const saga = { gid: 'same', pattern: 'saga', branches: [{ contract: 'shop.take' }], wait: 'final', timeoutMs: 30_000 };
+    const post = (path: string, body: string) => shop.coordinator.send({ method: 'POST', path, headers: {}, body, timeoutMs: 60_000 });
+    await post('/v1/transactions', JSON.stringify(saga));
+    const changes = [{}, { name: 'other' }, { gid: 'new', policy: 'none' }, { gid: 'a b' }, { extra: 1 }];
+    const statuses = [];
+    for (const body of [...changes.map((change) => JSON.stringify({ ...saga, ...change })), '{', 'null', '{"gid":"a","gid":"b"}']) {
+      const direct = await post('/v1/transactions', body);
+      // A path with a trailing slash goes through the HTTP server.
+      expect(direct).toEqual(await post('/v1/transactions/', body));
+      statuses.push(direct.status);
+    }
+    expect(statuses).toEqual(expect.arrayContaining([200, 400, 409]));
+  });
+
   it('compensates a saga whose second step is rejected', async () => {
     const { gid, status, rejection } = await shop.assent.saga('order').step('shop.take', {}).step('shop.charge', {}).run(untilFinal);
     expect([status, rejection?.code]).toEqual(['aborted', 'INSUFFICIENT_FUNDS']);

@@ -6,7 +6,7 @@ import type { FastifyReply } from 'fastify';
 import { type Ownership, principalOf } from '../rest/access/index.js';
 import type { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { contentHash, newGid } from '../rest/ids.js';
-import type { Waiting } from '../transactions/waiting.js';
+import { requesterOf, type Waiting } from '../transactions/waiting.js';
 import { DtmError, failure, hasCode, ongoing } from './answers.js';
 import { type DefinitionContext, type DtmDefinitions, delayOf } from './definition.js';
 import { WORKFLOW } from './progress.js';
@@ -208,7 +208,7 @@ export class DtmTransactions {
   /** Waits until the transaction has committed or aborted. Throws if that has not happened by `untilMs`, a `performance.now` time. */
   async ended(view: TransactionView, reply: FastifyReply, untilMs = performance.now() + WAIT_MS): Promise<TransactionView> {
     const timeoutMs = Math.min(Math.ceil(untilMs - performance.now()), this.maxWaitMs);
-    const waited = await this.waiting.waitFrom(view, 'final', timeoutMs, reply);
+    const waited = await this.waiting.waitFrom(view, 'final', timeoutMs, requesterOf(reply));
     if (!hasReached(waited.status, 'final')) throw ongoing();
     return waited;
   }

@@ -2,11 +2,11 @@
 import type { BeginRequest, BeginResult } from '@assent/engine';
 import { type IncomingHeaders, readTrace } from '@assent/observability';
 import { type BeginExtra, type Definition, type TransactionView } from '@assent/protocol';
-import { type BeginBody, beginSchema, DEFAULT_POLICIES, definitionOf, readBegin, UNNAMED } from '@assent/transport/api';
+import { type BeginBody, beginSchema, DEFAULT_POLICIES, definitionOf, endOfWait, readBegin, UNNAMED } from '@assent/transport/api';
 import { Body, Controller, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../configuration/index.js';
-import { Ownership, openTo, type Principal, principalOf } from '../rest/access/index.js';
+import { Ownership, openTo, type Principal } from '../rest/access/index.js';
 import { isoTime, sendTransaction } from '../rest/api/responses.js';
 import { engineErrors, Route, type RouteDescription } from '../rest/api/route.js';
 import { ApiError } from '../rest/errors.js';
@@ -14,7 +14,7 @@ import { EngineHandle } from '../rest/handles.js';
 import { containsTimestamp, contentHash, NOT_REPEATABLE, newGid } from '../rest/ids.js';
 import { BranchRules, endpointErrors } from './branch-rules.js';
 import { Policies } from './policies.js';
-import { answer, sendWaited, Waiting } from './waiting.js';
+import { answer, type Requester, requesterOf, Waiting } from './waiting.js';
 
 const beginRoute: RouteDescription = {
   name: 'begin',
@@ -74,6 +74,13 @@ curl -s localhost:4100/v1/transactions -H 'content-type: application/json' -d '{
   ],
 };
 
+/** The parts of the response to a start request. */
+interface Started {
+  readonly status: number;
+  readonly view: TransactionView;
+  readonly extra: BeginExtra;
+}
+
 @Controller()
 export class BeginController {
   constructor(
@@ -87,9 +94,15 @@ export class BeginController {
 
   @Route('POST /v1/transactions', beginRoute)
   async begin(@Body() raw: unknown, @Res() reply: FastifyReply): Promise<void> {
+    const { status, view, extra } = await this.start(raw, reply.request.headers, requesterOf(reply));
+    sendTransaction(reply, status, view, extra);
+  }
+
+  /** The work of the route, which an embedded coordinator also calls directly. */
+  async start(raw: unknown, headers: IncomingHeaders, requester: Requester): Promise<Started> {
     const startedMs = performance.now();
     const body = readBegin(raw);
-    const principal = principalOf(reply);
+    const { principal } = requester;
     // A retry must repeat `content`, but may wait for another state.
     const { wait, timeoutMs, ...content } = body;
     const requested = {
@@ -99,15 +112,13 @@ export class BeginController {
       createdBy: principal.name,
       contentHash: body.gid === undefined ? NOT_REPEATABLE : contentHash(content),
     };
-    const { kind, view } = await this.accept(body, requested, reply.request.headers);
+    const { kind, view } = await this.accept(body, requested, headers);
     const extra = this.extraFor(body, kind, view, principal);
-    if (wait === undefined) {
-      sendTransaction(reply, kind === 'repeated' ? 200 : 202, view, extra);
-      return;
-    }
+    if (wait === undefined) return { status: kind === 'repeated' ? 200 : 202, view, extra };
     const leftMs = this.waiting.timeoutOf(timeoutMs) - (performance.now() - startedMs);
-    const waited = await this.waiting.waitFrom(view, wait, leftMs, reply);
-    sendWaited(reply, waited, wait, extra);
+    const waited = await this.waiting.waitFrom(view, wait, leftMs, requester);
+    const end = endOfWait(waited, wait);
+    return { status: end.status, view: waited, extra: end.status === 200 ? extra : { ...extra, ...end.extra } };
   }
 
   /** Tells the client whether, or until when, a retry is safe, and how another service may take part in the transaction. */

@@ -15,7 +15,7 @@ import { type BodyOf, idSchema, reasonSchema, requestOf, text, timeoutSchema, wa
 import { ApiError } from '../rest/errors.js';
 import { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { newGid } from '../rest/ids.js';
-import { answer, sendWaited, Waiting } from './waiting.js';
+import { answer, requesterOf, sendWaited, Waiting } from './waiting.js';
 
 const PARTS = ['attempts', 'audit'] as const;
 
@@ -128,7 +128,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
     const timeoutMs = this.waiting.timeoutOf(readTimeout(requested.timeoutMs));
     const engine = this.engine.get();
     await this.ownership.check(reply, gid, engine);
-    const view = await this.waiting.waitFor(gid, until, timeoutMs, reply);
+    const view = await this.waiting.waitFor(gid, until, timeoutMs, requesterOf(reply));
     sendWaited(reply, viewFor(principalOf(reply).role, view, this.configuration.plainFields), until);
   }
 

@@ -25,7 +25,7 @@ import { sendJson, sendTransaction, viewFor } from '../rest/api/responses.js';
 import { engineErrors, Route } from '../rest/api/route.js';
 import { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { BranchRules } from './branch-rules.js';
-import { Waiting } from './waiting.js';
+import { requesterOf, Waiting } from './waiting.js';
 
 /** The response to a signal. A listed sender that did not create the transaction receives nothing else of it than `gid` and `status`. */
 const receiptSchema = { ...transactionSchema, title: 'SignalledTransaction', required: ['gid', 'status'] };
@@ -181,8 +181,8 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
       });
     const timeoutMs = this.waiting.timeoutOf(body.timeoutMs);
     let view: WaitedView = stored;
-    if (wait === 'suspended') view = await this.waiting.waitFor(stored.gid, wait, timeoutMs, reply, id);
-    else if (wait !== undefined) view = await this.waiting.waitFrom(stored, wait, timeoutMs, reply);
+    if (wait === 'suspended') view = await this.waiting.waitFor(stored.gid, wait, timeoutMs, requesterOf(reply), id);
+    else if (wait !== undefined) view = await this.waiting.waitFrom(stored, wait, timeoutMs, requesterOf(reply));
     const { status, extra } = endOfWait(view, wait);
     const receipt = { ...extra, duplicate: kind === 'repeated' || undefined };
     if (sender === 'creator') sendTransaction(reply, status, view, receipt);

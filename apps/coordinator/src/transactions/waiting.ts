@@ -1,10 +1,10 @@
 /** Delays a response until the transaction is decided or finished, and limits the number of waiting requests. */
-import { type BeginExtra, isWaitOver, type TransactionView, type WaitedView } from '@assent/protocol';
+import { isWaitOver, type TransactionView, type WaitedView } from '@assent/protocol';
 import { endOfWait } from '@assent/transport/api';
 import { Injectable } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../configuration/index.js';
-import { principalOf } from '../rest/access/index.js';
+import { type Principal, principalOf } from '../rest/access/index.js';
 import { transactionSchema } from '../rest/api/response-schemas.js';
 import { sendTransaction } from '../rest/api/responses.js';
 import type { RouteAnswer } from '../rest/api/route.js';
@@ -24,9 +24,20 @@ export const decisionAnswers = [
 ] as const;
 
 /** Responds with 200 if the transaction has reached the milestone, and otherwise with 202 and `timedOut`. */
-export function sendWaited(reply: FastifyReply, view: WaitedView, until: Milestone, more?: BeginExtra): void {
+export function sendWaited(reply: FastifyReply, view: WaitedView, until: Milestone): void {
   const { status, extra } = endOfWait(view, until);
-  sendTransaction(reply, status, view, status === 200 ? more : { ...more, ...extra });
+  sendTransaction(reply, status, view, status === 200 ? undefined : extra);
+}
+
+/** The sender of a request. */
+export interface Requester {
+  readonly principal: Principal;
+  /** Calls `giveUp` when the sender no longer waits for the response. */
+  readonly onDisconnect: (giveUp: () => void) => void;
+}
+
+export function requesterOf(reply: FastifyReply): Requester {
+  return { principal: principalOf(reply), onDisconnect: (giveUp) => onceClosed(reply, giveUp) };
 }
 
 interface RequestedWait {
@@ -57,26 +68,26 @@ export class Waiting {
       sendTransaction(reply, 200, view);
       return;
     }
-    const waited = await this.waitFrom(view, requested.wait, this.timeoutOf(requested.timeoutMs), reply);
+    const waited = await this.waitFrom(view, requested.wait, this.timeoutOf(requested.timeoutMs), requesterOf(reply));
     sendWaited(reply, waited, requested.wait);
   }
 
   /** Like `waitFor`, for a caller that already has a view of the transaction. */
-  async waitFrom(view: TransactionView, milestone: Milestone, timeoutMs: number, reply: FastifyReply): Promise<WaitedView> {
+  async waitFrom(view: TransactionView, milestone: Milestone, timeoutMs: number, requester: Requester): Promise<WaitedView> {
     const isCurrent = view.continuedAs === undefined && milestone !== 'suspended';
-    return isWaitOver(view, milestone) || (timeoutMs < 1 && isCurrent) ? view : this.waitFor(view.gid, milestone, timeoutMs, reply);
+    return isWaitOver(view, milestone) || (timeoutMs < 1 && isCurrent) ? view : this.waitFor(view.gid, milestone, timeoutMs, requester);
   }
 
   /**
    * Returns the transaction when it has reached the milestone, or its state after `timeoutMs` milliseconds. The wait ends when the client
    * disconnects. Throws `ApiError` `too_many_waiters`, and what the engine throws.
    */
-  async waitFor(gid: string, until: Milestone, timeoutMs: number, reply: FastifyReply, signal?: string): Promise<WaitedView> {
+  async waitFor(gid: string, until: Milestone, timeoutMs: number, requester: Requester, signal?: string): Promise<WaitedView> {
     const engine = this.engine.get();
-    const leave = this.waiters.take(principalOf(reply).name, 1);
+    const leave = this.waiters.take(requester.principal.name, 1);
     if (leave === null) throw new ApiError('too_many_waiters', 'Too many requests of this principal are waiting for an outcome.', { gid });
     try {
-      return await engine.wait(gid, { until, timeoutMs, signal, onDisconnect: (giveUp) => onceClosed(reply, giveUp) });
+      return await engine.wait(gid, { until, timeoutMs, signal, onDisconnect: requester.onDisconnect });
     } finally {
       leave();
     }

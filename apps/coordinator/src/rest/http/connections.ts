@@ -54,11 +54,8 @@ function startNext(queue: RequestQueue, socket: Socket): void {
  */
 const BEGINS_PER_TURN = 64;
 
-/**
- * Queues start requests during a burst, so that other requests and participant responses are processed in between. Call it before adding
- * other hooks, so that queued requests cost little.
- */
-export function paceBegins(server: FastifyInstance, route: string): void {
+/** Returns a function that queues start requests during a burst, so that other requests and responses are processed in between. */
+export function beginPacer(): (begin: () => void) => void {
   const waiting: (() => void)[] = [];
   let begun = 0;
   const nextTurn = () => {
@@ -67,13 +64,21 @@ export function paceBegins(server: FastifyInstance, route: string): void {
     if (begun > 0) setImmediate(nextTurn);
     for (const begin of due) begin();
   };
-  server.addHook('onRequest', (request, _reply, done) => {
-    if (request.method !== 'POST' || request.routeOptions.url !== route) return done();
+  return (begin) => {
     if (begun === 0) setImmediate(nextTurn);
     begun += 1;
-    if (begun <= BEGINS_PER_TURN) return done();
+    if (begun <= BEGINS_PER_TURN) begin();
+    else waiting.push(begin);
+  };
+}
+
+/** Applies `beginPacer` to a route. Call it before adding other hooks, so that queued requests cost little. */
+export function paceBegins(server: FastifyInstance, route: string): void {
+  const inTurn = beginPacer();
+  server.addHook('onRequest', (request, _reply, done) => {
+    if (request.method !== 'POST' || request.routeOptions.url !== route) return done();
     // Requests of a closed connection are dropped.
-    waiting.push(() => request.raw.socket.destroyed || done());
+    inTurn(() => request.raw.socket.destroyed || done());
   });
 }
 

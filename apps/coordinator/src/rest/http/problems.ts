@@ -45,14 +45,14 @@ export function sendFailure(error: unknown, request: FastifyRequest, reply: Fast
 
 /** Converts an error to one that the client may see. Logs unexpected errors. */
 export function failureOf(error: unknown, request: FastifyRequest, log: Pick<Log, 'error'>): ApiError {
-  return toApiError(error, request) ?? unforeseen(error, request, log);
+  const { gid } = (request.params ?? {}) as { readonly gid?: string };
+  return toApiError(error, request) ?? unforeseen(error, { gid, method: request.method, route: request.routeOptions?.url }, log);
 }
 
 /** Logs an unexpected error, and returns the error for the client, which only refers to the log. */
-function unforeseen(error: unknown, request: FastifyRequest, log: Pick<Log, 'error'>): ApiError {
+export function unforeseen(error: unknown, fields: object, log: Pick<Log, 'error'>): ApiError {
   const id = randomUUID();
-  const { gid } = (request.params ?? {}) as { readonly gid?: string };
-  log.error({ err: error, failure: id, gid, method: request.method, route: request.routeOptions?.url }, 'Request failed unexpectedly');
+  log.error({ err: error, failure: id, ...fields }, 'Request failed unexpectedly');
   return new ApiError('internal', `See "failure":"${id}" in the log of the coordinator.`);
 }
 
@@ -60,12 +60,18 @@ const PROBLEM_TYPE = 'application/problem+json; charset=utf-8';
 /** Default of `Retry-After` for temporary errors, in milliseconds: a restart takes at least as long. */
 const RETRY_AFTER_MS = 1_000;
 
+/** The value of the header `Retry-After`, if the error has one. */
+export function retryAfterOf({ status, fields }: ApiError): string | undefined {
+  const { retryAfterMs = status === 429 || status === 503 ? RETRY_AFTER_MS : undefined } = fields;
+  return retryAfterMs === undefined ? undefined : String(Math.max(1, Math.ceil(retryAfterMs / 1_000)));
+}
+
 /** Sets status and headers of an error response, but does not send it. Returns its body. */
 export function fillProblem(reply: FastifyReply, answer: ApiError): string {
-  const isTemporary = answer.status === 429 || answer.status === 503;
-  const { allow, retryAfterMs = isTemporary ? RETRY_AFTER_MS : undefined, challenge } = answer.fields;
+  const { allow, challenge } = answer.fields;
+  const retryAfter = retryAfterOf(answer);
   if (allow !== undefined) void reply.header('allow', allow.join(', '));
-  if (retryAfterMs !== undefined) void reply.header('retry-after', String(Math.max(1, Math.ceil(retryAfterMs / 1_000))));
+  if (retryAfter !== undefined) void reply.header('retry-after', retryAfter);
   if (challenge !== undefined) void reply.header('www-authenticate', ['Bearer realm="assent"', challenge].filter(Boolean).join(', '));
   void reply.code(answer.status).header('content-type', PROBLEM_TYPE);
   return writeBody(answer.toBody());
@@ -87,12 +93,16 @@ function toApiError(error: unknown, request: FastifyRequest): ApiError | null {
   if (code === 'FST_ERR_BAD_URL' || code === 'FST_ERR_MAX_PARAM_LENGTH') return new ApiError('bad_request', 'The path is malformed.');
   // An unknown route takes precedence over other errors, such as an invalid body.
   if (request.is404) return notRouted(request);
+  const known = expectedFailureOf(error) ?? (typeof code === 'string' ? fastifyCodes[code]?.(request) : undefined);
+  return known ?? (isRefusedFile(error) ? notFoundAt(request) : null);
+}
+
+/** Like `toApiError`, for the errors that have nothing to do with HTTP. */
+export function expectedFailureOf(error: unknown): ApiError | null {
   if (error instanceof ApiError) return error;
   if (error instanceof EngineError) return apiErrorOf(error);
-  if (error instanceof StoreUnavailableError || isDatabaseUnavailable(error))
-    return new ApiError('store_unavailable', 'The database is unreachable.');
-  const known = typeof code === 'string' ? fastifyCodes[code]?.(request) : undefined;
-  return known ?? (isRefusedFile(error) ? notFoundAt(request) : null);
+  const isUnavailable = error instanceof StoreUnavailableError || isDatabaseUnavailable(error);
+  return isUnavailable ? new ApiError('store_unavailable', 'The database is unreachable.') : null;
 }
 
 /** The client disconnected before it had sent the whole body. */

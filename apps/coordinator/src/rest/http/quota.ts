@@ -49,7 +49,7 @@ export function sharePerPrincipal(access: object | null): number {
 }
 
 /** Smaller bodies are not counted, so that small requests still pass while large ones are refused. Other limits bound their number. */
-const MIN_COUNTED_BYTES = 16_384;
+export const MIN_COUNTED_BYTES = 16_384;
 
 /**
  * Counts a request body and its response until the response has been sent. Above the limit, the client gets the error `overloaded`, which
