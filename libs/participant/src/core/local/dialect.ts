@@ -74,6 +74,11 @@ export interface Dialect<Tx = unknown, Connection = unknown> {
   kindOf(error: unknown): ErrorKind;
   /** Begins a transaction, reconnecting if necessary. `replace` comes from a `TransactionBoundary`. May throw `XidInUseError` for XA. */
   begin(replace?: (connection: Connection) => void): Promise<Connection>;
+  /**
+   * Like `begin`, but START may be sent together with the first statement, which must be one of the library's own. If START fails, that
+   * statement has no effect, and fails with an error of the kind `unfit`.
+   */
+  beginDeferred?(): Promise<Connection>;
   /** Creates a session for a connection that `begin` has returned. */
   sessionOn(connection: Connection, gate: Gate, boundary: TransactionBoundary<Connection> | null): Session<Tx>;
   /** Like `outside`, but if the read fails or takes longer than `limitMs`, closes its connection and replaces all pooled ones. */

@@ -17,6 +17,9 @@ export interface Ending<T> {
   readonly value: T;
 }
 
+/** Whether START is sent by itself, or may wait for the first statement. */
+type Start = 'immediate' | 'deferred';
+
 /** A transaction that the database aborts, for example because of a deadlock, is retried at most three times. */
 const MAX_RUNS = 1 + 3;
 
@@ -123,14 +126,23 @@ export class Transactions<Tx = unknown, Connection = unknown> {
    * Like `run`, but `body` receives the `LocalTransaction` object instead of the database client's handle. With that object it can both
    * send the library's SQL and call the service's code. The return value of `body` decides whether the transaction commits or rolls back.
    */
-  async inTransaction<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>): Promise<T> {
+  inTransaction<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>): Promise<T> {
+    return this.retrying(body, 'immediate');
+  }
+
+  /** @internal Like `inTransaction`, for a body that awaits a statement of the library before anything else. It can save a round trip. */
+  inDeferredTransaction<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>): Promise<T> {
+    return this.retrying(body, 'deferred');
+  }
+
+  private async retrying<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>, start: Start): Promise<T> {
     const outer = currentAttempt();
     if (outer?.state === 'returned') await outer.settled();
     // This also applies to a different data source: if the outer transaction were retried, this one would already have committed.
     if (isRepeatable() || currentAttempt() !== undefined) throw refuseOutsideWrite(this.dialect.handleName);
     for (let run = 1; ; run += 1) {
       try {
-        return await this.runOnce(body);
+        return await this.runOnce(body, run === 1 ? start : 'immediate');
       } catch (error) {
         const kind = this.dialect.kindOf(error);
         if (kind === 'unfit') this.dialect.renew();
@@ -145,8 +157,8 @@ export class Transactions<Tx = unknown, Connection = unknown> {
     return kind === 'conflict' || kind === 'unfit' || (kind === 'lock_wait' && this.dialect.name !== 'sqlite' && this.boundary === null);
   }
 
-  private async runOnce<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>): Promise<T> {
-    const connection = await this.begin();
+  private async runOnce<T>(body: (transaction: LocalTransaction<Tx>) => Promise<Ending<T>>, start: Start): Promise<T> {
+    const connection = await this.begin(start);
     const transaction = new LocalTransaction(connection, this.dialect, this.limits, this.boundary);
     try {
       const ending = await this.executeBody(transaction, body);
@@ -160,8 +172,9 @@ export class Transactions<Tx = unknown, Connection = unknown> {
     }
   }
 
-  private begin(): Promise<Connection> {
+  private begin(start: Start): Promise<Connection> {
     const { boundary } = this;
+    if (boundary === null && start === 'deferred' && this.dialect.beginDeferred !== undefined) return this.dialect.beginDeferred();
     return boundary === null ? this.dialect.begin() : this.dialect.begin((connection) => boundary.replace(connection));
   }
 

@@ -44,7 +44,7 @@ export class SqlBarrierStore<Tx = unknown> implements BarrierStore<Tx> {
 
   async inTransaction<T>(body: (rows: BarrierRows<Tx>) => Promise<Ending<T>>): Promise<T> {
     try {
-      return await this.transactions.inTransaction(async (transaction) => {
+      return await this.transactions.inDeferredTransaction(async (transaction) => {
         const rows = new SqlBarrierRows(transaction, this.transactions.dialect);
         return rows.proven(await body(rows));
       });
@@ -73,6 +73,7 @@ export class SqlBarrierRows<Tx = unknown> implements BarrierRows<Tx> {
   private inserted: NewRow | null = null;
   /** What the response is based on. `unfinished` means only reads that found a row missing or pending, as a stale server also would. */
   private basis: 'none' | 'unfinished' | 'write' = 'none';
+  private hasRead = false;
 
   constructor(
     private readonly transaction: LocalTransaction<Tx>,
@@ -91,6 +92,7 @@ export class SqlBarrierRows<Tx = unknown> implements BarrierRows<Tx> {
   }
 
   async lock(key: BranchKey, phase: Phase, mode: 'share' | 'change'): Promise<HeldRow | null> {
+    this.hasRead = true;
     try {
       const read = () => lockRow(this.transaction, this.dialect.name, key, phase, mode);
       const row = await read();
@@ -114,7 +116,9 @@ export class SqlBarrierRows<Tx = unknown> implements BarrierRows<Tx> {
   }
 
   work<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
-    return this.transaction.work(work, this.inserted === null ? null : pendingMeanwhile(this.transaction, this.inserted));
+    const run = () => this.transaction.work(work, this.inserted === null ? null : pendingMeanwhile(this.transaction, this.inserted));
+    // A deferred START must travel with a statement of the library. `Barrier` always sends one first, but other callers may not.
+    return this.hasRead || this.basis === 'write' ? run() : this.transaction.query('SELECT 1').then(run);
   }
 
   /**

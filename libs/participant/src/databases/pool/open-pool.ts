@@ -13,6 +13,7 @@ import {
   withinMs,
 } from '../../core/local/index.js';
 import {
+  DeferredStart,
   isLostConnection,
   kindOfMysqlError,
   kindOfPostgresError,
@@ -31,6 +32,7 @@ interface Begun {
   readonly connection: Connection;
   workMs: number;
   isolation: IsolationLevel | undefined;
+  mayDefer?: true;
 }
 
 /** Creates the dialect without doing any I/O. Call `locateTables` when the service starts. */
@@ -60,6 +62,7 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   };
   /** The quoted schema of the library's tables on PostgreSQL. */
   private schema: string | undefined;
+  private readonly deferred: DeferredStart;
 
   constructor(
     private readonly parts: SessionParts<Tx>,
@@ -67,6 +70,7 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   ) {
     const { driver, schema } = parts.guard;
     this.name = driver.database;
+    this.deferred = new DeferredStart(`START ${postgresSettings({ ...limits, isolation: parts.database.isolationLevel })}`, limits);
     const kindOf = driver.database === 'mysql' ? kindOfMysqlError : kindOfPostgresError;
     this.kindOf = (error) => (isErrorOf(PoolDeadlockError, error) ? 'conflict' : kindOf(error));
     this.schema = schema === undefined ? undefined : `"${schema.replaceAll('"', '""')}"`;
@@ -86,6 +90,12 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
       pool.returnSlot();
       throw error;
     }
+  }
+
+  beginDeferred(): Promise<Begun> {
+    return this.begin((begun) => {
+      if (this.name === 'postgres') begun.mayDefer = true;
+    });
   }
 
   sessionOn(begun: Begun, gate: Gate, boundary: TransactionBoundary<Begun> | null): Session<Tx> {
@@ -143,9 +153,10 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   private async beginOnAnyConnection(replace?: (begun: Begun) => void): Promise<Begun> {
     const { pool, database } = this.parts;
     for (let tried = 1; ; tried += 1) {
-      const begun = { connection: await pool.take(), workMs: this.limits.workMs, isolation: database.isolationLevel };
+      const begun: Begun = { connection: await pool.take(), workMs: this.limits.workMs, isolation: database.isolationLevel };
       try {
         replace?.(begun);
+        if (begun.mayDefer && this.deferred.attachTo(begun.connection.raw)) return begun;
         await withinMs(this.limits.answerMs, this.start(begun));
         return begun;
       } catch (error) {

@@ -1,5 +1,6 @@
 /** The client-independent handling of MySQL, MariaDB and PostgreSQL servers and their drivers. */
 export { isWriteInReadOnlyTransaction, MAX_CONNECTIONS_TRIED, type SessionLimits, silenceMsOf } from './connections.js';
+export { DeferredStart } from './deferred-start.js';
 export { isLostConnection } from './failures.js';
 export { kindOfMysqlError, lockWaitVariables, type MysqlSessions, prepareMysqlPools, sessionVariables } from './mysql.js';
 export { kindOfPostgresError, numbered, type PostgresSettings, postgresSettings } from './postgres.js';

@@ -2,6 +2,9 @@
 import { isErrorOf } from '@assent/context';
 import { driverErrorOf, type ErrorKind, type LocalTransactionLimits, SessionEndedError } from '../../core/local/index.js';
 
+/** The code of the error for a deferred START that has failed. Nothing has run, so the transaction is retried on a new connection. */
+export const START_FAILED = 'start_failed';
+
 /** See https://www.postgresql.org/docs/current/errcodes-appendix.html. `unfit` means read-only after a failover (25006), or not ready. */
 const kinds: Readonly<Record<string, ErrorKind>> = {
   '40001': 'conflict',
@@ -11,6 +14,7 @@ const kinds: Readonly<Record<string, ErrorKind>> = {
   '57P01': 'unfit',
   '57P02': 'unfit',
   '57P03': 'unfit',
+  [START_FAILED]: 'unfit',
 };
 
 /** Matches an SQLSTATE code, but not system error codes such as EPIPE, which can also have five letters. */

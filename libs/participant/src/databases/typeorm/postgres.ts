@@ -5,6 +5,7 @@ import type { DataSource, QueryRunner } from 'typeorm';
 import { PostgresQueryRunner } from 'typeorm/driver/postgres/PostgresQueryRunner.js';
 import { type LocalTransactionLimits } from '../../core/local/index.js';
 import {
+  DeferredStart,
   isWriteInReadOnlyTransaction,
   kindOfPostgresError,
   numbered,
@@ -16,15 +17,21 @@ import {
 } from '../servers/index.js';
 import { beginOnPool, inheritListeners, OutsideReads, type ReadOnlyConnections } from './pools.js';
 import { postgresPoolsOf } from './postgres-pools.js';
-import { connectionOf, methodsOf, ownRunner, type Send, watchQueryRunners } from './query-runners.js';
+import { connectionOf, hasHooks, methodsOf, ownRunner, type Send, watchQueryRunners } from './query-runners.js';
 import { isReleasedError, type RunnerBoundary, type RunnerDialect } from './runner-session.js';
 
 const original = methodsOf(PostgresQueryRunner.prototype);
+const originalStart: unknown = Reflect.get(PostgresQueryRunner.prototype, 'startTransaction');
+
+/** The events with which a subscriber could tell that START was deferred. */
+const START_EVENTS = ['beforeTransactionStart', 'afterTransactionStart', 'beforeQuery', 'afterQuery'];
 
 /** A query runner with the state that this file stores on it, and the private TypeORM members that this file uses. */
 interface Runner extends QueryRunner {
   /** Set for the runner of a local transaction. */
   assentLimits?: PostgresSettings;
+  /** Set if START may wait for the first statement. */
+  assentDeferred?: DeferredStart;
   assentLastSql?: string;
   readonly databaseConnection?: PostgresClient;
   /** Returns the connection to the pool. */
@@ -39,17 +46,27 @@ export function openPostgres(dataSource: DataSource, limits: LocalTransactionLim
   const pools = new PostgresPools(postgresPoolsOf(dataSource.driver), { silenceMs: silenceMsOf(limits), answerMs: limits.answerMs });
   const discard = (runner: QueryRunner) => closeConnection(runner as Runner, pools);
   const reads = new OutsideReads(dataSource, limits, postgresReads(dataSource, limits, discard));
-  watchQueryRunners(dataSource, { inside, original, sendOutside: (...statement) => reads.query(...statement), sender });
+  watchQueryRunners(dataSource, {
+    inside,
+    original,
+    sendOutside: (...statement) => reads.query(...statement),
+    sender: (...parts) => sender(dataSource, ...parts),
+  });
   const pool = {
     createRunner: () => Object.assign(ownRunner(dataSource), { assentLimits: limits }),
     connect: (runner: QueryRunner) => runner.connect(),
     discard,
     renew: () => pools.renew(),
   };
+  const deferred = new DeferredStart(`START ${postgresSettings(limits)}`, limits);
+  const defer = (runner: QueryRunner) => {
+    if (!isStartCustomized(dataSource, runner)) (runner as Runner).assentDeferred = deferred;
+  };
   return {
     name: 'postgres',
     kindOf: (error) => (isReleasedError(error) ? 'over' : kindOfPostgresError(error)),
     begin: (replace) => beginOnPool(pool, limits.answerMs, replace),
+    beginDeferred: () => beginOnPool(pool, limits.answerMs, defer),
     guard: (work) => inside.run(work),
     readOnly: (work) => inside.run(work),
     limited: (workMs) => limitedTo(workMs, limits),
@@ -69,6 +86,11 @@ export function openPostgres(dataSource: DataSource, limits: LocalTransactionLim
     discard,
     renew: pool.renew,
   };
+}
+
+function isStartCustomized({ subscribers }: DataSource, runner: QueryRunner): boolean {
+  const isObserved = subscribers.some((subscriber) => START_EVENTS.some((event) => event in subscriber));
+  return isObserved || hasHooks(runner) || runner.startTransaction !== originalStart;
 }
 
 function limitedTo(workMs: number, limits: PostgresSettings): RunnerBoundary {
@@ -93,12 +115,17 @@ async function closeConnection(runner: Runner, pools: PostgresPools): Promise<vo
 }
 
 /** Wraps `send` to convert placeholders to `$1` style, and to apply a local transaction's limits when it begins. */
-function sender(of: QueryRunner, send: Send, kind: 'plain' | 'hooked'): Send {
+function sender({ logger }: DataSource, of: QueryRunner, send: Send, kind: 'plain' | 'hooked'): Send {
   const runner = of as Runner;
   return (sql, parameters, isStructured) => {
     runner.assentLastSql = sql;
     const limits = runner.assentLimits;
     if (limits === undefined || sql !== 'START TRANSACTION') return send(numbered(sql, parameters), parameters, isStructured);
+    const { assentDeferred: deferred, databaseConnection: client } = runner;
+    if (client !== undefined && deferred?.attachTo(client) === true) {
+      logger.logQuery(deferred.sql, undefined, runner);
+      return Promise.resolve();
+    }
     return kind === 'plain' ? send(`START ${postgresSettings(limits)}`) : startThroughHooks(runner, send, postgresSettings(limits));
   };
 }

@@ -104,6 +104,12 @@ function bypassHooks(runner: QueryRunner, name: keyof Methods, applies: () => bo
   });
 }
 
+/** True if the application has replaced a method through which this runner's statements pass. */
+export function hasHooks(runner: WatchedRunner): boolean {
+  const plain = runner.assentWatch?.plain ?? null;
+  return plain === null || !hasMethods(runner, plain);
+}
+
 /** Creates a runner that may be used inside a local transaction. */
 export function ownRunner(dataSource: DataSource, mode?: ReplicationMode): QueryRunner {
   const runner: WatchedRunner = dataSource.createQueryRunner(mode);
