@@ -2,9 +2,11 @@
  * What scenarios stand on: one private MariaDB (or the server that `--server` names) that flushes at every commit for the whole run; databases, coordinators and participants of their own for each
  * scenario, which are stopped when it has ended.
  */
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Pool } from 'undici';
 import { isPostgres, startServer } from '../../support/chosen-server.js';
 import type { MariadbServer } from '../../support/mariadb.js';
 import { type NatsServer, startNats } from '../../support/nats.js';
@@ -101,6 +103,20 @@ export class Ground {
     const path = mkdtempSync(join(tmpdir(), 'assent-bench-'));
     this.undo.push(async () => rmSync(path, { recursive: true, force: true }));
     return path;
+  }
+
+  /** Installs packages that only this scenario needs, without running their scripts. Returns the folder. */
+  install(packages: readonly string[]): string {
+    const cwd = this.folder();
+    execFileSync('npm', ['install', '--prefix', cwd, '--ignore-scripts', '--no-audit', '--no-fund', ...packages], { cwd });
+    return cwd;
+  }
+
+  /** As many connections as the load needs. They are closed with the scenario. */
+  pool(url: string): Pool {
+    const pool = new Pool(url, { keepAliveTimeout: 60_000 });
+    this.undo.push(() => pool.destroy());
+    return pool;
   }
 
   /** Whatever must be stopped with the scenario. */

@@ -17,7 +17,7 @@ function say(line: string): void {
 }
 
 async function measure(options: Options, args: readonly string[]): Promise<Report> {
-  const chosen = chosenScenarios(options.scenarios, options.target !== null);
+  const chosen = chosenScenarios(options.scenarios, options);
   const startedAt = new Date();
   const commit = commitAtHand();
   const ground = new Ground(options.profileFolder);
@@ -37,11 +37,17 @@ async function measure(options: Options, args: readonly string[]): Promise<Repor
 }
 
 /** Runs one scenario and stops what it started. Returns why it did not come to an end, or `null`. */
-async function runOne(scenario: Scenario, { settings, target }: Options, ground: Ground, figures: Figures): Promise<string | null> {
+async function runOne(
+  scenario: Scenario,
+  { settings, target, baseline }: Options,
+  ground: Ground,
+  figures: Figures,
+): Promise<string | null> {
   const startedAt = performance.now();
   const progress = (line: string) => say(`      ${seconds(startedAt).padStart(5)} s  ${line}`);
   const why =
-    (await problemOf(() => scenario.run({ ground, settings, figures, target, say: progress }))) ?? (await problemOf(() => ground.clear()));
+    (await problemOf(() => scenario.run({ ground, settings, figures, target, baseline, say: progress }))) ??
+    (await problemOf(() => ground.clear()));
   // Whatever a scenario that failed has left must not be measured with the next one.
   await ground.clear();
   progress(why === null ? 'done' : `FAILED: ${why}`);

@@ -39,13 +39,26 @@ describe('the selection of scenarios', () => {
   const names = (chosen: readonly { readonly name: string }[]) => chosen.map(({ name }) => name);
 
   it('contains all but the ten minutes of cleanup by default, and that of another server only if one is given', () => {
-    const own = names(scenarios).filter((name) => name !== 'target' && name !== 'cleanup');
-    expect(names(chosenScenarios([], false))).toEqual(own);
-    expect(names(chosenScenarios([], true)).sort()).toEqual([...own, 'target'].sort());
+    const own = names(scenarios).filter((name) => name !== 'target' && name !== 'baseline' && name !== 'cleanup');
+    expect(names(chosenScenarios([], readOptions([])))).toEqual(own);
+    expect(names(chosenScenarios([], readOptions(['--target', 'assent', '--wire', 'dtm']))).sort()).toEqual([...own, 'target'].sort());
+  });
+
+  it('contains the comparison with an earlier checkout if one is given', () => {
+    expect(names(chosenScenarios([], readOptions(['--baseline', '../earlier'])))).toContain('baseline');
+  });
+
+  it.each([
+    ['mariadb', 'restate'],
+    ['mysql', 'checkout-by-pattern'],
+    ['postgres', 'growth'],
+  ])('of the page begins on %s with %s', (server, first) => {
+    const options = readOptions(['--page', '--server', server]);
+    expect(names(chosenScenarios(options.scenarios, options))[0]).toBe(first);
   });
 
   it('contains the named ones, and rejects unknown names', () => {
-    expect(names(chosenScenarios(['tcc', 'saga'], false))).toEqual(['saga', 'tcc']);
-    expect(() => chosenScenarios(['sago'], false)).toThrow('Unknown scenario sago. Use --list to see all scenarios');
+    expect(names(chosenScenarios(['tcc', 'saga'], readOptions([])))).toEqual(['saga', 'tcc']);
+    expect(() => chosenScenarios(['sago'], readOptions([]))).toThrow('Unknown scenario sago. Use --list to see all scenarios');
   });
 });

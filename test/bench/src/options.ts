@@ -5,6 +5,7 @@ import { fullSettings, quickSettings, type Settings } from './settings.js';
 
 export const help = `Usage: npm run bench -- [options]
   --scenario NAME   Run only this scenario (repeatable)
+  --page            Run the scenarios that docs/performance.md shows for the chosen server
   --list            List the scenarios
   --quick           Run everything once: a functional check, not a measurement
   --server NAME     mariadb (default), mysql, or postgres (for the coordinator; the services of the shop use MariaDB)
@@ -15,12 +16,24 @@ export const help = `Usage: npm run bench -- [options]
   --rows N          Number of finished rows, and of rows at rest (default ${fullSettings.rows}; millions of rows need gigabytes of disk)
   --transactions N  Number of transactions in the memory scenario (default ${fullSettings.memoryTransactions})
   --profile DIR     Write CPU profiles of the coordinators to DIR; profiling slows them down
-  --target URL      Also measure another server with the same driver; requires --wire. "assent": this one, over that wire
+  --baseline DIR    Also compare with an earlier checkout, which must have been built
+  --target URL      Also measure another server with the same driver; requires --wire.
+                    "dtm" builds and starts dtm, which needs Go. "assent" is this coordinator, over that wire
   --wire dtm        Protocol of that server: POST /api/dtmsvr/submit`;
+
+/** The scenarios of `--page`, by server. The comparison with dtm is not among them, because it needs `--target`. */
+const pageScenarios: Readonly<Record<string, readonly string[]>> = {
+  mariadb: [
+    ...['restate', 'embedded', 'checkout', 'saga', 'sqlite', 'postgres', 'tcc', 'nats', 'takeover', 'drain', 'growth', 'memory'],
+    ...['workflows', 'overload', 'console', 'locks', 'brokers', 'scaling'],
+  ],
+  mysql: ['checkout-by-pattern'],
+  postgres: ['growth', 'console', 'scaling'],
+};
 
 /** Another server to compare with, or this one over the wire of others. */
 export interface Target {
-  /** `null`: a coordinator of this build. */
+  /** `null`: a coordinator of this build. `dtm`: a dtm server that the benchmark starts. */
   readonly url: string | null;
   readonly wire: 'dtm';
 }
@@ -33,6 +46,8 @@ export interface Options {
   /** Where coordinators leave CPU profiles, as an absolute path. */
   readonly profileFolder: string | null;
   readonly target: Target | null;
+  /** The earlier checkout, as an absolute path. */
+  readonly baseline: string | null;
   readonly wantsReport: boolean;
   readonly wantsList: boolean;
   readonly wantsHelp: boolean;
@@ -54,6 +69,8 @@ export function readOptions(args: readonly string[]): Options {
       rows: { type: 'string' },
       transactions: { type: 'string' },
       target: { type: 'string' },
+      baseline: { type: 'string' },
+      page: { type: 'boolean', default: false },
       wire: { type: 'string' },
       list: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -62,7 +79,7 @@ export function readOptions(args: readonly string[]): Options {
   const base = values.quick ? quickSettings : fullSettings;
   const roundMs = wholeNumber('--round-ms', values['round-ms']);
   return {
-    scenarios: values.scenario,
+    scenarios: [...values.scenario, ...(values.page ? (pageScenarios[values.server ?? 'mariadb'] ?? []) : [])],
     settings: {
       ...base,
       ...(roundMs === null ? {} : { roundMs, warmUpMs: roundMs }),
@@ -73,6 +90,7 @@ export function readOptions(args: readonly string[]): Options {
     from: values.from ?? null,
     profileFolder: values.profile === undefined ? null : resolve(values.profile),
     target: targetOf(values.target, values.wire),
+    baseline: values.baseline === undefined ? null : resolve(values.baseline),
     wantsReport: values.report,
     wantsList: values.list,
     wantsHelp: values.help,
@@ -90,6 +108,7 @@ function targetOf(url: string | undefined, wire: string | undefined): Target | n
   if (url === undefined) throw new Error('--wire requires --target');
   if (wire !== 'dtm') throw new Error(`--target needs --wire dtm${wire === undefined ? '' : `, not "${wire}"`}`);
   if (url === 'assent') return { url: null, wire };
+  if (url === 'dtm') return { url, wire };
   if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
     throw new Error(`--target must be a URL such as http://127.0.0.1:36789, not "${url}"`);
   }

@@ -8,7 +8,7 @@ import { request } from 'undici';
 import { freePort } from '../../support/ports.js';
 import type { Behaviour, Traffic } from './scripted-participant.js';
 
-const dist = fileURLToPath(new URL('../../..', import.meta.url));
+export const dist = fileURLToPath(new URL('../../..', import.meta.url));
 const READY_WITHIN_MS = 300_000;
 const KILL_AFTER_MS = 30_000;
 
@@ -34,11 +34,13 @@ export interface CoordinatorOptions {
   readonly nodeName?: string;
   /** Where its CPU profile is written when it ends; default: none is taken. */
   readonly profileFolder?: string | null;
+  /** The folder `dist` to run; default: this one. */
+  readonly build?: string | undefined;
   /** What it is told beside. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export interface App {
+export interface App extends Pick<CoordinatorOptions, 'build'> {
   readonly name: 'coordinator' | 'order' | 'inventory' | 'payment';
   readonly env: Readonly<Record<string, string>>;
   readonly port: number;
@@ -81,9 +83,9 @@ export async function startCoordinator(
     ASSENT_KEYS_FILE: join(home, 'keys.json'),
     ...options.env,
   };
-  const { profileFolder = null } = options;
+  const { profileFolder = null, build } = options;
   const nodeOptions = profileFolder === null ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
-  const running = await startApp({ name: 'coordinator', env, port, readyPath: '/health/ready', home, nodeOptions });
+  const running = await startApp({ name: 'coordinator', env, port, readyPath: '/health/ready', home, nodeOptions, build });
   return {
     ...running,
     async stop() {
@@ -110,10 +112,10 @@ export function coordinatorEnvironment(
 }
 
 /** Starts an app from the build and waits until it is ready (at most five minutes). Throws an Error that ends with the end of its log. */
-export async function startApp({ name, env, port, readyPath, home, nodeOptions = [] }: App): Promise<Running> {
+export async function startApp({ name, env, port, readyPath, home, nodeOptions = [], build = dist }: App): Promise<Running> {
   const logFile = join(home, `${name}.log`);
   const log = openSync(logFile, 'a');
-  const child = fork(join(dist, `apps/${name}/src/main.js`), [], {
+  const child = fork(join(build, `apps/${name}/src/main.js`), [], {
     stdio: ['ignore', log, log, 'ipc'],
     cwd: home,
     execArgv: [...process.execArgv, ...nodeOptions],
@@ -162,15 +164,20 @@ export function startMovingService(client: 'typeorm' | 'pool', databaseUrl: stri
   return startProgram('moving-service', (port) => [client, port, databaseUrl, key]);
 }
 
-async function startProgram(program: string, argumentsAt: (port: string) => readonly string[] = (port) => [port]): Promise<Running> {
+/** Starts a program of the benchmark, and waits until it listens. */
+export async function startProgram(
+  program: string,
+  argumentsAt: (port: string) => readonly string[] = (port) => [port],
+  build = dist,
+): Promise<Running> {
   const port = await freePort();
-  const child = fork(join(dist, `test/bench/src/${program}.js`), argumentsAt(String(port)));
+  const child = fork(join(build, `test/bench/src/${program}.js`), argumentsAt(String(port)));
   endWithThisProcess(child);
   await answerOf(child);
   return { baseUrl: `http://127.0.0.1:${port}`, process: child, stop: () => end(child, 'SIGKILL') };
 }
 
-function endWithThisProcess(child: ChildProcess): void {
+export function endWithThisProcess(child: ChildProcess): void {
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);
   child.once('exit', () => process.removeListener('exit', kill));
@@ -211,7 +218,7 @@ function lastLines(logFile: string): string {
   return readFileSync(logFile, 'utf8').slice(-2_000);
 }
 
-async function end(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
+export async function end(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const ended = new Promise((resolve) => child.once('exit', resolve));
   child.kill(signal);

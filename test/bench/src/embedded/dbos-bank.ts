@@ -1,6 +1,7 @@
 /**
- * The same two statements as a workflow of DBOS, in plain steps, which is its fastest form: unlike a step with a barrier, one that is
- * interrupted may take effect twice. The arguments are the folder in which DBOS is installed and the URL of the database.
+ * The same two statements as a workflow of DBOS. Plain `steps` are its fastest form, but an interrupted one may take effect twice. Its
+ * `transactions` take effect exactly once, like Assent's steps. The arguments are the folder in which DBOS is installed, the URL of the
+ * database, and the form.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -15,17 +16,41 @@ interface Dbos {
   launch(): Promise<void>;
 }
 
-const [folder = '', url = ''] = process.argv.slice(2);
-const { DBOS } = createRequire(join(folder, 'index.js'))('@dbos-inc/dbos-sdk') as { readonly DBOS: Dbos };
-const pool = new pg.Pool({ connectionString: url });
-
-async function add(id: number, amount: number): Promise<void> {
-  await pool.query('UPDATE account SET balance = balance + $1 WHERE id = $2', [amount, id]);
+interface DataSource {
+  readonly client: { raw(sql: string, values: readonly number[]): Promise<unknown> };
+  runTransaction: Dbos['runStep'];
 }
 
+interface DataSourceClass {
+  new (name: string, configuration: object): DataSource;
+  initializeDBOSSchema(configuration: object): Promise<void>;
+}
+
+type Add = (name: string, id: number, amount: number) => Promise<void>;
+
+const ADD = 'UPDATE account SET balance = balance + $1 WHERE id = $2';
+const [folder = '', url = '', form] = process.argv.slice(2);
+const load = createRequire(join(folder, 'index.js'));
+const { DBOS } = load('@dbos-inc/dbos-sdk') as { readonly DBOS: Dbos };
+
+function inSteps(): Add {
+  const pool = new pg.Pool({ connectionString: url });
+  return (name, id, amount) => DBOS.runStep(async () => void (await pool.query(ADD, [amount, id])), { name });
+}
+
+async function inTransactions(): Promise<Add> {
+  const { KnexDataSource } = load('@dbos-inc/knex-datasource') as { readonly KnexDataSource: DataSourceClass };
+  const [configuration, sql] = [{ client: 'pg', connection: url }, ADD.replace(/\$\d/g, '?')];
+  await KnexDataSource.initializeDBOSSchema(configuration);
+  const source = new KnexDataSource('bank', configuration);
+  return (name, id, amount) => source.runTransaction(async () => void (await source.client.raw(sql, [amount, id])), { name });
+}
+
+const add = form === 'transactions' ? await inTransactions() : inSteps();
+
 async function transfer({ from, to, amount }: Transfer): Promise<void> {
-  await DBOS.runStep(() => add(from, -amount), { name: 'withdraw' });
-  await DBOS.runStep(() => add(to, amount), { name: 'deposit' });
+  await add('withdraw', from, -amount);
+  await add('deposit', to, amount);
 }
 
 const workflow = DBOS.registerWorkflow(transfer, { name: 'transfer' });

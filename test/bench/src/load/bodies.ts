@@ -31,6 +31,14 @@ export const codeSaga = sagaOf(
   'code',
 );
 
+/** Two inline steps of the function in `saga-service.ts`. */
+export const inlineSaga = JSON.stringify({
+  name: 'bench',
+  pattern: 'saga',
+  code: { contract: 'sagas.inline', payload: branchPayload },
+  ...untilFinal,
+});
+
 /** One step after the other, listed at the begin or named by a function. */
 export function sagaOf(steps: readonly Step[], by: 'list' | 'code'): string {
   const named = by === 'list' ? { branches: steps } : { code: { contract: 'noop.inTurn', payload: { steps } } };

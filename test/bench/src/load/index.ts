@@ -1,6 +1,7 @@
 /** What is sent to servers while they are measured. */
 export {
   codeSaga,
+  inlineSaga,
   mixedTransaction,
   natsSaga,
   oneStepSaga,
@@ -15,4 +16,4 @@ export {
   waitingForInitiator,
 } from './bodies.js';
 export { checkDtmAnswer, DTM_SUBMIT_PATH, dtmPaths, dtmSaga, dtmWork } from './dtm-wire.js';
-export { directWork, type Headers, transactionWork, unwatched, type Work, withPool } from './work.js';
+export { directWork, type Headers, payload, post, transactionWork, unwatched, type Work, withPool } from './work.js';

@@ -1,6 +1,7 @@
 /** What must be reached, and whether it was. The ratios are of one run on one machine; absolute figures of two machines do not compare. */
 import type { Figures } from '../figures.js';
 import { consoleBars } from './console-bars.js';
+import { restateBars } from './restate-bars.js';
 import { workflowBars } from './workflow-bars.js';
 
 export interface Bar {
@@ -346,6 +347,7 @@ const brokerBars: readonly Bar[] = ['Kafka', 'RabbitMQ'].map((broker) => ({
 export const bars: readonly Bar[] = [
   ...coordinatorBars,
   ...workflowBars,
+  ...restateBars,
   ...embeddedBars,
   ...postgresBars,
   ...brokerBars,

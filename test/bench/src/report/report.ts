@@ -57,7 +57,9 @@ export function machineAtHand(): string {
 /** The options that affect the figures, without local folders and files. */
 function withoutFiles(args: readonly string[]): readonly string[] {
   const isAboutFigures = (arg: string, index: number) => !/^--(json|report)\b/.test(arg) && args[index - 1] !== '--json';
-  return args.flatMap((arg, index) => (!isAboutFigures(arg, index) ? [] : args[index - 1] === '--profile' ? ['DIR'] : [arg]));
+  return args.flatMap((arg, index) =>
+    !isAboutFigures(arg, index) ? [] : /^--(profile|baseline)$/.test(args[index - 1] ?? '') ? ['DIR'] : [arg],
+  );
 }
 
 /** Where git is, the commit at hand; read at the start, because the tree goes on. */

@@ -1,31 +1,31 @@
 /** An embedded coordinator against a separate one and against DBOS: the same two SQL steps as code, each on its own database of one PostgreSQL. */
-import { execFileSync } from 'node:child_process';
 import { accountsOf, type BankSettings } from '../../../support/bank.js';
 import { freePort } from '../../../support/ports.js';
 import { startPostgres } from '../../../support/postgres.js';
 import { administer } from '../../../support/postgres-client.js';
 import type { Measured } from '../closed-loop.js';
+import { addResults, type Contender, type Contenders, contest, ratiosOf, warmUp } from '../contest.js';
 import type { Footprint } from '../embedded/footprint.js';
 import { ACCOUNTS, type Round } from '../embedded/rounds.js';
-import { type Asked, startAsked } from '../processes.js';
+import { startAsked } from '../processes.js';
+import { shortRounds } from '../settings.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
-const DBOS = '@dbos-inc/dbos-sdk@5.3.0';
+const DBOS = ['@dbos-inc/dbos-sdk@5.3.0', '@dbos-inc/knex-datasource@4.5.13'];
 const KEY = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
 const API_KEY = `assent_${'b'.repeat(43)}`;
-const contenders = ['embedded', 'separate', 'dbos'] as const;
+const others = ['dbos', 'dbos_transactions', 'separate'] as const;
 
-type Contenders = Readonly<Record<(typeof contenders)[number], Asked>>;
+type Banks = Contenders<'embedded' | (typeof others)[number]>;
 
 export const embedded: Scenario = {
   name: 'embedded',
   title: 'an embedded coordinator against a separate one and against DBOS, on PostgreSQL, and what it adds to memory and start time',
   async run(bench) {
-    const { url } = bench.ground.started(await startPostgres({ settings: [] }));
+    const { url } = bench.ground.started(await startPostgres({ settings: ['max_connections=200'] }));
     const running = await startContenders(bench, url);
     await measureFootprint(bench, await databaseOn(url, 'footprint'));
-    for (const name of contenders)
-      await running[name].ask({ inFlight: FULL_LOAD, durationMs: 2 * bench.settings.warmUpMs } satisfies Round);
+    await warmUp(running, FULL_LOAD, 3 * bench.settings.warmUpMs);
     for (const inFlight of [FULL_LOAD, 1]) await compare(bench, running, inFlight);
   },
 };
@@ -37,12 +37,14 @@ async function databaseOn(serverUrl: string, name: string): Promise<string> {
   return url;
 }
 
-async function startContenders({ ground, say }: Bench, serverUrl: string): Promise<Contenders> {
-  const folder = ground.folder();
-  say(`installing ${DBOS}`);
-  execFileSync('npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', DBOS], { cwd: folder });
-  const bank = async (settings: Omit<BankSettings, 'version'>) =>
-    ground.started(await startAsked('embedded/assent-bank', [JSON.stringify({ version: 1, ...settings })]));
+async function startContenders({ ground, say }: Bench, serverUrl: string): Promise<Banks> {
+  say('installing DBOS');
+  const folder = ground.install(DBOS);
+  const start = async (program: string, ...args: readonly string[]): Promise<Contender> => {
+    const running = ground.started(await startAsked(`embedded/${program}`, args));
+    return (inFlight, durationMs) => running.ask({ inFlight, durationMs } satisfies Round) as Promise<Measured>;
+  };
+  const bank = (settings: Omit<BankSettings, 'version'>) => start('assent-bank', JSON.stringify({ version: 1, ...settings }));
   const [own, shared, port] = [await databaseOn(serverUrl, 'embedded'), await databaseOn(serverUrl, 'separate'), await freePort()];
   const env = {
     ASSENT_PARTICIPANT_KEYS: `bank=${KEY}`,
@@ -54,7 +56,8 @@ async function startContenders({ ground, say }: Bench, serverUrl: string): Promi
   return {
     separate: await bank({ database: shared, port, keys: KEY, coordinator: { urls: [baseUrl], key: API_KEY } }),
     embedded: await bank({ database: own, port: 0, coordinator: { database: own } }),
-    dbos: ground.started(await startAsked('embedded/dbos-bank', [folder, await databaseOn(serverUrl, 'dbos')])),
+    dbos: await start('dbos-bank', folder, await databaseOn(serverUrl, 'dbos'), 'steps'),
+    dbos_transactions: await start('dbos-bank', folder, await databaseOn(serverUrl, 'dbos_transactions'), 'transactions'),
   };
 }
 
@@ -73,19 +76,14 @@ async function measureFootprint({ settings, figures, say }: Bench, database: str
   figures.add('embedded.added_under_load_mb', 'MB', all('busyMb'));
 }
 
-async function compare({ settings, figures, say }: Bench, running: Contenders, inFlight: number): Promise<void> {
+async function compare({ settings, figures, say }: Bench, running: Banks, inFlight: number): Promise<void> {
   say(`${inFlight} in flight`);
-  const rounds: Record<keyof Contenders, Measured[]> = { embedded: [], separate: [], dbos: [] };
-  const round: Round = { inFlight, durationMs: settings.roundMs };
-  for (let index = 0; index < settings.rounds; index += 1)
-    for (const name of contenders) rounds[name].push((await running[name].ask(round)) as Measured);
-  for (const name of contenders) {
-    const prefix = `embedded.${inFlight}.${name}`;
-    const all = (part: keyof Measured) => rounds[name].map((measured) => measured[part]);
-    figures.add(`${prefix}.tx_per_s`, 'per second', all('perSecond'));
-    figures.add(`${prefix}.p50_ms`, 'ms', all('p50Ms'));
-    figures.add(`${prefix}.failures`, 'count', Math.max(...all('failures')));
-    const ratios = rounds.embedded.map(({ perSecond }, at) => perSecond / rounds[name][at]!.perSecond);
-    if (name !== 'embedded') figures.add(`embedded.${inFlight}.against_${name}`, 'ratio', ratios);
-  }
+  // A round under full load must be many times as long as a transfer, which can take a third of a second.
+  const results = await contest(
+    running,
+    inFlight,
+    inFlight === 1 ? shortRounds(settings) : { rounds: 2 * settings.rounds, roundMs: settings.roundMs / 2 },
+  );
+  addResults(figures, `embedded.${inFlight}`, results);
+  for (const name of others) figures.add(`embedded.${inFlight}.against_${name}`, 'ratio', ratiosOf(results.embedded, results[name]));
 }

@@ -1,5 +1,7 @@
 /** All scenarios, in the order in which they run. */
+import type { Options } from '../options.js';
 import { atRest } from './at-rest.js';
+import { baseline } from './baseline.js';
 import { brokers } from './brokers.js';
 import { checkout } from './checkout.js';
 import { checkoutByPattern } from './checkout-by-pattern.js';
@@ -22,6 +24,7 @@ import { postgres } from './postgres.js';
 import { protection } from './protection.js';
 import { raw } from './raw.js';
 import { reconciliation } from './reconciliation.js';
+import { restate } from './restate.js';
 import { saga } from './saga.js';
 import { scaling } from './scaling.js';
 import type { Scenario } from './scenario.js';
@@ -35,6 +38,9 @@ import { workflows } from './workflows.js';
 export type { Bench, Scenario } from './scenario.js';
 
 export const scenarios: readonly Scenario[] = [
+  restate,
+  embedded,
+  baseline,
   saga,
   target,
   latency,
@@ -45,7 +51,6 @@ export const scenarios: readonly Scenario[] = [
   code,
   workflows,
   locks,
-  embedded,
   secured,
   checkout,
   checkoutByPattern,
@@ -69,10 +74,11 @@ export const scenarios: readonly Scenario[] = [
   raw,
 ];
 
-/** The named scenarios, or else all but `cleanup`, which takes ten minutes, and `target`, unless it has a server. Throws for unknown names. */
-export function chosenScenarios(names: readonly string[], hasTarget: boolean): readonly Scenario[] {
+/** The named scenarios, or else all but `cleanup`, which takes ten minutes, and those that lack their option. Throws for unknown names. */
+export function chosenScenarios(names: readonly string[], given: Pick<Options, 'target' | 'baseline'>): readonly Scenario[] {
   const unknown = names.filter((name) => scenarios.every((scenario) => scenario.name !== name));
   if (unknown.length > 0) throw new Error(`Unknown scenario ${unknown.join(', ')}. Use --list to see all scenarios`);
   if (names.length > 0) return scenarios.filter(({ name }) => names.includes(name));
-  return scenarios.filter(({ name }) => name !== cleanup.name && (name !== target.name || hasTarget));
+  const skipped = [cleanup, given.target === null && target, given.baseline === null && baseline];
+  return scenarios.filter((scenario) => !skipped.includes(scenario));
 }

@@ -10,6 +10,8 @@ export interface Bench {
   readonly settings: Settings;
   readonly figures: Figures;
   readonly target: Target | null;
+  /** The folder of an earlier checkout to compare with. */
+  readonly baseline: string | null;
   /** One line of progress. */
   say(line: string): void;
 }

@@ -4,6 +4,7 @@
  */
 import { freePort } from '../../../support/ports.js';
 import { closedLoop, inTurn } from '../closed-loop.js';
+import { startDtm } from '../dtm-server.js';
 import { directWork, dtmPaths, dtmWork, transactionWork, twoStepSaga, type Work, withPool } from '../load/index.js';
 import type { NoOpParticipant } from '../processes.js';
 import { measureAgainstDirect } from '../saga-scenario.js';
@@ -16,7 +17,7 @@ export const target: Scenario = {
   async run(bench) {
     if (bench.target === null) throw new Error('the scenario target needs --target URL --wire dtm');
     const { participant, coordinator } = await plainGround(bench);
-    const url = bench.target.url ?? (await startOwn(bench, participant));
+    const url = bench.target.url === 'dtm' ? await startDtm(bench.ground) : (bench.target.url ?? (await startOwn(bench, participant)));
     for (const inFlight of bench.settings.levels) {
       bench.say(`${inFlight} in flight`);
       await measureTarget(bench, url, participant, inFlight);

@@ -1,0 +1,50 @@
+/** Runs the same load on several systems in alternating rounds, so that a machine whose speed drifts slows all of them. */
+import { closedLoop, type Measured } from './closed-loop.js';
+import type { Figures } from './figures.js';
+import type { Work } from './load/index.js';
+import type { Settings } from './settings.js';
+
+/** Runs one round. */
+export type Contender = (inFlight: number, durationMs: number) => Promise<Measured>;
+export type Contenders<Name extends string> = Readonly<Record<Name, Contender>>;
+
+export function looping(work: Work): Contender {
+  return (inFlight, durationMs) => closedLoop(inFlight, durationMs, work);
+}
+
+export async function warmUp(contenders: Contenders<string>, inFlight: number, durationMs: number): Promise<void> {
+  for (const run of Object.values(contenders)) await run(inFlight, durationMs);
+}
+
+/** Returns the rounds of each contender. Every other round reverses their order. Throws if any work fails, which would distort a ratio. */
+export async function contest<Name extends string>(
+  contenders: Contenders<Name>,
+  inFlight: number,
+  { rounds, roundMs }: Pick<Settings, 'rounds' | 'roundMs'>,
+): Promise<Record<Name, Measured[]>> {
+  const names = Object.keys(contenders) as Name[];
+  const results = Object.fromEntries(names.map((name) => [name, [] as Measured[]])) as Record<Name, Measured[]>;
+  for (let round = 0; round < rounds; round += 1, names.reverse()) {
+    for (const name of names) {
+      const measured = await contenders[name](inFlight, roundMs);
+      if (measured.failures > 0) throw new Error(`${measured.failures} transactions of ${name} failed with ${inFlight} in flight`);
+      results[name].push(measured);
+    }
+  }
+  return results;
+}
+
+/** Adds the throughput and the latencies of each contender. */
+export function addResults(figures: Figures, prefix: string, results: Readonly<Record<string, readonly Measured[]>>): void {
+  for (const [name, rounds] of Object.entries(results)) {
+    const all = (part: keyof Measured) => rounds.map((measured) => measured[part]);
+    figures.add(`${prefix}.${name}.tx_per_s`, 'per second', all('perSecond'));
+    figures.add(`${prefix}.${name}.p50_ms`, 'ms', all('p50Ms'));
+    figures.add(`${prefix}.${name}.p99_ms`, 'ms', all('p99Ms'));
+  }
+}
+
+/** The ratio in each round. */
+export function ratiosOf(ours: readonly Measured[], theirs: readonly Measured[], part: keyof Measured = 'perSecond'): readonly number[] {
+  return ours.map((measured, round) => measured[part] / theirs[round]![part]);
+}

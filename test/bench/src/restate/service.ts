@@ -1,0 +1,27 @@
+/**
+ * The steps of `saga-service.ts` as a plain Restate service, which does less work than a keyed workflow. It is served over HTTP/2, so an
+ * invocation needs no replay. The arguments are the folder in which Restate is installed and the port.
+ */
+import { createServer } from 'node:http2';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+
+interface Context {
+  run<Result>(name: string, action: () => Promise<Result>): Promise<Result>;
+}
+
+interface Sdk {
+  service(definition: { readonly name: string; readonly handlers: object }): object;
+  createEndpointHandler(options: { readonly services: readonly object[] }): () => void;
+}
+
+async function inline(context: Context): Promise<string> {
+  await context.run('stock', async () => 'deducted');
+  return context.run('charge', async () => 'charged');
+}
+
+const [folder = '', port] = process.argv.slice(2);
+process.env.RESTATE_LOGGING = 'ERROR';
+const sdk = createRequire(join(folder, 'index.js'))('@restatedev/restate-sdk') as Sdk;
+const handler = sdk.createEndpointHandler({ services: [sdk.service({ name: 'sagas', handlers: { inline } })] });
+createServer(handler).listen(Number(port), '127.0.0.1', () => process.send?.('listening'));

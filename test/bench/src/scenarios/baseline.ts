@@ -1,0 +1,50 @@
+/** This build against the checkout that `--baseline` names. Each side runs its own coordinator and its own library. */
+import { cpSync, existsSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { addResults, contest, ratiosOf, warmUp } from '../contest.js';
+import { dist } from '../processes.js';
+import { type Form, SLOW_LOAD, startSagaForms } from '../saga-forms.js';
+import { shortRounds } from '../settings.js';
+import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
+
+const LOADS: readonly (readonly [Form, readonly number[]])[] = [
+  ['remote', [FULL_LOAD, 16, 1]],
+  ['listed', [16, 1]],
+  ['slow', [SLOW_LOAD]],
+];
+
+export const baseline: Scenario = {
+  name: 'baseline',
+  title: 'throughput and latency against the checkout of --baseline, from one to 1,000 transactions in flight',
+  async run(bench) {
+    const { ground, settings, figures, say } = bench;
+    const [earlier, current] = [await startSagaForms(ground, buildOfBaseline(bench)), await startSagaForms(ground)];
+    for (const [form, levels] of LOADS) {
+      const contenders = { current: current[form], earlier: earlier[form] };
+      await warmUp(contenders, Math.max(FULL_LOAD, ...levels), 2 * settings.warmUpMs);
+      for (const inFlight of levels) {
+        say(`${form} steps, ${inFlight} in flight`);
+        const results = await contest(
+          contenders,
+          inFlight,
+          form === 'slow' ? { ...settings, rounds: 2 * settings.rounds } : shortRounds(settings),
+        );
+        const prefix = `baseline.${form}.${inFlight}`;
+        addResults(figures, prefix, results);
+        for (const [name, part] of Object.entries({ ratio: 'perSecond', p50_ratio: 'p50Ms', p99_ratio: 'p99Ms' } as const))
+          figures.add(`${prefix}.${name}`, 'ratio', ratiosOf(results.current, results.earlier, part));
+      }
+    }
+  },
+};
+
+/** Returns a temporary `dist` that has the product of the baseline and the programs of this benchmark. */
+function buildOfBaseline({ ground, baseline: checkout }: Bench): string {
+  if (checkout === null || !existsSync(join(checkout, 'dist/apps/coordinator')))
+    throw new Error('the scenario baseline needs --baseline DIR, a checkout in which "npm ci && npm run build:fast" has been run');
+  const folder = ground.folder();
+  for (const path of ['node_modules', 'package.json']) symlinkSync(join(checkout, path), join(folder, path));
+  for (const path of ['dist/apps', 'dist/libs']) cpSync(join(checkout, path), join(folder, path), { recursive: true });
+  cpSync(join(dist, 'test'), join(folder, 'dist/test'), { recursive: true });
+  return join(folder, 'dist');
+}
