@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { COMMAND_WITHIN_MS, runCommand } from '../outside/support/command.js';
+import { describeInMatrix } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 
 const IMAGE = 'assent-image-test';
@@ -63,7 +64,7 @@ async function buildInFolder(root: string): Promise<Start> {
   return (port) => spawn(program, [...DEVELOP, '--port', String(port)], { cwd: folders.image, env });
 }
 
-describe('the image', () => {
+describeInMatrix('the image', () => {
   const root = mkdtempSync(join(tmpdir(), 'assent-image-'));
   const hasDocker = spawnSync('docker', ['info'], { stdio: 'ignore' }).status === 0;
   let assent: ChildProcess | undefined;

@@ -3,7 +3,7 @@ import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { betterSqlite3For } from '../../libs/database/src/sqlite/driver.js';
-import { createTestDatabase, describeOnMariadb, mariadb, postgres, type TestDatabase } from '../support/databases.js';
+import { createTestDatabase, describeOnMariadb, mariadb, postgres, runsAllDatabases, type TestDatabase } from '../support/databases.js';
 import { freePortsInARow } from '../support/ports.js';
 import { expectSagasToRun } from './support/any-stack.js';
 import { itRunsTheCinema } from './support/cinema.js';
@@ -38,7 +38,7 @@ describe('the packages', () => {
     COMMAND_WITHIN_MS,
   );
 
-  it.each(['assent', ...libraries])(
+  it.each(['assent', ...(runsAllDatabases ? libraries : [])])(
     'have types for every way of importing them: %s',
     async (name) => {
       await runCommand('npx', ['--yes', '@arethetypeswrong/cli@0.18.5', tarballOf(name)]);
@@ -127,7 +127,8 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
-  it(
+  // This installs and builds the whole repository again, so only the full matrix runs it.
+  (runsAllDatabases ? it : it.skip)(
     'is built by an installation from git, of the last commit, and runs sagas',
     async () => {
       await npm('install', '--allow-git=all', `git+file://${repository}`);
@@ -137,6 +138,7 @@ describe('the package assent', () => {
       const packages = readdirSync(join(folder, 'node_modules'));
       expect(packages).not.toContain('typeorm');
       expect(packages).not.toContain('@nestjs');
+      await expectFirstSagaToRun(folder);
       await expectSagasToRun(folder, 'standalone');
     },
     COMMAND_WITHIN_MS,

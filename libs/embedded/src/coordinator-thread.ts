@@ -8,8 +8,13 @@ import { Worker } from 'node:worker_threads';
 import type { EmbeddedOptions } from './embedded-options.js';
 import type { ThreadData } from './thread-messages.js';
 
-/** The path of the coordinator program relative to this file, in the published package, the repository's build and its sources. */
-const PROGRAMS = ['../../../../assent.mjs', '../../../apps/coordinator/src/cli.js', '../../../dist/apps/coordinator/src/cli.js'];
+/** The path of the coordinator program relative to this file, in the published package, the repository's build and (twice) its sources. */
+const PROGRAMS = [
+  '../../../../assent.mjs',
+  '../../../apps/coordinator/src/cli.js',
+  '../../../dist/apps/bundle/cli.mjs',
+  '../../../dist/apps/coordinator/src/cli.js',
+];
 
 /** A worker's listeners inherit the async context in which it was created, so it is created in this one instead of a request's. */
 const outsideOfRequests = new AsyncResource('assent.coordinator');
