@@ -17,7 +17,7 @@ interface Dbos {
 }
 
 interface DataSource {
-  readonly client: { raw(sql: string, values: readonly number[]): Promise<unknown> };
+  readonly client: { execute(statement: object): Promise<unknown> };
   runTransaction: Dbos['runStep'];
 }
 
@@ -39,11 +39,14 @@ function inSteps(): Add {
 }
 
 async function inTransactions(): Promise<Add> {
-  const { KnexDataSource } = load('@dbos-inc/knex-datasource') as { readonly KnexDataSource: DataSourceClass };
-  const [configuration, sql] = [{ client: 'pg', connection: url }, ADD.replace(/\$\d/g, '?')];
-  await KnexDataSource.initializeDBOSSchema(configuration);
-  const source = new KnexDataSource('bank', configuration);
-  return (name, id, amount) => source.runTransaction(async () => void (await source.client.raw(sql, [amount, id])), { name });
+  const { DrizzleDataSource } = load('@dbos-inc/drizzle-datasource') as { readonly DrizzleDataSource: DataSourceClass };
+  const { sql } = load('drizzle-orm') as { readonly sql: (text: TemplateStringsArray, ...values: number[]) => object };
+  await DrizzleDataSource.initializeDBOSSchema({ connectionString: url });
+  const source = new DrizzleDataSource('bank', { connectionString: url });
+  return (name, id, amount) => {
+    const update = sql`UPDATE account SET balance = balance + ${amount} WHERE id = ${id}`;
+    return source.runTransaction(async () => void (await source.client.execute(update)), { name });
+  };
 }
 
 const add = form === 'transactions' ? await inTransactions() : inSteps();

@@ -1,4 +1,7 @@
-/** A single Restate node with its default durability. It listens only on loopback, and its telemetry is off. */
+/**
+ * A single Restate node with its default durability. It listens only on loopback, and its telemetry is off. When it starts, it still asks
+ * GitHub for its latest version, for which it has no setting.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -47,7 +50,8 @@ export async function startRestate(ground: Ground): Promise<string> {
 
 async function accepts(port: number, path: string, body: object): Promise<boolean> {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await fetch(`http://127.0.0.1:${port}${path}`, request).catch(() => null);
+  const signal = AbortSignal.timeout(READY_WITHIN_MS / 4);
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { ...request, signal }).catch(() => null);
   await response?.text();
   return response?.ok === true;
 }

@@ -20,6 +20,17 @@ async function inline(context: Context): Promise<string> {
   return context.run('charge', async () => 'charged');
 }
 
+function withResolvers(): object {
+  let settlers = {};
+  const promise = new Promise((resolve, reject) => {
+    settlers = { resolve, reject };
+  });
+  return { promise, ...settlers };
+}
+
+// The SDK needs this method, which Node 20 lacks.
+if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers });
+
 const [folder = '', port] = process.argv.slice(2);
 process.env.RESTATE_LOGGING = 'ERROR';
 const sdk = createRequire(join(folder, 'index.js'))('@restatedev/restate-sdk') as Sdk;

@@ -21,7 +21,7 @@ export const baseline: Scenario = {
     const [earlier, current] = [await startSagaForms(ground, buildOfBaseline(bench)), await startSagaForms(ground)];
     for (const [form, levels] of LOADS) {
       const contenders = { current: current[form], earlier: earlier[form] };
-      await warmUp(contenders, Math.max(FULL_LOAD, ...levels), 2 * settings.warmUpMs);
+      await warmUp(contenders, Math.max(FULL_LOAD, ...levels), (form === 'remote' ? 5 : 1) * settings.warmUpMs);
       for (const inFlight of levels) {
         say(`${form} steps, ${inFlight} in flight`);
         const results = await contest(

@@ -11,7 +11,9 @@ import { startAsked } from '../processes.js';
 import { shortRounds } from '../settings.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
-const DBOS = ['@dbos-inc/dbos-sdk@5.3.0', '@dbos-inc/knex-datasource@4.5.13'];
+const DBOS = ['@dbos-inc/dbos-sdk@5.3.0'];
+/** A data source works only with the matching version of the SDK. */
+const DBOS_WITH_DRIZZLE = ['@dbos-inc/dbos-sdk@4.27.6', '@dbos-inc/drizzle-datasource@4.27.6'];
 const KEY = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
 const API_KEY = `assent_${'b'.repeat(43)}`;
 const others = ['dbos', 'dbos_transactions', 'separate'] as const;
@@ -39,7 +41,7 @@ async function databaseOn(serverUrl: string, name: string): Promise<string> {
 
 async function startContenders({ ground, say }: Bench, serverUrl: string): Promise<Banks> {
   say('installing DBOS');
-  const folder = ground.install(DBOS);
+  const [folder, withDrizzle] = [ground.install(DBOS), ground.install(DBOS_WITH_DRIZZLE)];
   const start = async (program: string, ...args: readonly string[]): Promise<Contender> => {
     const running = ground.started(await startAsked(`embedded/${program}`, args));
     return (inFlight, durationMs) => running.ask({ inFlight, durationMs } satisfies Round) as Promise<Measured>;
@@ -57,7 +59,7 @@ async function startContenders({ ground, say }: Bench, serverUrl: string): Promi
     separate: await bank({ database: shared, port, keys: KEY, coordinator: { urls: [baseUrl], key: API_KEY } }),
     embedded: await bank({ database: own, port: 0, coordinator: { database: own } }),
     dbos: await start('dbos-bank', folder, await databaseOn(serverUrl, 'dbos'), 'steps'),
-    dbos_transactions: await start('dbos-bank', folder, await databaseOn(serverUrl, 'dbos_transactions'), 'transactions'),
+    dbos_transactions: await start('dbos-bank', withDrizzle, await databaseOn(serverUrl, 'dbos_transactions'), 'transactions'),
   };
 }
 
