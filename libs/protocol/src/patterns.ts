@@ -86,7 +86,7 @@ export const patterns: Readonly<Record<PatternName, Pattern>> = {
   },
   /**
    * Two-phase commit across databases: every branch does its work in a local transaction and prepares it (`prepare`), and then all branches
-   * commit or all roll back. Unlike TCC branches, XA branches hold row locks until then, and cannot be ordered.
+   * commit or all roll back. Unlike TCC branches, XA branches hold row locks until then, and the initiator cannot order them.
    */
   xa: {
     forwardOp: 'prepare',

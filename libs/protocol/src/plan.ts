@@ -16,6 +16,7 @@ import {
   isCode,
   isDrivenByInitiator,
   isFinal,
+  patternOf,
   presentEndOpOf,
   serialEndOrderOf,
   tookEffect,
@@ -204,9 +205,11 @@ function addUndone(tx: Transaction, outstanding: OutstandingCall[]): void {
 
 /** Adds the forward ops whose predecessors have succeeded, except for branches outside the send horizon (docs/design.md#send-horizon). */
 function addForward(tx: Transaction, outstanding: OutstandingCall[]): void {
+  const only = patternOf(tx).holdsLocks && !isDrivenByInitiator(tx) ? nextToLock(tx) : null;
   // Avoids `entries()`, which would allocate a pair for each branch in every plan.
   for (let index = 0; index < tx.branches.length; index += 1) {
     const branch = tx.branches[index]!;
+    if (only !== null && index !== only) continue;
     if (!branch.inHorizon || branch.isUndone || nextCallMs(branch.forward) === null) continue;
     const op = forwardOpOf(tx, index);
     if (op === null || !coordinatorRuns(tx, index)) continue;
@@ -214,6 +217,19 @@ function addForward(tx: Transaction, outstanding: OutstandingCall[]): void {
       addBranchCall(tx, { kind: 'forward', index }, branch.forward, op, outstanding);
     }
   }
+}
+
+/**
+ * Returns the index of the branch that takes its database locks next. All transactions go through their endpoints in the same order,
+ * because two that each hold a lock at one service and wait at the other are in a deadlock that no database detects (docs/design.md#xa).
+ */
+function nextToLock({ definition, branches }: Transaction): number {
+  let next = { index: -1, name: '' };
+  definition.branches.forEach(({ endpoint }, index) => {
+    const name = 'contract' in endpoint ? endpoint.contract : (endpoint.urls.prepare ?? '');
+    if (!tookEffect(branches[index]!) && (next.index < 0 || name < next.name)) next = { index, name };
+  });
+  return next.index;
 }
 
 /** For dtm transactions, which finish their branches one at a time: adds the commit or rollback op of the next unfinished branch. */

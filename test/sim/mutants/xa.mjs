@@ -5,6 +5,18 @@ const onMysql = `${participant}/databases/typeorm/xa/xa-branches.db.spec.ts`;
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const xaMutants = [
   {
+    name: 'prepares XA branches in parallel',
+    file: 'libs/protocol/src/plan.ts',
+    original: 'if (only !== null && index !== only) continue;',
+    mutated: '',
+  },
+  {
+    name: 'prepares XA branches in the order in which they are listed',
+    file: 'libs/protocol/src/plan.ts',
+    original: ' || name < next.name',
+    mutated: '',
+  },
+  {
     name: 'answers before XA PREPARE has returned',
     file: `${participant}/databases/typeorm/xa/mysql-xa.ts`,
     original: '() => this.prepare(session)]',

@@ -93,7 +93,7 @@ function branchesOf(body: BeginBody, rules: AllowedBranches): BranchDefinition[]
   return branches;
 }
 
-/** By default, the steps of a saga run in the listed order, and the branches of other patterns in parallel. */
+/** By default, the steps of a saga run in the listed order, and the branches of other patterns do not depend on each other. */
 function afterByDefault(body: BeginBody, previous: string | null): readonly string[] {
   return body.pattern === 'saga' && previous !== null ? [previous] : [];
 }

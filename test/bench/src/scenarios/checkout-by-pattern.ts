@@ -1,6 +1,6 @@
 /**
  * One checkout of the shop by each pattern, and by the same calls made directly, in turn. Orders of 50 goods share one row, the merchant's account. Those of
- * one good share two rows in two services: by XA they wait for each other, a deadlock that no server detects, until the lock wait refuses them.
+ * one good share two rows in two services: by XA they queue for the first of them, whose lock is held until the commit.
  */
 import { randomUUID } from 'node:crypto';
 import type { Pool } from 'undici';

@@ -92,13 +92,22 @@ export class Effects {
   callLeaves(gid: string, branch: string, op: string): void {
     const tx = this.durable.state(gid);
     const index = tx?.graph.indexOf.get(branch);
-    if (tx === null || index === undefined || this.durable.hasLostCommits || !STARTS.has(op)) return;
+    if (tx === null || index === undefined || this.durable.hasLostCommits) return;
+    if (op === 'prepare') this.judgeLockOrder(tx, index);
+    if (!STARTS.has(op)) return;
     for (const before of tx.graph.predecessors[index]!) {
       const { id } = tx.definition.branches[before]!;
       const { forward, commit } = this.observe(gid, [tx.definition.branches[before]!])[0]!;
       if (forward + commit === 0 && !wasDoneByHand(tx.branches[before]!))
         this.findings.add('S', gid, `${op} of ${branch} left before ${id} had taken effect`);
     }
+  }
+
+  /** An XA branch asks for its locks only after the branches of all earlier contracts have theirs. */
+  private judgeLockOrder({ gid, definition: { branches } }: Transaction, index: number): void {
+    const contracts = branches.map(({ endpoint }) => ('contract' in endpoint ? endpoint.contract : ''));
+    const skipped = branches.find(({ id }, other) => contracts[other]! < contracts[index]! && this.seen(gid, id).answered !== 'succeeded');
+    if (skipped !== undefined) this.findings.add('S', gid, `prepare of ${branches[index]!.id} left before ${skipped.id} had prepared`);
   }
 
   observe(

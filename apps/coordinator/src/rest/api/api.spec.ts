@@ -75,7 +75,7 @@ describe('Beginning a transaction', () => {
     ]);
   });
 
-  it.each(['tcc', 'xa', 'message'])('runs the branches of the pattern %s in parallel', async (pattern) => {
+  it.each(['tcc', 'xa', 'message'])('gives the branches of the pattern %s no dependencies', async (pattern) => {
     const requests = accepting();
     await begin({ ...saga, pattern });
     expect(requests[0]?.definition.branches.map(({ after }) => after)).toEqual([[], []]);
