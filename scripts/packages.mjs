@@ -1,7 +1,7 @@
 /** Installs the packages of the lock file if necessary. Needs only Node and npm. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './root.mjs';
 import { giveUp, say } from './say.mjs';
@@ -24,6 +24,17 @@ export function installPackages(name) {
   if (npm.status !== 0) giveUp(name, whyNpmFailed(npm));
   writeFileSync(stamp, stampWanted());
   return Math.max(1, Math.round((Date.now() - startedMs) / 1000));
+}
+
+/** The same for a `folder` with a lock file of its own, whose packages, described by `what`, only some commands need. */
+export function installPackagesOf(name, folder, what) {
+  const cwd = join(root, folder);
+  const [wanted, installed] = [join(cwd, 'package-lock.json'), join(cwd, 'node_modules/.assent-installed')];
+  if (existsSync(installed) && readFileSync(installed).equals(readFileSync(wanted))) return;
+  say(name, `installing ${what} in ${folder} (first start only)`);
+  const { status, stderr } = spawnSync('npm ci --include=dev --no-audit --no-fund --loglevel=error', { cwd, encoding: 'utf8', shell: true });
+  if (status !== 0) giveUp(name, `"npm ci" failed in ${folder}:\n${stderr}`);
+  copyFileSync(wanted, installed);
 }
 
 /** `npm install --global FOLDER` gives its options to the scripts of the package, in which `npm ci` would refuse them. */
