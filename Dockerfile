@@ -4,7 +4,7 @@ WORKDIR /assent
 COPY package.json package-lock.json ./
 COPY scripts scripts
 RUN node scripts/install.mjs
-COPY .swcrc LICENSE nest-cli.json tsconfig.json ./
+COPY .swcrc LICENSE README.md nest-cli.json tsconfig.json ./
 COPY apps apps
 COPY libs libs
 # `assent/testing/sim` is part of the package.

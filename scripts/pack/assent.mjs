@@ -11,6 +11,7 @@ import { root } from '../root.mjs';
 import { giveUp } from '../say.mjs';
 import { compileLibraries, ENTRIES } from './compile.mjs';
 import { bundleCoordinator } from './coordinator.mjs';
+import { copyFiles, registryReadme } from './manual.mjs';
 import { conditionsOf, entriesOf, importedPackages, writeModules } from './modules.mjs';
 import { SBOM_FILE } from './sbom.mjs';
 import { makeTarball, monorepo, packagesFolder, stagingFolder } from './staging.mjs';
@@ -48,9 +49,9 @@ function hashOfInput() {
 /** The tarball has what an installation from git leaves, without the fields of package.json that are for work in the repository. */
 export function packAssent() {
   const folder = stagingFolder('assent');
-  cpSync(join(root, FOLDER), join(folder, FOLDER), { recursive: true });
+  copyFiles(folder);
   const manifest = Object.fromEntries(Object.entries(monorepo).filter(([field]) => !OF_THE_REPOSITORY.includes(field)));
-  return makeTarball(folder, manifest);
+  return makeTarball(folder, { ...manifest, readme: registryReadme() });
 }
 
 /** Copies the package's bill of materials beside the tarballs, and returns the path of the copy. */

@@ -31,11 +31,10 @@ export function rangesOf(names) {
   return Object.fromEntries([...names].sort().map((name) => [name, known[name]]));
 }
 
-/** Adds manifest, license and README, and makes the tarball. Returns `{ path, bytes, unpackedBytes }`. */
+/** Adds the manifest and the license, and makes the tarball. Returns `{ path, bytes, unpackedBytes }`. */
 export function makeTarball(folder, manifest) {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
-  copyFileSync(join(root, 'scripts/pack/readme', `${manifest.name.split('/').at(-1)}.md`), join(folder, 'README.md'));
   mkdirSync(packagesFolder, { recursive: true });
   const args = ['pack', '--json', '--ignore-scripts', '--pack-destination', packagesFolder];
   const { status, stdout, stderr } = spawnSync('npm', args, { cwd: folder, encoding: 'utf8', shell: process.platform === 'win32' });

@@ -1,13 +1,15 @@
 /** Every link between documents, and every citation of one in the code, leads to a file and heading that exist. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
+import { withoutNest } from '../outside/support/document.js';
 
 interface Link {
   readonly from: string;
   readonly to: string;
 }
 
-const documents = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', ...markdownIn('docs'), ...markdownIn('deploy')];
+const examples = readdirSync('examples').map((name) => `examples/${name}/README.md`);
+const documents = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', ...markdownIn('docs'), ...markdownIn('deploy'), ...examples];
 
 function markdownIn(folder: string): readonly string[] {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
@@ -28,6 +30,11 @@ function citationsIn(folder: string): readonly Link[] {
 function linksOf(from: string): readonly Link[] {
   const text = readFileSync(from, 'utf8').replace(/```[\s\S]*?```/g, '');
   return [...text.matchAll(/\]\(([^)\s]+)\)/g)].map(([, to = '']) => ({ from, to })).filter(({ to }) => !/^[a-z]+:/.test(to));
+}
+
+function targetOf({ from, to }: Link): string {
+  const [path = ''] = to.split('#');
+  return path === '' ? from : normalize(join(dirname(from), path));
 }
 
 /** Files and folders of the code that a document names in backticks. */
@@ -55,8 +62,8 @@ function leadsSomewhere({ to }: Link): boolean {
 
 describe('the documents', () => {
   it.each(documents.flatMap(linksOf))('$from links to $to, which exists', ({ from, to }) => {
-    const [path = '', anchor] = to.split('#');
-    const target = path === '' ? from : normalize(join(dirname(from), path));
+    const [, anchor] = to.split('#');
+    const target = targetOf({ from, to });
     expect(existsSync(target)).toBe(true);
     if (anchor !== undefined) expect(anchorsOf(target)).toContain(anchor);
   });
@@ -70,12 +77,18 @@ describe('the documents', () => {
     expect(citations.filter((citation) => !leadsSomewhere(citation))).toEqual([]);
   });
 
-  it('repeat in the README only code of the page that is tested', () => {
-    const lead = /^## In your service$[\s\S]*?^## /m.exec(readFileSync('README.md', 'utf8'))?.[0] ?? '';
-    const page = readFileSync('docs/getting-started.md', 'utf8');
-    const blocks = [...lead.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
-    expect(blocks.length).toBeGreaterThan(1);
-    for (const block of blocks) expect(page).toContain(block);
-    for (const [command] of lead.matchAll(/^np[mx] .*$/gm)) expect(page).toContain(command);
+  it('link only to files that the package contains', () => {
+    const { files } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly files: readonly string[] };
+    const isPacked = (path: string) => statSync(path).isFile() && ['README.md', ...files].includes(path.split('/')[0] ?? '');
+    expect(documents.flatMap(linksOf).filter((link) => !isPacked(targetOf(link)))).toEqual([]);
+  });
+
+  it('show in the README exactly the file, commands and output that test/outside runs', () => {
+    const readme = readFileSync('README.md', 'utf8');
+    const blocks = [...readme.matchAll(/^```[jt]s\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
+    const steps = [...readme.matchAll(/^(.*node .*?) +# (.*)$/gm)].map(([, commands, lines]) => ({ commands, expected: lines?.split(', ') }));
+    expect(blocks).toEqual([withoutNest.files[0]?.text]);
+    expect(steps).toEqual(withoutNest.steps.filter(({ commands }) => commands.includes('first.mjs')));
+    expect(readme).toContain(withoutNest.steps[0]?.commands);
   });
 });

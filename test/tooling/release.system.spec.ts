@@ -1,0 +1,62 @@
+/** The release script, in a temporary repository and with a stand-in for npm that records its calls. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+const FILES = {
+  'package.json': '{ "version": "1.2.3" }',
+  'package-lock.json': '{ "version": "1.2.3" }',
+  'CHANGELOG.md': '# Changelog\n\n## 1.2.3\n',
+  'deploy/helm/Chart.yaml': 'version: 1.2.3\nappVersion: 1.2.3\n',
+  '.gitignore': 'calls\n',
+  '.gitconfig': '[user]\nname = test\nemail = test@example.com\n',
+  'programs/npm': '#!/bin/sh\necho "$*" >> calls\nif [ "$2" = test:matrix ]; then eval "$TESTS"; fi\n',
+  calls: '',
+};
+const RELEASE = `"${process.execPath}" scripts/run.mjs release`;
+const BUILD = ['run docs -- build', 'run pack'];
+const CHECKS = ['run typecheck', 'run lint', 'run test:matrix', 'run pack'];
+let folder: string;
+
+function shell(command: string) {
+  const env = { HOME: folder, PATH: `${folder}/programs:${process.env.PATH}` };
+  return spawnSync(command, { cwd: folder, shell: true, encoding: 'utf8', env });
+}
+
+const calls = () => readFileSync(join(folder, 'calls'), 'utf8').split('\n').slice(0, -1);
+const tags = () => shell('git tag --points-at HEAD').stdout.trim();
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'assent-release-'));
+  cpSync('scripts', join(folder, 'scripts'), { recursive: true });
+  for (const [file, text] of Object.entries(FILES)) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), text, { mode: 0o755 });
+  }
+  shell('git init && git add . && git commit -m first');
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+describe('a release', () => {
+  it.each([
+    ['', [...BUILD, ...CHECKS], 'v1.2.3'],
+    ['--publish', ['whoami', ...BUILD, ...CHECKS, 'publish ./dist/packages/assent-1.2.3.tgz'], 'v1.2.3'],
+    ['--dry-run', BUILD, ''],
+  ])('runs its steps in order with the option "%s", and can be repeated', (option, expected, tag) => {
+    expect(shell(`${RELEASE} ${option}`).status).toBe(0);
+    expect([calls(), tags()]).toEqual([expected, tag]);
+    expect(shell(`${RELEASE} ${option}`).status).toBe(0);
+  });
+
+  it.each([
+    ['a file is not committed', 'touch notes;', '?? notes'],
+    ['the changelog lacks the version', 'echo "## Unreleased" > CHANGELOG.md;', 'CHANGELOG.md has the version Unreleased'],
+    ['the version is already released', 'git tag v1.2.3; git commit --allow-empty -m next;', 'already names another commit'],
+    ['a test fails', 'TESTS=false', '"npm run test:matrix" failed'],
+    ['a commit is made during the tests', 'TESTS="git commit --allow-empty -m next"', 'changed during the checks'],
+  ])('is neither tagged nor published if %s', (_case, before, message) => {
+    expect(shell(`${before} ${RELEASE} --publish`)).toMatchObject({ status: 1, stderr: expect.stringContaining(message) });
+    expect([calls().filter((call) => call.startsWith('publish')), tags()]).toEqual([[], '']);
+  });
+});
