@@ -124,7 +124,7 @@ export function readHistory(text: string, options: SagaOptions = {}, parse: (tex
   };
   const added = { source, ...(rules > 1 && { rules }) };
   const quoted = isOrdered(rounded) ? quoteUnsafeNumbers(text, isToQuote) : text;
-  if (quoted === text) return { ...rounded, ...added };
+  if (quoted === text) return Object.assign(rounded, added);
   const exact = historyIn(parse(quoted));
   const values = Object.entries(rounded.steps).filter(([, entry]) => 'value' in entry);
   return { ...exact, ...added, steps: { ...exact.steps, ...Object.fromEntries(values) }, ...(rounded.input && { input: rounded.input }) };
@@ -134,5 +134,5 @@ function historyIn(body: unknown): SagaHistory {
   if (typeof body !== 'object' || body === null) throw new SyntaxError('The body must be a JSON object');
   // The coordinator wraps the history of a saga that older libraries must not run.
   if (!('history' in body)) return { payload: undefined, steps: {}, ...body };
-  return { ...historyIn(body.history), ...('nowMs' in body && { nowMs: Number(body.nowMs) }) };
+  return Object.assign(historyIn(body.history), 'nowMs' in body ? { nowMs: Number(body.nowMs) } : {});
 }

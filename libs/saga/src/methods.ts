@@ -31,6 +31,17 @@ interface MethodParts {
   readonly stopsAt: (id: string, step: InlineStep) => boolean;
 }
 
+const countLeft = Symbol('countLeft');
+
+/** All contexts share this getter. V8 allocates accessors in its old generation, so a closure would keep each run alive for much longer. */
+const ENTRIES_LEFT = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [countLeft]: () => number }): number {
+    return this[countLeft]();
+  },
+};
+
 export class Methods {
   progress: string | undefined;
   /** While the callbacks of an inline step run, using the context is an error instead of a hang. */
@@ -41,19 +52,16 @@ export class Methods {
 
   constructor(private readonly parts: MethodParts) {}
 
-  /** Creates a `SagaContext`. Its members do not use `this`, so that the saga function can destructure it. */
+  /** Creates a `SagaContext`. Its methods do not use `this`, so that the saga function can destructure it. */
   contextOf(arm: Arm): SagaContext {
     const { history, call, requests, values, waits, races, attempt, hasEnded, mayRecord } = this.parts;
     const { prefix } = arm;
     const waitFor = (work: () => Promise<unknown> | undefined) => this.waitFor(arm, work);
     const step = (member: 'contract' | 'child') => (ref: ContractRef, payload: object, options?: ChildOptions) =>
       waitFor(() => this.enter(requests.step({ member, name: nameOf(ref, member, call), prefix }, payload, options), arm));
-    const context: Record<Exclude<keyof SagaContext, '~signals'>, unknown> = {
+    const context: Record<Exclude<keyof SagaContext, '~signals' | 'entriesLeft'> | typeof countLeft, unknown> = {
       gid: call.gid,
       begunAt: new Date(call.begunAtMs),
-      get entriesLeft() {
-        return Math.max(0, (history.maxEntries ?? MAX_BRANCHES) - requests.count);
-      },
       step: step('contract'),
       child: step('child'),
       run: (id: string, action: InlineStep['action'], options?: object) => waitFor(() => this.inline(id, { ...options, action }, arm)),
@@ -76,8 +84,9 @@ export class Methods {
       progress: (value: object) => {
         if (!arm.isClosed) this.progress = attempt(() => progressText(value));
       },
+      [countLeft]: () => Math.max(0, (history.maxEntries ?? MAX_BRANCHES) - requests.count),
     };
-    return context as SagaContext;
+    return Object.defineProperty(context as object, 'entriesLeft', ENTRIES_LEFT) as SagaContext;
   }
 
   /** Returns the payload of the successor as JSON text, if the function has returned the result of `continueWith`. */

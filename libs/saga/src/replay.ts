@@ -41,7 +41,7 @@ export function checkHistory(code: SagaFunction, history: SagaHistory, call: Sag
 
 /** Adds the time by which the response to a call must be ready, on the clock of `performance.now`. */
 export function withEnd(call: SagaCall): Run['call'] {
-  return { ...call, endsAtMs: performance.now() + call.remainingMs - MARGIN_MS };
+  return Object.assign({}, call, { endsAtMs: performance.now() + call.remainingMs - MARGIN_MS });
 }
 
 /**

@@ -64,7 +64,8 @@ export class Responses {
         ...newer,
       }),
     };
-    const members = Object.entries(fields).flatMap(([name, text]) => (text === undefined ? [] : [`"${name}":${text}`]));
+    const members: string[] = [];
+    for (const name of Object.keys(fields)) if (fields[name] !== undefined) members.push(`"${name}":${fields[name]}`);
     return { kind: 'next', members: members.join() };
   }
 }

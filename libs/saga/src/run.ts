@@ -93,8 +93,9 @@ export class Run {
     this.races = new Races(parts);
     this.holds = new Holds({ history, ledger, graph, races: this.races, warnOnce: (topic, text) => warnOnce(code, call, topic, text) });
     this.methods = new Methods({
-      ...parts,
+      // On Node 20, an object that begins with a spread and then adds fields gets a new hidden class each time.
       races: this.races,
+      ...parts,
       hasEnded: () => this.settlers === undefined,
       mayRecord: () => this.settlers !== undefined && this.isComplete,
       mayRead: () => this.mayRead(),
@@ -104,7 +105,7 @@ export class Run {
         return isWanted;
       },
     });
-    this.responses = new Responses({ ...parts, methods: this.methods });
+    this.responses = new Responses({ methods: this.methods, ...parts });
   }
 
   start(input: Input): Promise<RunEnd> {

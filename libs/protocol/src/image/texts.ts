@@ -62,7 +62,10 @@ function definitionColumnOf(definition: Definition): Column {
 export function charsIn(value: unknown): number {
   if (typeof value === 'string') return value.length;
   if (typeof value !== 'object' || value === null) return 1;
-  return Object.values(value).reduce((sum: number, member) => sum + charsIn(member), 0);
+  let chars = 0;
+  if (Array.isArray(value)) for (const item of value) chars += charsIn(item);
+  else for (const name in value) chars += charsIn((value as Record<string, unknown>)[name]);
+  return chars;
 }
 
 /** Serializes the content of a column of this saga, with references in place of its long texts. */
