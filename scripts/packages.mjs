@@ -32,7 +32,11 @@ export function installPackagesOf(name, folder, what) {
   const [wanted, installed] = [join(cwd, 'package-lock.json'), join(cwd, 'node_modules/.assent-installed')];
   if (existsSync(installed) && readFileSync(installed).equals(readFileSync(wanted))) return;
   say(name, `installing ${what} in ${folder} (first start only)`);
-  const { status, stderr } = spawnSync('npm ci --include=dev --no-audit --no-fund --loglevel=error', { cwd, encoding: 'utf8', shell: true });
+  const { status, stderr } = spawnSync('npm ci --include=dev --no-audit --no-fund --loglevel=error', {
+    cwd,
+    encoding: 'utf8',
+    shell: true,
+  });
   if (status !== 0) giveUp(name, `"npm ci" failed in ${folder}:\n${stderr}`);
   copyFileSync(wanted, installed);
 }

@@ -9,7 +9,15 @@ interface Link {
 }
 
 const examples = readdirSync('examples').map((name) => `examples/${name}/README.md`);
-const documents = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', ...markdownIn('docs'), ...markdownIn('deploy'), ...examples];
+const documents = [
+  'README.md',
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'SECURITY.md',
+  ...markdownIn('docs'),
+  ...markdownIn('deploy'),
+  ...examples,
+];
 
 function markdownIn(folder: string): readonly string[] {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
@@ -86,7 +94,10 @@ describe('the documents', () => {
   it('show in the README exactly the file, commands and output that test/outside runs', () => {
     const readme = readFileSync('README.md', 'utf8');
     const blocks = [...readme.matchAll(/^```[jt]s\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
-    const steps = [...readme.matchAll(/^(.*node .*?) +# (.*)$/gm)].map(([, commands, lines]) => ({ commands, expected: lines?.split(', ') }));
+    const steps = [...readme.matchAll(/^(.*node .*?) +# (.*)$/gm)].map(([, commands, lines]) => ({
+      commands,
+      expected: lines?.split(', '),
+    }));
     expect(blocks).toEqual([withoutNest.files[0]?.text]);
     expect(steps).toEqual(withoutNest.steps.filter(({ commands }) => commands.includes('first.mjs')));
     expect(readme).toContain(withoutNest.steps[0]?.commands);
