@@ -93,6 +93,17 @@ describeInBrowser('A saga as code in the console', () => {
     await context.close();
   });
 
+  it('escapes a character in the progress that would reverse the text', async () => {
+    const body = { steps: { go: { signal: 'go' } }, wait: 'any', rules: 2, progress: { refund: '\u202e001' } };
+    stage.payment.on('payment.mirrored', 'next', () => ({ status: 202, body }));
+    const code = { contract: 'payment.mirrored' };
+    await stage.post('/v1/transactions', { gid: 'mirrored', pattern: 'saga', policy: 'patient', code, wait: 'suspended' });
+    const { page, context } = await stage.signedIn(stage.keys.ada);
+    await open(page, '/mirrored');
+    expect(await page.getByText('{"refund":').textContent()).toBe('{"refund":"\\u202e001"}');
+    await context.close();
+  });
+
   it('does not show a rejection as the cause when the function fails after it', async () => {
     await stage.post(
       '/v1/transactions',

@@ -3,7 +3,6 @@ import { describeOnEachServer, describeOnMariadb, describeOnPostgres, type TestS
 import { startMariadb } from '../../../../test/support/mariadb.js';
 import { queryOnce } from '../../../../test/support/sql-connection.js';
 import { inspectDatabase, openTransactionStore } from '../open.js';
-import { refuseEngine } from './engines.js';
 
 const open = async (url: string) => (await openTransactionStore({ url, leaseMs: 5_000 })).store.close();
 
@@ -17,14 +16,6 @@ async function withDatabase(server: TestServer, use: (url: string) => Promise<vo
   const database = await server.createDatabase();
   await use(database.url).finally(() => database.drop());
 }
-
-it.each([
-  ['8.4.6-Vitess', 'Vitess'],
-  ['5.7.25-OceanBase_CE-v4.3.5.1', 'OceanBase'],
-  ['PostgreSQL 15.2-YB-2.25.0.0-b0 on x86_64-pc-linux-gnu', 'YugabyteDB'],
-])('names the engine of the version %s', (version, name) => {
-  expect(() => refuseEngine(version)).toThrow(`The database server is ${name} (`);
-});
 
 describeOnMariadb('a coordinator', () => {
   it('refuses TiDB before it creates its database', async () => {

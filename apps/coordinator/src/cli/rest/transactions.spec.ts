@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { list } from './transactions.js';
+import { act, list } from './transactions.js';
 
 it('A page of the list never claims to have more transactions than there are', async () => {
   const at = '2026-11-22T08:00:00Z';
@@ -16,4 +16,22 @@ it('A page of the list never claims to have more transactions than there are', a
   server.closeAllConnections();
   server.close();
   expect(complaints.join()).toContain('2 of at least 2 shown.');
+});
+
+it.each([
+  ['signal', {}, undefined],
+  ['signal', { ifVersion: '3' }, '"3"'],
+  ['abort', {}, '"7"'],
+] as const)('The action %s with the options %j requires the version %s', async (action, options, version) => {
+  const required: unknown[] = [];
+  const server = createServer((request, response) => {
+    if (request.method === 'POST') required.push(request.headers['if-match']);
+    response.setHeader('etag', '"7"').end('{}');
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const terminal = { environment: {}, print: () => undefined, complain: () => undefined, isInteractive: false };
+  await act(terminal, action, 'order-77', { url, reason: 'by phone', json: true, ...options });
+  server.close().closeAllConnections();
+  expect(required).toEqual([version]);
 });
