@@ -9,12 +9,23 @@ import { transactionalLibraries } from './support/transactional.js';
 
 type Handler = (tx: unknown) => Promise<void>;
 
-/** The methods with which clients open a nested transaction. */
-const NESTING: Readonly<Record<string, string>> = {
-  Prisma: '$transaction',
-  Drizzle: 'transaction',
-  Knex: 'transaction',
-  MikroORM: 'transactional',
+type Nest = (tx: unknown, work: Handler) => Promise<void>;
+
+function nestWith(method: string): Nest {
+  return (tx, work) => (tx as Record<string, (work: Handler) => Promise<void>>)[method]!(work);
+}
+
+/** How clients open a nested transaction. */
+const NESTING: Readonly<Record<string, Nest>> = {
+  Prisma: nestWith('$transaction'),
+  Drizzle: nestWith('transaction'),
+  Knex: nestWith('transaction'),
+  MikroORM: nestWith('transactional'),
+  Sequelize: (tx, work) => {
+    // Sequelize 6 gives savepoints of different depths the same name, unless all of them have the outermost transaction as their parent.
+    const { sequelize, parent = tx } = tx as { sequelize: { transaction: Nest }; parent?: unknown };
+    return sequelize.transaction({ transaction: parent }, work);
+  },
 };
 
 // Sequelize reports each failed commit on the console.
@@ -38,7 +49,6 @@ for (const { name, server, open, execute } of [...adapters, ...drivers, ...recip
         return participant;
       };
       const participants = { long: participantWith(60_000), short: participantWith(200) };
-      const method = NESTING[name];
       try {
         await participants.long.start();
         await checkGeneratedHandlers<unknown>({
@@ -46,7 +56,7 @@ for (const { name, server, open, execute } of [...adapters, ...drivers, ...recip
             (await callStep(participants[limit], 'shop.run', { index: handlers.push(handler) - 1 })).status === 204,
           inside: execute,
           outside: (sql) => execute(client, sql),
-          nest: method === undefined ? undefined : (tx, work) => (tx as Record<string, (work: Handler) => Promise<void>>)[method]!(work),
+          nest: NESTING[name],
           query: (sql) => shop.query(sql),
         });
       } finally {

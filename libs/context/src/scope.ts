@@ -53,6 +53,16 @@ export class Scope<Value = undefined> {
     return run?.isOpen === true ? (run.value as Value) : undefined;
   }
 
+  /** The value that was passed to `withLabel` by the code that has started the calling code. */
+  get label(): Value | undefined {
+    return nearestRunOf(this)?.value as Value | undefined;
+  }
+
+  /** Labels all code that `work` starts, for as long as an enclosing scope is open. Unlike `run`, it returns the very result of `work`. */
+  withLabel<T>(value: Value, work: () => T): T {
+    return runs.run({ scope: this, value, isOpen: false, outer: openRun(), attempt: currentAttempt() }, work);
+  }
+
   run<T>(work: () => Promise<T>, value?: Value): Promise<T> {
     const run: Run = { scope: this, value, isOpen: true, outer: openRun(), attempt: currentAttempt() };
     return runs.run(run, work).finally(() => {

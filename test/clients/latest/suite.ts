@@ -38,6 +38,7 @@ async function start<Tx>(test: TestContext, opened: DatabaseUnderTest<Tx, unknow
 function conformance<Tx, Client>(
   { open, execute }: DatabaseConformanceOptions<Tx, Client>,
   nest: (tx: Tx, work: (tx: Tx) => Promise<void>) => Promise<unknown>,
+  { suspendsOuter = false } = {},
 ): void {
   databaseConformance({ it: declare, open, execute });
 
@@ -58,6 +59,7 @@ function conformance<Tx, Client>(
       inside: execute,
       outside: (sql) => execute(opened.client, sql),
       nest,
+      suspendsOuter,
       query: (sql) => long.query(sql),
     });
   });
@@ -137,6 +139,7 @@ describe('Prisma 8', () => {
         ),
     },
     (tx, work) => tx.transaction(work),
+    { suspendsOuter: true },
   );
   prismaModels();
   prismaMigrations();

@@ -9,10 +9,22 @@ import fc from 'fast-check';
 import { Latch } from './latch.js';
 
 /**
- * `write` uses the transaction, and `locked` first waits in vain for a lock in the handler's first run. `escape` and `read` use the global
+ * `write` and `select` use the transaction, and `locked` first waits in vain for a lock in the handler's first run. `escape` and `read` use the global
  * client. So do `afterReturn` and `afterResponse`, which the handler does not await. `overrun` lasts until the time limit has passed.
  */
-const WEIGHTS = { write: 16, delay: 8, read: 3, afterReturn: 2, afterResponse: 2, reject: 3, fail: 2, escape: 1, locked: 1, overrun: 1 };
+const WEIGHTS = {
+  write: 16,
+  delay: 8,
+  select: 2,
+  read: 3,
+  afterReturn: 2,
+  afterResponse: 2,
+  reject: 3,
+  fail: 2,
+  escape: 1,
+  locked: 1,
+  overrun: 1,
+};
 
 type Action = keyof typeof WEIGHTS;
 type Block = 'sequence' | 'parallel' | 'caught' | 'nested';
@@ -25,6 +37,8 @@ export interface HandlerTarget<Tx> {
   outside(sql: string): PromiseLike<unknown>;
   /** The client's own nested transactions. By default, the test sets savepoints with SQL. */
   readonly nest?: ((tx: Tx, work: (inner: Tx) => Promise<void>) => PromiseLike<unknown>) | undefined;
+  /** True if the client itself refuses all use of a transaction while a nested one is open, as Prisma 8 does. */
+  readonly suspendsOuter?: boolean | undefined;
   /** Reads without the client under test. */
   query(sql: string): Promise<{ name: string }[]>;
 }
@@ -47,12 +61,28 @@ const EXAMPLES: readonly Program[] = [
   ['sequence', 'write', ['caught', 'escape'], 'write'],
 ];
 
-/** Nothing runs in parallel with a nested transaction, because in SQL its rollback also undoes the statements of other code. */
-function programs(depth: number, blocks: readonly Block[]): fc.Arbitrary<Program> {
+const FAILING: Program = ['caught', ['nested', 'write', 'delay', 'write', 'fail']];
+
+/** Programs in which other code runs in parallel with a nested transaction. The last four lose nothing, and so must succeed. */
+const OVERLAPS: readonly Program[] = [
+  ['parallel', FAILING, ['sequence', 'write', 'write', 'write']],
+  ['nested', ['parallel', FAILING, ['sequence', 'write', 'write', 'write']]],
+  ['parallel', ['nested', 'write', 'write'], FAILING],
+  ['parallel', FAILING, ['caught', ['nested', 'write', 'write']]],
+  ['parallel', FAILING, ['sequence', 'write', FAILING]],
+  ['parallel', FAILING, ['sequence', 'select', 'select', 'select']],
+  ['parallel', ['nested', 'write', 'write'], ['sequence', 'write', 'write']],
+  ['sequence', 'write', ['caught', ['nested', ['parallel', 'write', 'write'], ['nested', 'write'], 'fail']], 'write'],
+  ['sequence', ['caught', ['nested', ['parallel', FAILING, ['sequence', 'write', 'write']], 'fail']], 'write'],
+];
+
+const BLOCKS: readonly Block[] = ['sequence', 'parallel', 'caught', 'nested'];
+
+function programs(depth: number, blocks: readonly Block[], inParallel: readonly Block[]): fc.Arbitrary<Program> {
   const action = fc.oneof(...Object.entries(WEIGHTS).map(([name, weight]) => ({ arbitrary: fc.constant(name as Action), weight })));
   if (depth === 0) return action;
   return fc.constantFrom(...blocks).chain((block) => {
-    const inner = programs(depth - 1, block === 'parallel' ? blocks.filter((one) => one !== 'nested') : blocks);
+    const inner = programs(depth - 1, block === 'parallel' ? inParallel : blocks, inParallel);
     return fc.array(fc.oneof(action, inner), { minLength: 2, maxLength: 3 }).map((parts): Program => [block, ...parts]);
   });
 }
@@ -73,6 +103,23 @@ function predict(program: Program, name: string): Prediction {
   return { throws: thrower >= 0 && block !== 'caught', done: done.filter((one) => !isUndone(one)) };
 }
 
+function partsOf(program: Program): Program[] {
+  return typeof program === 'string' ? [program] : [program, ...(program.slice(1) as Program[]).flatMap(partsOf)];
+}
+
+const nestedIn = (program: Program) => partsOf(program).filter((part) => part[0] === 'nested');
+const fails = (program: Program) => predict(program, '').throws;
+
+/** True if the outcome depends on timing: a nested transaction overlaps another, or fails while a write that should stay is running. */
+function isRace(program: Program, writes: readonly Program[] = ['write', 'locked']): boolean {
+  if (typeof program === 'string') return false;
+  const [block, ...parts] = program;
+  const disturbs = (one: Program, other: Program) =>
+    nestedIn(one).some((nested) => nestedIn(other).length > 0 || (fails(nested) && partsOf(other).some((part) => writes.includes(part))));
+  if (block === 'parallel' && parts.some((one, at) => parts.some((other, index) => index !== at && disturbs(one, other)))) return true;
+  return parts.some((part) => isRace(part, block === 'nested' && fails(program) ? [] : writes));
+}
+
 /** Waits for all promises, including those that are added meanwhile. */
 async function drain(started: Promise<unknown>[]): Promise<void> {
   while (started.length > 0) await Promise.allSettled(started.splice(0));
@@ -90,8 +137,15 @@ class Execution<Tx> {
   private readonly responded = new Latch();
   private readonly started: Promise<unknown>[] = [];
   private runs = 0;
+  /** The writes that each run has reason to expect. */
+  private writes: { readonly run: number; readonly name: string; readonly isInside: boolean }[] = [];
 
   constructor(private readonly target: HandlerTarget<Tx>) {}
+
+  /** The reference for races: the writes that the last run has seen succeed, except in nested transactions that it has seen fail. */
+  get acknowledged(): string[] {
+    return this.writes.filter(({ run }) => run === this.runs).map(({ name }) => name);
+  }
 
   /** Returns whether the call has succeeded, once all code that it has started has finished. */
   async call(program: Program, name: string, limit: 'short' | 'long'): Promise<boolean> {
@@ -121,12 +175,20 @@ class Execution<Tx> {
     };
     if (block === 'sequence') await inOrder(place);
     else if (block === 'caught') await completely(place.tx).catch(() => undefined);
-    else if (block === 'nested')
-      await (this.target.nest?.(place.tx, (tx) => completely(tx)) ?? this.inSavepoint(place.tx, name, completely));
+    else if (block === 'nested') await this.nest(place, name, (tx) => completely(tx));
     else {
       const running = parts.map((part, index) => this.perform(part, `${name}.${index}`, place));
       place.started.push(...running);
       await Promise.all(running);
+    }
+  }
+
+  private async nest({ tx, run }: Place<Tx>, name: string, work: (tx: Tx) => Promise<void>): Promise<void> {
+    try {
+      await (this.target.nest?.(tx, work) ?? this.inSavepoint(tx, name, work));
+    } catch (error) {
+      this.writes = this.writes.filter((write) => !(write.run === run && write.isInside && write.name.startsWith(`${name}.`)));
+      throw error;
     }
   }
 
@@ -142,10 +204,14 @@ class Execution<Tx> {
   private act(action: Action, name: string, { tx, run, returned }: Place<Tx>): unknown {
     const { target } = this;
     const insert = `INSERT INTO written VALUES ('${name}')`;
-    const writeAfter = (moment: Promise<unknown>) => this.started.push(moment.then(() => target.outside(insert)).catch(() => undefined));
+    const writeAfter = (moment: Promise<unknown>) => {
+      this.writes.push({ run, name, isInside: false });
+      this.started.push(moment.then(() => target.outside(insert)).catch(() => undefined));
+    };
     const actions: Record<Action, () => unknown> = {
-      write: () => target.inside(tx, insert),
+      write: () => target.inside(tx, insert).then(() => this.writes.push({ run, name, isInside: true })),
       locked: () => (run === 1 ? target.inside(tx, LOCK_ROW).then(actions.write) : actions.write()),
+      select: () => target.inside(tx, 'SELECT 1'),
       escape: () => target.outside(insert),
       read: () => target.outside('SELECT 1'),
       afterReturn: () => writeAfter(returned.opened.then(() => nextTurn())),
@@ -161,14 +227,21 @@ class Execution<Tx> {
 
 export async function checkGeneratedHandlers<Tx>(target: HandlerTarget<Tx>): Promise<void> {
   const sample = { numRuns: Number(process.env.HANDLERS ?? 20), seed: Number(process.env.HANDLER_SEED ?? 1) };
-  const queue = [...EXAMPLES, ...fc.sample(programs(3, ['sequence', 'parallel', 'caught', 'nested']), sample)].entries();
+  // The library cannot tell which code belongs to a savepoint that was set with SQL.
+  const [overlaps, inParallel] = target.nest === undefined ? [[], BLOCKS.filter((block) => block !== 'nested')] : [OVERLAPS, BLOCKS];
+  const queue = [...EXAMPLES, ...overlaps, ...fc.sample(programs(3, BLOCKS, inParallel), sample)].entries();
   const check = async (program: Program, name: string) => {
     const { throws, done } = predict(program, name);
     const namesOf = (...actions: Action[]) => done.filter(([action]) => actions.includes(action)).map(([, one]) => one);
-    const isSuccess = await new Execution(target).call(program, name, namesOf('overrun').length > 0 ? 'short' : 'long');
+    const overlap = partsOf(program).some((part) => part[0] === 'parallel' && nestedIn(part).length > 0);
+    const races = target.suspendsOuter === true ? overlap : isRace(program);
+    const execution = new Execution(target);
+    const mayOverrun = races ? partsOf(program).includes('overrun') : namesOf('overrun').length > 0;
+    const isSuccess = await execution.call(program, name, mayOverrun ? 'short' : 'long');
     const rows = (await target.query(`SELECT name FROM written WHERE name LIKE '${name}.%'`)).map((row) => row.name).sort();
-    const mustSucceed = !throws && namesOf('escape', 'overrun').length === 0;
-    const expected = mustSucceed ? namesOf('write', 'locked', 'afterReturn', 'afterResponse').sort() : [];
+    const mustSucceed = races ? isSuccess : !throws && namesOf('escape', 'overrun').length === 0;
+    const written = races ? execution.acknowledged : namesOf('write', 'locked', 'afterReturn', 'afterResponse');
+    const expected = mustSucceed ? written.sort() : [];
     const text = JSON.stringify(program);
     assert.deepEqual({ text, isSuccess, rows: [...rows] }, { text, isSuccess: mustSucceed, rows: expected });
   };

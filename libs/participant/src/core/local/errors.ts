@@ -83,6 +83,18 @@ export class UnfinishedStatementsError extends Error {
   }
 }
 
+/** Thrown when a nested transaction has failed while other code was using the same connection, so that the wrong writes were undone. */
+export class NestedRollbackError extends Error {
+  override readonly name = 'NestedRollbackError';
+
+  constructor(statement: string, fate: 'undone' | 'kept') {
+    const effect = fate === 'undone' ? 'also undid a write that ran in parallel with it' : 'missed one of its own writes';
+    super(
+      `The local transaction was rolled back, because the rollback of a nested transaction ${effect} (${statement} ...). Do not run a nested transaction in parallel with other writes or nested transactions.`,
+    );
+  }
+}
+
 /**
  * Thrown when code in a local transaction uses an SQL statement or query runner method that the library blocks, because it could end the
  * transaction or have effects that persist after the transaction.

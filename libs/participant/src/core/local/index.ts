@@ -36,6 +36,7 @@ export {
 } from './errors.js';
 export { bothNames, handlesOf, transactionOf } from './handles.js';
 export type { Brackets, LocalTransaction } from './local-transaction.js';
+export { currentNesting } from './nesting.js';
 export { Savepoints } from './savepoints.js';
 export { effectOfStatement, isNotification, isPlainRead } from './statement-filter.js';
 export { changedOwnRows, type OwnTables, queryOwn, type Statements } from './statements.js';

@@ -15,6 +15,8 @@ import {
 } from './dialect.js';
 import { StatementForbiddenError, TransactionLostError, TransactionOverError, UnfinishedStatementsError, USE_REJECTION } from './errors.js';
 import { lend } from './handles.js';
+import { NestedRollbacks } from './nested-rollbacks.js';
+import { followNesting } from './nesting.js';
 import { Savepoints } from './savepoints.js';
 import { effectOfStatement, nameOfStatement } from './statement-filter.js';
 import type { OwnTables, Statements } from './statements.js';
@@ -42,6 +44,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   partialRollbacks = 0;
   readonly attempt: Attempt;
   private readonly session: Session<Tx>;
+  private readonly nestedRollbacks: NestedRollbacks;
   /** The handle is usable only in the state `working`. In the state `over`, only COMMIT or ROLLBACK may follow. */
   private state: 'idle' | 'working' | 'over' = 'idle';
   /** Created on first use by the outbox or by a quantity transfer (see `move`). */
@@ -69,6 +72,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     boundary: TransactionBoundary | null,
   ) {
     this.attempt = new Attempt(dialect);
+    this.nestedRollbacks = new NestedRollbacks(this.attempt, dialect.name);
     this.tables = dialect.tables;
     this.session = dialect.sessionOn(connection, this.gate, boundary);
   }
@@ -115,6 +119,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     try {
       const result = await this.session.lend(async (tx) => {
         if (this.dialect.handles === undefined) lend(tx, this);
+        followNesting(tx);
         let value: T;
         try {
           // The work may return a lazy query, which `Promise.resolve` starts inside the attempt.
@@ -128,6 +133,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
         return value;
       }, attempt);
       if (attempt.refusal !== undefined) throw attempt.refusal;
+      this.nestedRollbacks.check();
       return result;
     } finally {
       if (this.state === 'working') this.state = 'idle';
@@ -205,7 +211,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
       const name = nameOfStatement(sql);
       throw noteRefusal(new StatementForbiddenError(name, /^ROLLBACK/i.test(name) ? USE_REJECTION : undefined), this.attempt);
     }
-    return effect === 'none' ? send() : this.sendAndProve(sql, send);
+    return this.nestedRollbacks.follow(sql, effect === 'none' ? send() : this.sendAndProve(sql, send));
   }
 
   /** Sends a statement, and uses a savepoint to verify that the transaction is still open afterwards, even if the statement failed. */

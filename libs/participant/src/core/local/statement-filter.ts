@@ -63,6 +63,29 @@ export function isNotification(sql: string): boolean {
   return occursInCode(/\bpg_notify\s*\(/i, sql, 'postgres');
 }
 
+const WRITE = /^(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|CALL|DO|LOAD|NOTIFY)\b/i;
+const INNER_WRITE = /\b(?:(?:INSERT|MERGE)\s+INTO|DELETE\s+FROM|UPDATE\b[\s\S]*\bSET)\b/i;
+
+/** True if the text shows that the statement writes. A SELECT that writes through a function does not show it. */
+export function isWrite(sql: string, database: DatabaseKind): boolean {
+  return WRITE.test(sql.replace(LEAD, '')) || occursInCode(INNER_WRITE, sql, database) || isNotification(sql);
+}
+
+const SAVEPOINT_COMMAND = /^(SAVEPOINT|RELEASE|ROLLBACK)\s+(?:(?:WORK|TRANSACTION|TO|SAVEPOINT)\s+)*["`']?([^\s"`';]+)/i;
+
+interface SavepointCommand {
+  readonly verb: 'SAVEPOINT' | 'RELEASE' | 'ROLLBACK';
+  readonly name: string;
+}
+
+/** Parses a statement that sets, releases or rolls back to a savepoint. */
+export function savepointCommandOf(sql: string): SavepointCommand | null {
+  const [, verb, name] = SAVEPOINT_COMMAND.exec(sql.replace(LEAD, '')) ?? [];
+  return verb === undefined || name === undefined
+    ? null
+    : { verb: verb.toUpperCase() as SavepointCommand['verb'], name: name.toLowerCase() };
+}
+
 /** Classifies a statement by its text. The rules are the same for all databases, so that a service tested on SQLite also works on MySQL. */
 export function effectOfStatement(sql: string, database?: DatabaseKind, parameters?: unknown): StatementEffect {
   const text = sql.replace(LEAD, '');

@@ -3,8 +3,10 @@
  * write as if it were a handler's, or let a handler's write pass. Prisma has no public hook at that point, so its batcher is patched.
  */
 import { captureScopes, shared } from '@assent/context';
+import { currentNesting } from '../../core/local/index.js';
 
 interface Loaders {
+  batchBy: (request: object) => string | undefined;
   singleLoader: (request: object) => unknown;
   batchLoader: (requests: readonly [object]) => unknown;
 }
@@ -35,7 +37,12 @@ export function bindPrismaBatches(tx: unknown): void {
 
 function bindLoaders(loaders: Loaders): void {
   patched.add(loaders);
-  const { singleLoader, batchLoader } = loaders;
+  const { singleLoader, batchLoader, batchBy } = loaders;
+  // Prisma would put the queries of a nested transaction into one batch with those that run in parallel with it.
+  loaders.batchBy = (request) => {
+    const [key, nesting] = [batchBy(request), currentNesting()];
+    return key?.startsWith('itx-') === true && nesting !== undefined ? `${key}-${nesting.id}` : key;
+  };
   loaders.singleLoader = (request) => inScopesOf(request, () => singleLoader(request));
   loaders.batchLoader = (requests) => inScopesOf(requests[0], () => batchLoader(requests));
 }

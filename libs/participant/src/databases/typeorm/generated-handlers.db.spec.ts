@@ -1,6 +1,7 @@
 import type { EntityManager } from 'typeorm';
 import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
 import { checkGeneratedHandlers, HANDLER_TABLES, LOCK_ROW } from '../../../test/support/generated-handlers.js';
+import { Latch } from '../../../test/support/latch.js';
 import { LocalTransactions } from './local-transactions.js';
 
 describeOnEachDatabase('generated handlers with TypeORM', (open, database) => {
@@ -28,5 +29,24 @@ describeOnEachDatabase('generated handlers with TypeORM', (open, database) => {
       await locker?.query('ROLLBACK');
       await close();
     }
+  });
+
+  it('are told which parallel write the rollback of a nested transaction has undone', async () => {
+    const { dataSource, close } = await openDataSource(open, { migrationsRun: false });
+    await dataSource.query('CREATE TABLE note (n INT)');
+    const [begun, written] = [new Latch(), new Latch()];
+    const failLater = async () => {
+      begun.open();
+      await written.opened;
+      throw new Error('no coupon');
+    };
+    const run = LocalTransactions.of(dataSource).run(async (manager) => {
+      const nested = manager.transaction(failLater).catch(() => undefined);
+      await begun.opened;
+      await manager.query('INSERT INTO note VALUES (1)');
+      written.open();
+      await nested;
+    });
+    await expect(run.finally(close)).rejects.toThrow('a nested transaction also undid a write that ran in parallel with it (INSERT INTO');
   });
 });
