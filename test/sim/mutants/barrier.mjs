@@ -133,8 +133,8 @@ export const barrierMutants = [
   {
     name: 'runs the handler outside the local transaction of a real database',
     file: 'libs/participant/src/core/sql/sql-barrier-store.ts',
-    original: 'return this.transaction.work(work,',
-    mutated: 'return this.transaction.work((manager) => work(manager.connection.manager),',
+    original: 'this.transaction.work(work,',
+    mutated: 'this.transaction.work((manager) => work(manager.connection.manager),',
     suite: 'libs/participant/src/core/barrier/failpoints.db.spec.ts',
   },
   {
