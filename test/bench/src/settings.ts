@@ -29,6 +29,11 @@ export function shortRounds({ rounds, roundMs }: Settings): Pick<Settings, 'roun
   return { rounds: rounds * 5, roundMs: roundMs / 5 };
 }
 
+/** Like `shortRounds`, but a round under load must be many times as long as a saga, which can then take a third of a second. */
+export function roundsAt(inFlight: number, settings: Settings): Pick<Settings, 'rounds' | 'roundMs'> {
+  return inFlight < 64 ? shortRounds(settings) : { rounds: settings.rounds * 2, roundMs: settings.roundMs / 2 };
+}
+
 const levels = [1, 16, 64, 128];
 
 export const fullSettings: Settings = {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { addResults, contest, ratiosOf, warmUp } from '../contest.js';
 import { dist } from '../processes.js';
 import { type Form, SLOW_LOAD, startSagaForms } from '../saga-forms.js';
-import { shortRounds } from '../settings.js';
+import { roundsAt } from '../settings.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const LOADS: readonly (readonly [Form, readonly number[]])[] = [
@@ -27,7 +27,7 @@ export const baseline: Scenario = {
         const results = await contest(
           contenders,
           inFlight,
-          form === 'slow' ? { ...settings, rounds: 2 * settings.rounds } : shortRounds(settings),
+          form === 'slow' ? { ...settings, rounds: 2 * settings.rounds } : roundsAt(inFlight, settings),
         );
         const prefix = `baseline.${form}.${inFlight}`;
         addResults(figures, prefix, results);

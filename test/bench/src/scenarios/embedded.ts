@@ -8,7 +8,7 @@ import { addResults, type Contender, type Contenders, contest, ratiosOf, warmUp 
 import type { Footprint } from '../embedded/footprint.js';
 import { ACCOUNTS, type Round } from '../embedded/rounds.js';
 import { startAsked } from '../processes.js';
-import { shortRounds } from '../settings.js';
+import { roundsAt } from '../settings.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const DBOS = ['@dbos-inc/dbos-sdk@5.3.0'];
@@ -80,12 +80,7 @@ async function measureFootprint({ settings, figures, say }: Bench, database: str
 
 async function compare({ settings, figures, say }: Bench, running: Banks, inFlight: number): Promise<void> {
   say(`${inFlight} in flight`);
-  // A round under full load must be many times as long as a transfer, which can take a third of a second.
-  const results = await contest(
-    running,
-    inFlight,
-    inFlight === 1 ? shortRounds(settings) : { rounds: 2 * settings.rounds, roundMs: settings.roundMs / 2 },
-  );
+  const results = await contest(running, inFlight, roundsAt(inFlight, settings));
   addResults(figures, `embedded.${inFlight}`, results);
   for (const name of others) figures.add(`embedded.${inFlight}.against_${name}`, 'ratio', ratiosOf(results.embedded, results[name]));
 }

@@ -3,7 +3,7 @@ import { addResults, contest, looping, ratiosOf, warmUp } from '../contest.js';
 import { payload, post } from '../load/index.js';
 import { INLINE_PATH, startRestate } from '../restate/server.js';
 import { startSagaForms } from '../saga-forms.js';
-import { shortRounds } from '../settings.js';
+import { roundsAt } from '../settings.js';
 import { FULL_LOAD, type Scenario } from './scenario.js';
 
 export const restate: Scenario = {
@@ -14,10 +14,10 @@ export const restate: Scenario = {
     const pool = ground.pool(await startRestate(ground));
     const { inline, remote, listed } = await startSagaForms(ground);
     const contenders = { listed, remote, inline, restate: looping(() => post(pool, INLINE_PATH, payload, checkResult)) };
-    await warmUp(contenders, FULL_LOAD, 2 * settings.warmUpMs);
+    await warmUp(contenders, FULL_LOAD, 3 * settings.warmUpMs);
     for (const inFlight of [FULL_LOAD, 1]) {
       say(`${inFlight} in flight`);
-      const results = await contest(contenders, inFlight, shortRounds(settings));
+      const results = await contest(contenders, inFlight, roundsAt(inFlight, settings));
       addResults(figures, `restate.${inFlight}`, results);
       for (const form of ['inline', 'remote', 'listed'] as const)
         figures.add(`restate.${inFlight}.${form}.ratio`, 'ratio', ratiosOf(results[form], results.restate));
