@@ -71,9 +71,14 @@ describe('the rows of the page', () => {
     expect(withRows(readFileSync('docs/performance.md', 'utf8'), [origin!, ...rows])).toContain(rows.at(-1));
   });
 
-  it('have a place for the comparison of sagas as code', () => {
-    const rows = rowsWith({ 'code.ratio': 0.384 });
-    expect(withRows(readFileSync('docs/performance.md', 'utf8'), rows)).toMatch(/^\| throughput of sagas as code, .* \| 0\.38 \|$/m);
+  it('replace every figure in the tables', () => {
+    const everything = jest.spyOn(Figures.prototype, 'value').mockReturnValue(777);
+    const rows = ['MariaDB', 'PostgreSQL'].flatMap((database) => rowsOf(reportOf({ ...run, database, figures: new Figures() }, 'abc777')));
+    everything.mockRestore();
+    const tables = withRows(readFileSync('docs/performance.md', 'utf8'), rows).matchAll(/^\|---.*\n((?:\|.*\n)+)/gm);
+    const written = [...tables].flatMap(([, body = '']) => body.trim().split('\n'));
+    expect(written.sort()).toEqual([...new Set(written.filter((row) => rows.includes(row)))]);
+    expect(written).toContain('| saga as code with inline steps, against Restate | 777.00 | 777.00 |');
   });
 
   it('have a place for signals and large sagas', () => {
@@ -102,7 +107,7 @@ describe('the rows of the page', () => {
     );
     const figures = measured({
       ...Object.fromEntries(compared),
-      'code.ratio': 0.4,
+      'memory.most_mb': 250,
       'growth.time_ratio': 1.1,
       'console.server.now_p95_ms': 30,
     });

@@ -9,10 +9,12 @@ type Row = readonly (string | null)[];
 
 /** The first cells of the page's first table, which is also plotted. */
 export const comparisons = {
+  inline: 'saga as code with inline steps, against Restate',
+  dbos: "saga as code, embedded, against DBOS's plain steps",
+  dbosTransactions: "saga as code, embedded, against DBOS's transactional steps",
+  dtm: 'two-step saga, against dtm',
   saga: 'checkout by saga, against plain calls',
   tcc: 'checkout by TCC, against plain calls',
-  dtm: 'two-step saga, against dtm',
-  dbos: 'saga as code, embedded, against DBOS',
 } as const;
 
 /** A group has one line about its measurement, so a run writes all of its rows or none. */
@@ -29,7 +31,24 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
     ['time of a transaction in a database full of finished ones, against an empty one', shown('growth.time_ratio', 2)],
   ],
   memory: (shown) => [['peak memory, MB', shown('memory.most_mb')]],
-  'sagas as code': (shown) => [['throughput of sagas as code, against sagas with listed steps', shown('code.ratio', 2)]],
+  'against Restate': (shown) => [
+    compared(comparisons.inline, 'restate.*.inline.ratio', shown),
+    ...contenders(
+      'restate',
+      { inline: 'Assent, inline steps', remote: 'Assent, remote steps', listed: 'Assent, listed steps', restate: 'Restate' },
+      shown,
+    ),
+  ],
+  locks: (shown) => [
+    ["time from the last response of a lock's holder to the first call of the next waiter, median, ms", shown('locks.next_p50_ms', 1)],
+    ['the same time, p99, ms', shown('locks.next_p99_ms', 1)],
+    ['statements per second while 1,000 sagas wait for one lock', shown('locks.waiting_statements_per_s')],
+  ],
+  brokers: (shown) =>
+    ['RabbitMQ', 'Kafka'].map((name) => [
+      `outbox relay on PostgreSQL, against the bare client of ${name}`,
+      shown(`brokers.${name.toLowerCase()}.ratio`, 2),
+    ]),
   'signals and large sagas': (shown) => [
     ['time until a signal wakes its saga, p99, ms', shown('workflows.signal_p99_ms', 1)],
     ['seconds until a fan-out over 10,000 steps has committed', shown('workflows.fan_out.commit_s', 1)],
@@ -39,10 +58,9 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
   dtm: (shown) => [compared(comparisons.dtm, 'target.*.assent_against_it', shown)],
   embedded: (shown) => [
     compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
-    ...Object.entries({ embedded: 'embedded coordinator', separate: 'separate coordinator', dbos: 'DBOS' }).map(([name, title]) => [
-      title,
-      ...[64, 1].flatMap((inFlight) => [shown(`embedded.${inFlight}.${name}.tx_per_s`), shown(`embedded.${inFlight}.${name}.p50_ms`, 1)]),
-    ]),
+    compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
+    ...contenders('embedded', { embedded: 'embedded coordinator', separate: 'separate coordinator' }, shown),
+    ...contenders('embedded', { dbos: 'DBOS, plain steps', dbos_transactions: 'DBOS, transactional steps' }, shown),
     ['start time, ms', shown('embedded.added_start_ms')],
     ['memory after the start, MB', shown('embedded.added_mb')],
     ['memory of the process after 3,000 sagas, MB', shown('embedded.added_under_load_mb')],
@@ -122,6 +140,16 @@ export function scalingRows(figures: Figures, server: 'MariaDB' | 'PostgreSQL'):
 
 function transactions(title: string, name: string, shown: Shown): Row {
   return [title, shown(`${name}.tx_per_s`), shown(`${name}.p50_ms`, 2), shown(`${name}.p99_ms`, 2), shown(`${name}.ratio`, 2)];
+}
+
+function contenders(scenario: string, titles: Readonly<Record<string, string>>, shown: Shown): readonly Row[] {
+  return Object.entries(titles).map(([name, title]) => [
+    title,
+    ...[64, 1].flatMap((inFlight) => [
+      shown(`${scenario}.${inFlight}.${name}.tx_per_s`),
+      shown(`${scenario}.${inFlight}.${name}.p50_ms`, 1),
+    ]),
+  ]);
 }
 
 /** A row of the page's first table. The asterisk in `name` stands for the number of transactions in flight. */
