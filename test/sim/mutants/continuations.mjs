@@ -1,4 +1,4 @@
-/** Mutants of continuations. The simulator detects a response to the wrong history, and suites check the rest. */
+/** Mutants of continuations. Each needs an order of events that is rare in the simulator, or code that it does not run. */
 const rules = 'libs/protocol/src/continuation.ts';
 const engine = { file: 'libs/engine/src/driver/continuations.ts', suite: 'libs/engine/src/driver/continuations.spec.ts' };
 const library = { file: 'libs/saga/src/continuation.ts', suite: 'libs/client/src/continuations.spec.ts' };
@@ -10,6 +10,7 @@ export const continuationMutants = [
     file: 'libs/engine/src/driver/calls.ts',
     original: ' && isAsInvited(invitation, before, active.current)',
     mutated: '',
+    suite: engine.suite,
   },
   {
     name: 'uses a continuation although a timer has ended together with its step',
