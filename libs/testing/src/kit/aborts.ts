@@ -100,6 +100,10 @@ export class Aborts {
       ...atRollback.filter((kind) => possible.includes(kind)).map((kind) => runs.faultAt(kind, rollback, run.calls)),
     ];
     for (const fault of faults) if (runs.allows(fault.kind)) await runs.play(...run.faults, fault);
+    if (!isInline || !runs.allows('late')) return;
+    const overtaken = await runs.play(...run.faults, this.at('late', step));
+    overtaken.doubt =
+      'The scenario fails if an action arrives after its compensation. The provider, and its fake, must remember a key that was undone or cancelled.';
   }
 
   /** Rejects a step of a saga function, which runs the function's own error handling. */

@@ -136,6 +136,11 @@ it.each<[string, Case, RegExp]>([
     },
     /exceeds its "attempts"/,
   ],
+  [
+    'a cancellation that a delayed charge overtakes',
+    { ...under('late'), ...chargeWith({ undo: (_, { key }) => pay(key, -5), undoUnknown: () => undefined }) },
+    /arrives after its compensation/,
+  ],
   ['a last step without a compensation', inOrder(take, charge, mail), /"mail" has no compensation/],
   ['a stub without a compensation', { ...inOrder(take, (saga) => saga.step('mail.send', {}), charge) }, /Give its stub one/],
   [
