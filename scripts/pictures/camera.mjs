@@ -1,4 +1,4 @@
-/** Takes pictures of the console's screens, light and dark. */
+/** Takes pictures of the console's screens. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { chromium } from 'playwright-core';
@@ -14,19 +14,16 @@ export async function takePictures({ browser: executablePath, folder, url, signI
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
   const browser = await chromium.launch({ executablePath, args });
   try {
-    for (const colorScheme of ['light', 'dark']) {
-      const context = await browser.newContext({ viewport: SIZE, colorScheme });
-      context.setDefaultTimeout(SHOWN_WITHIN_MS);
-      const page = await context.newPage();
-      await page.goto(url + (await signIn()));
-      await page.getByRole('navigation', { name: 'Screens' }).waitFor();
-      for (const [name, screen] of Object.entries(screens)) {
-        await page.goto(`${url}/console${screen.path}`);
-        await screen.prepare?.(page);
-        await page.waitForLoadState('networkidle').catch(() => undefined);
-        writeFileSync(join(folder, `${name}${colorScheme === 'dark' ? '-dark' : ''}.webp`), await picture(page));
-      }
-      await context.close();
+    const context = await browser.newContext({ viewport: SIZE });
+    context.setDefaultTimeout(SHOWN_WITHIN_MS);
+    const page = await context.newPage();
+    await page.goto(url + (await signIn()));
+    await page.getByRole('navigation', { name: 'Screens' }).waitFor();
+    for (const [name, screen] of Object.entries(screens)) {
+      await page.goto(`${url}/console${screen.path}`);
+      await screen.prepare?.(page);
+      await page.waitForLoadState('networkidle').catch(() => undefined);
+      writeFileSync(join(folder, `${name}.webp`), await picture(page));
     }
   } finally {
     await browser.close();

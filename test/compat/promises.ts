@@ -133,7 +133,11 @@ const LIBRARIES = /^@assent\/(?!participant\/(?:pool|schema)$)(client|participan
 export function programOf(compiler: typeof ts, root: string, files: readonly string[]): ts.Program {
   const { config } = compiler.readConfigFile(join(root, 'tsconfig.json'), compiler.sys.readFile) as { readonly config: object };
   const { options } = compiler.parseJsonConfigFileContent({ ...config, files: [], include: [] }, compiler.sys, root);
-  return compiler.createProgram([...librariesOf(options).map(([, file]) => join(root, file)), ...files], { ...options, rootDir: '/', noEmit: true });
+  return compiler.createProgram([...librariesOf(options).map(([, file]) => join(root, file)), ...files], {
+    ...options,
+    rootDir: '/',
+    noEmit: true,
+  });
 }
 
 function librariesOf({ paths = {} }: ts.CompilerOptions): readonly (readonly [string, string])[] {

@@ -17,6 +17,8 @@ const repository = resolve('.');
 const tarball = tarballOf('assent');
 const libraries = ['@assent/participant', '@assent/client', '@assent/testing'];
 const MAX_INSTALLED_BYTES = 25_000_000;
+/** The manual, with the examples and deployment files that it links to. */
+const [MANUAL, MAX_MANUAL_BYTES] = [/^assent\/(?:docs|deploy|examples)\//, 2_500_000];
 
 beforeAll(() => runCommand(process.execPath, ['scripts/run.mjs', 'pack']), COMMAND_WITHIN_MS);
 
@@ -69,7 +71,9 @@ describe('the package assent', () => {
       expect(files.filter((path) => /\.node$|binding\.gyp$|node_modules\/(typescript|esbuild|@swc|@nestjs|typeorm)$/.test(path))).toEqual(
         [],
       );
-      expect(bytesOf(files.map((path) => join(folder, 'node_modules', path)))).toBeLessThan(MAX_INSTALLED_BYTES);
+      const sizeOf = (paths: readonly string[]) => bytesOf(paths.map((path) => join(folder, 'node_modules', path)));
+      expect(sizeOf(files.filter((path) => !MANUAL.test(path)))).toBeLessThan(MAX_INSTALLED_BYTES);
+      expect(sizeOf(files.filter((path) => MANUAL.test(path)))).toBeLessThan(MAX_MANUAL_BYTES);
       expect((await assent('--version')).trim()).toBe(version);
       await expect(assent('dev', 'shop=http://localhost:3000')).rejects.toThrow(
         /failed:\n[^\n]*SQLite needs a driver, and none is installed\. Run: npm install libsql[^\n]*\n$/,
