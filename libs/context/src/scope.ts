@@ -213,3 +213,10 @@ export function isRepeatable(): boolean {
 export function refuseInRepeatableWork(effect: string, remedy?: string): void {
   if (repeatable.isOpen || currentAttempt()?.state === 'undone') throw noteRefusal(new RepeatableWorkError(effect, remedy));
 }
+
+/** The test kit opens this scope around a replay of a saga function, with a callback for the reads that the function does not record. */
+export const outsideReads = shared('outside-reads.v1', () => new Scope<() => void>());
+
+export function noteOutsideRead(): void {
+  outsideReads.value?.();
+}

@@ -98,6 +98,7 @@ export class Aborts {
     const faults = [
       ...atStep.map((kind) => this.at(kind, step)),
       ...atRollback.filter((kind) => possible.includes(kind)).map((kind) => runs.faultAt(kind, rollback, run.calls)),
+      ...(isTested ? [] : runs.providerFaultsAt(rollback, run.calls)),
     ];
     for (const fault of faults) if (runs.allows(fault.kind)) await runs.play(...run.faults, fault);
     if (!isInline || !runs.allows('late')) return;

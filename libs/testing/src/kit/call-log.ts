@@ -18,6 +18,8 @@ export interface LoggedCall {
   readonly position: number;
   /** The virtual time at which the call was sent. */
   readonly atMs: number;
+  /** How many requests its handler has sent to `unreliable` fakes. */
+  providerRequests: number;
   /** The response that the coordinator received, and how many calls it had sent by then. */
   response?: LocalResponse;
   answeredAfter?: number;

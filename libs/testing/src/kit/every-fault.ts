@@ -48,6 +48,10 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
 function faultsFor({ calls }: Run, runs: Runs): Fault[] {
   return targetsIn(calls).flatMap((logged) => {
     const faults = [...kindsFor(logged.call.op, logged.handler), 'restart' as const].map((kind) => runs.faultAt(kind, logged, calls));
-    return [...faults, ...faults.filter(({ kind }) => LASTING.has(kind)).map((fault) => ({ ...fault, forMs: OUTAGE_MS }))];
+    return [
+      ...faults,
+      ...faults.filter(({ kind }) => LASTING.has(kind)).map((fault) => ({ ...fault, forMs: OUTAGE_MS })),
+      ...runs.providerFaultsAt(logged, calls),
+    ];
   });
 }

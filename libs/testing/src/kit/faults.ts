@@ -14,6 +14,7 @@ import type { FakeCall } from '../fake/fake-branch.js';
  * - `restart`: like `crash`, but the application restarts too.
  * - `abort`: the transaction is aborted while the call is in flight, as by an operator. Another fault may affect the same call.
  * - `rejected`: the handler does not run, and the call is rejected with the code `REJECTED_BY_TEST`.
+ * - `provider_down`, `provider_timeout`: a request of the handler to an `unreliable` fake fails, before or after it has taken effect.
  */
 export type FaultKind =
   | 'request_lost'
@@ -24,7 +25,9 @@ export type FaultKind =
   | 'crash'
   | 'restart'
   | 'abort'
-  | 'rejected';
+  | 'rejected'
+  | 'provider_down'
+  | 'provider_timeout';
 
 /** A fault to inject in a test, and a filter that selects which of the coordinator's calls to participants it affects. */
 export interface Fault<Contract extends ContractRef = string> {
@@ -39,6 +42,8 @@ export interface Fault<Contract extends ContractRef = string> {
   readonly skip?: number;
   /** How long the fault lasts from the first affected call, in virtual milliseconds. By default, it affects only one call. */
   readonly forMs?: number;
+  /** For a fault of a provider, how many requests of the call's handler succeed first. The default is 0. */
+  readonly request?: number;
   /** Closes the application and starts a new one. The kind `restart` needs it. */
   readonly restart?: () => unknown;
 }
@@ -57,6 +62,8 @@ export const REVEALS: Readonly<Record<FaultKind, string>> = {
   restart: 'state that the application keeps in memory between two calls',
   abort: 'a compensation that is missing, or that does not undo exactly what its action did',
   rejected: 'a saga function that swallows a rejection, or that undoes a step which the coordinator also compensates',
+  provider_down: "a handler that swallows a provider's error, or that repeats an earlier request without its key",
+  provider_timeout: 'a handler that takes a timeout for a rejection, or that retries with another key',
 };
 
 export const faultKind = oneOf(...Object.keys(REVEALS));
@@ -113,7 +120,7 @@ export class InjectedFault {
     const forMs = fault.forMs === Number.POSITIVE_INFINITY ? undefined : fault.forMs;
     const rules = { kind: required(faultKind), contract: required(text), op: oneOf(...OPS), step: text, skip: count, forMs: count };
     const restart = { ...aFunction, isRequired: fault.kind === 'restart' };
-    checkOptions('TestCoordinator.inject', { ...fault, forMs }, { ...rules, restart });
+    checkOptions('TestCoordinator.inject', { ...fault, forMs }, { ...rules, restart, request: count });
   }
 
   /** Counts the call if it matches, and returns whether the fault should affect it. */

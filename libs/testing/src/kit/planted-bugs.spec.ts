@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { BusinessRejection, type SagaContext } from '@assent/participant';
 import { charge, Kiosk, mail, type Parts, pay, sell, take } from '../../test/kiosk.js';
-import { createSqliteDatabase, type FaultKind, type Scenario, type TemporaryDatabase } from '../index.js';
+import { createSqliteDatabase, type FaultKind, type Scenario, type TemporaryDatabase, unreliable } from '../index.js';
 
 const DAY = 86_400_000;
 const DELIVERY: readonly FaultKind[] = ['request_lost', 'response_lost', 'rolled_back', 'duplicate', 'late', 'crash'];
@@ -35,6 +35,14 @@ const inOrder = (...steps: readonly ((saga: SagaContext) => unknown)[]) => ({
 });
 const chargeWith = (options: Parameters<SagaContext['run']>[2]) =>
   inOrder(take, (saga) => saga.run<unknown>('card', ({ key }) => pay(key, 5), options));
+const bank = unreliable({ payments: { create: (key: string, cents: number) => Promise.resolve(pay(key, cents)) } });
+const rethrow = (error: Error) => Promise.reject(error);
+const chargeAtBank = (ifChargeFails: (error: Error) => unknown, ifRefundFails: (error: Error) => unknown) =>
+  inOrder(take, (saga) =>
+    saga.run('card', ({ key }) => bank.payments.create(key, 5).catch(ifChargeFails), {
+      undo: (_, { key }) => bank.payments.create(key, -5).catch(ifRefundFails),
+    }),
+  );
 const threeDays = (saga: SagaContext) => saga.sleep(3 * DAY);
 
 beforeAll(async () => {
@@ -79,6 +87,13 @@ it.each<[string, Case, RegExp]>([
       putBack: ({ manager, gid }) => sell(manager, -1).then(() => pay(gid, 0)),
     },
     /outside the handler's database transaction/,
+  ],
+  ['a swallowed error of a provider', chargeAtBank(() => undefined, rethrow), /'provider_down'.*op: 'run'/],
+  ['a swallowed error of a refund at a provider', chargeAtBank(rethrow, () => undefined), /'provider_down'.*op: 'undo'/],
+  [
+    'a timeout of a provider that is taken for a rejection',
+    chargeAtBank(() => Promise.reject(new BusinessRejection('DECLINED', 'no')), rethrow),
+    /'provider_timeout'/,
   ],
   ['a mail before the payment', inOrder(take, mail, charge), /'abort'.*step: 'mail'/],
   [
@@ -141,6 +156,7 @@ it.each<[string, Case, RegExp]>([
     { ...under('late'), ...chargeWith({ undo: (_, { key }) => pay(key, -5), undoUnknown: () => undefined }) },
     /arrives after its compensation/,
   ],
+  ['an unrecorded query', inOrder(() => kiosk.books(), take, charge), /reads a database/],
   ['a last step without a compensation', inOrder(take, charge, mail), /"mail" has no compensation/],
   ['a stub without a compensation', { ...inOrder(take, (saga) => saga.step('mail.send', {}), charge) }, /Give its stub one/],
   [
@@ -167,6 +183,8 @@ it.each<[string, Case, RegExp]>([
 it.each<[string, Case]>([
   ['the correct checkout under all faults', { without: [], restart }],
   ['a business rejection', inOrder(take, charge, () => Promise.reject(new BusinessRejection('fraud', 'no')))],
+  ['a provider whose errors are retried', chargeAtBank(rethrow, rethrow)],
+  ['a recorded query', inOrder((saga) => saga.value('books', () => kiosk.books()), take, charge)],
   ['parallel steps', inOrder((saga) => Promise.all([take(saga), charge(saga)]))],
   ['a mail after the pivot', inOrder(chargeWith({ pivot: true }).checkout, mail)],
   [

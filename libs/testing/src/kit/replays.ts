@@ -1,5 +1,5 @@
 /** Replays finished sagas with another clock and other random numbers, to find functions that depend on them (docs/test-kit.md#replays). */
-import { Scope } from '@assent/context';
+import { outsideReads, Scope } from '@assent/context';
 import type { LocalCall, LocalResponse } from '@assent/embedded';
 import { isInSagaFunction, readHistory } from '@assent/saga';
 import { bodyOf, isAccepted, isSagaChanged, type LoggedCall, rejectionOf } from './call-log.js';
@@ -50,7 +50,11 @@ export class Replays {
       latest = replaying;
       return replaying;
     };
-    const plain = await replay({});
+    let queries = 0;
+    const plain = await outsideReads.run(
+      () => replay({}),
+      () => queries++,
+    );
     if (isSagaChanged(plain))
       return [`${call.contract} cannot be replayed after its saga has ended: ${bodyOf(plain).detail}. ${BE_DETERMINISTIC}`];
     const placesOf = (source: Variant['source']) => [...reads.keys()].filter((frame) => reads.get(frame) === source);
@@ -60,6 +64,7 @@ export class Replays {
       const problem = `${call.contract} reads ${variant.source}, so a later replay fails with saga_changed: ${bodyOf(response).detail}`;
       throw new StuckError([problem, ...placesOf(variant.source), BE_DETERMINISTIC].join('\n'));
     }
+    if (queries > 0) return [`${call.contract} reads a database or a provider outside saga.value, so a later replay may see other data.`];
     // Loggers and database drivers read the clock too.
     const own = [...reads].filter(([frame]) => isOwnFrame(frame));
     return own.map(

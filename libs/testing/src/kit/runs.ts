@@ -52,6 +52,12 @@ export class Runs<Result = unknown> {
     return { kind, ...where, ...(skip > 0 && { skip }), ...(kind === 'restart' && { restart: () => this.scenario.restart?.() }) };
   }
 
+  /** The faults of each request that the handler of `logged` has sent to a provider. */
+  providerFaultsAt(logged: LoggedCall, calls: readonly LoggedCall[]): Fault[] {
+    const faults = (['provider_down', 'provider_timeout'] as const).map((kind) => this.faultAt(kind, logged, calls));
+    return faults.flatMap((fault) => Array.from({ length: logged.providerRequests }, (_, request) => ({ ...fault, request })));
+  }
+
   allows(kind: FaultKind): boolean {
     // Each replay that does not match its history may take seconds, so the first one ends the search.
     const last = this.all.at(-1);

@@ -8,6 +8,7 @@ import { type FakeBranch, type FakeCall, fakeCallOf, jsonResponse, responseOf } 
 import { errorIn, type LoggedCall, ROLLBACKS } from './call-log.js';
 import { type FaultKind, type InjectedFault, kindsFor } from './faults.js';
 import type { Polls } from './idle-time.js';
+import { serving } from './providers.js';
 import type { VirtualClock } from './virtual-clock.js';
 
 const SAGA_OPS: ReadonlySet<string> = new Set(['next', 'run', 'undo']);
@@ -136,6 +137,7 @@ export class Services {
       faults,
       handler,
       hasFunction: this.hasFunction(call),
+      providerRequests: 0,
       position: this.log.length,
       atMs: clock.nowMs,
     };
@@ -151,7 +153,8 @@ export class Services {
         if (logged.error !== undefined) failed(logged);
       }
     };
-    clock.hold(nameOf(local), this.responseUnder(fault?.kind, logged), (response) => {
+    const responding = serving.run(() => this.responseUnder(fault?.kind, logged), { logged, fault });
+    clock.hold(nameOf(local), responding, (response) => {
       if (aborting === undefined) end(response);
       else void abort(call.gid).then(() => this.log.includes(logged) && end(response));
     });
@@ -164,6 +167,7 @@ export class Services {
       if (handler === 'real') logged.error ??= errorIn(response);
       return response;
     }
+    if (fault === 'provider_down' || fault === 'provider_timeout') return this.deliver({ ...local, onError: () => undefined });
     if (fault === 'rolled_back') return this.rollBack(local, logged);
     if (fault === 'rejected') return jsonResponse(409, { code: 'REJECTED_BY_TEST', message: 'the test has rejected the call' });
     if (fault === 'duplicate') return (await Promise.all([this.deliver(local), this.deliver(local)]))[0];

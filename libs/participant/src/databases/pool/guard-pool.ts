@@ -3,7 +3,7 @@
  * drivers call their own methods from the async context of other requests.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { type Attempt, currentAttempt, shared, withoutScopes } from '@assent/context';
+import { type Attempt, currentAttempt, noteOutsideRead, shared, withoutScopes } from '@assent/context';
 import type { Pool as Mysql2Pool } from 'mysql2';
 import type { Driver, Method, Methods } from './driver.js';
 import { type MariadbPool, mariadbDriver, mysql2Driver } from './mysql-drivers.js';
@@ -96,6 +96,7 @@ function guardedMethods(pool: Methods, guard: Guard): Methods {
   const guarded = (method: string, restricted: (attempt: Attempt | undefined, parameters: unknown[]) => unknown): Method => {
     const call: Method = (...parameters) => {
       const attempt = currentAttempt();
+      if (attempt !== undefined) noteOutsideRead();
       let verdict = isRestricted(attempt);
       if (typeof verdict !== 'boolean') {
         if (!isStreaming(driver, parameters)) return callAfter(verdict, call, parameters);

@@ -4,7 +4,7 @@
  */
 
 import type { EventEmitter } from 'node:events';
-import { currentAttempt, isErrorOf, noteFailure } from '@assent/context';
+import { currentAttempt, isErrorOf, noteFailure, noteOutsideRead } from '@assent/context';
 import { DataSource, type Driver, type QueryRunner } from 'typeorm';
 import {
   isNotification,
@@ -101,6 +101,7 @@ export class OutsideReads {
     const database = databaseOf(dataSource);
     const attempt = currentAttempt();
     if (!isPlainRead(sql, database) || (attempt?.state === 'undone' && isNotification(sql))) throw refuseOutsideWrite();
+    noteOutsideRead();
     this.opened ??= this.open();
     const driver = withPoolsOf((await this.opened).driver, dataSource.driver);
     // Use a runner from the application's data source, so that its hooks apply. With the `replication` option, it reads from a replica.

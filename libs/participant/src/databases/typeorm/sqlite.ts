@@ -4,7 +4,7 @@
  * with it after its response had been sent.
  */
 
-import { currentAttempt, isErrorOf, Scope } from '@assent/context';
+import { currentAttempt, isErrorOf, noteOutsideRead, Scope } from '@assent/context';
 import type { DataSource, QueryRunner } from 'typeorm';
 import type { BetterSqlite3Driver } from 'typeorm/driver/better-sqlite3/BetterSqlite3Driver.js';
 import {
@@ -242,6 +242,7 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
   override query(...statement: Parameters<Runner['query']>): ReturnType<Runner['query']> {
     if (this.isReleased) return Promise.reject(new TransactionOverError());
     if (this.holdsLock) return this.gate.writer.query(...statement);
+    if (currentAttempt() !== undefined) noteOutsideRead();
     const purpose = READS.test(statement[0]) || (this.gate.isForbidden && isOtherRead(statement[0])) ? 'read' : 'write';
     if (this.gate.reader !== null && purpose === 'read') return this.gate.reader.query(...statement);
     return this.gate.alone(purpose, () => this.gate.writer.query(...statement));
