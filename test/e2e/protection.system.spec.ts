@@ -54,8 +54,9 @@ describe('A failing participant', () => {
 
   const shown = async () => (await node.get('/v1/participants/payment')).body as unknown as Shown;
   const areFinal = async (gids: readonly string[]) => {
-    const views = await Promise.all(gids.map((gid) => node.get(`/v1/transactions/${gid}`)));
-    return views.every(({ body }) => (body as Readonly<Record<string, unknown>>).status === 'committed');
+    // Hundreds of concurrent reads would starve the coordinator, which runs in this process.
+    for (const gid of gids) if ((await node.get(`/v1/transactions/${gid}`)).body.status !== 'committed') return false;
+    return true;
   };
 
   it('gets only probes while it is unresponsive, and all waiting calls after its recovery', async () => {

@@ -86,7 +86,7 @@ export class Methods {
       },
       [countLeft]: () => Math.max(0, (history.maxEntries ?? MAX_BRANCHES) - requests.count),
     };
-    return Object.defineProperty(context as object, 'entriesLeft', ENTRIES_LEFT) as SagaContext;
+    return Object.defineProperty<object>(context, 'entriesLeft', ENTRIES_LEFT) as SagaContext;
   }
 
   /** Returns the payload of the successor as JSON text, if the function has returned the result of `continueWith`. */

@@ -112,9 +112,11 @@ function parsed(text: string): unknown {
 
 /** Waits until `condition` holds; fails with its name after `withinMs`. */
 export async function until(what: string, condition: () => Promise<boolean> | boolean, withinMs = 180_000): Promise<void> {
-  const deadline = performance.now() + withinMs;
+  const startMs = performance.now();
   while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`Waited ${withinMs} ms in vain until ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > withinMs) throw new Error(`Waited ${withinMs} ms in vain until ${what}`);
+    // A long wait polls less often, which leaves the CPU to the work that it waits for.
+    await new Promise((resolve) => setTimeout(resolve, Math.min(200, 20 + waitedMs / 50)));
   }
 }
