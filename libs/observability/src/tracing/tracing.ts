@@ -4,7 +4,16 @@
  */
 import { randomBytes } from 'node:crypto';
 import { getDefaultAutoSelectFamilyAttemptTimeout, setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
-import { type Context, ROOT_CONTEXT, type SpanContext, type TextMapGetter, TraceFlags, trace } from '@opentelemetry/api';
+import {
+  type Context,
+  DiagLogLevel,
+  diag,
+  ROOT_CONTEXT,
+  type SpanContext,
+  type TextMapGetter,
+  TraceFlags,
+  trace,
+} from '@opentelemetry/api';
 import { parseTraceParent, W3CTraceContextPropagator } from '@opentelemetry/core';
 import { B3Propagator } from '@opentelemetry/propagator-b3';
 import type { SpanExporter } from '@opentelemetry/sdk-trace-base';
@@ -52,13 +61,11 @@ const ATTEMPT_MS = 1_000;
 
 /** Creates the tracer. An unavailable collector causes no error: spans are lost during the outage, and exporting resumes afterwards. */
 export async function openTracing(options: TracingOptions, context: TracingContext): Promise<TransactionTracer> {
-  const { diag, DiagLogLevel } = await import('@opentelemetry/api');
   const report = (problem: string) => context.report(problem.slice(0, MAX_REPORT_LENGTH));
   const silent = () => undefined;
   const logger = { error: report, warn: report, info: silent, debug: silent, verbose: silent };
   diag.setLogger(logger, { logLevel: DiagLogLevel.WARN, suppressOverrideMessage: true });
-  const { BatchSpanProcessor } = await import('@opentelemetry/sdk-trace-base');
-  const { defaultResource, detectResources, envDetector, resourceFromAttributes } = await import('@opentelemetry/resources');
+  const { BatchSpanProcessor, defaultResource, detectResources, envDetector, resourceFromAttributes } = await import('./sdk.js');
   const { TransactionTracer } = await import('./transaction-tracer.js');
   const named = resourceFromAttributes({ 'service.name': context.serviceName, 'service.instance.id': context.instance });
   return new TransactionTracer({
@@ -73,14 +80,14 @@ export async function openTracing(options: TracingOptions, context: TracingConte
 }
 
 async function exporterOf({ exporter, protocol }: TracingOptions): Promise<SpanExporter> {
-  if (exporter === 'console') return new (await import('@opentelemetry/sdk-trace-base')).ConsoleSpanExporter();
+  const { ConsoleSpanExporter, JsonExporter, ProtobufExporter } = await import('./sdk.js');
+  if (exporter === 'console') return new ConsoleSpanExporter();
   setDefaultAutoSelectFamilyAttemptTimeout(Math.max(getDefaultAutoSelectFamilyAttemptTimeout(), ATTEMPT_MS));
-  if (protocol === 'http/json') return new (await import('@opentelemetry/exporter-trace-otlp-http')).OTLPTraceExporter();
-  return new (await import('@opentelemetry/exporter-trace-otlp-proto')).OTLPTraceExporter();
+  return protocol === 'http/json' ? new JsonExporter() : new ProtobufExporter();
 }
 
 async function samplerOf({ sampler, ratio }: TracingOptions) {
-  const { AlwaysOffSampler, AlwaysOnSampler, ParentBasedSampler, TraceIdRatioBasedSampler } = await import('@opentelemetry/sdk-trace-base');
+  const { AlwaysOffSampler, AlwaysOnSampler, ParentBasedSampler, TraceIdRatioBasedSampler } = await import('./sdk.js');
   const root = sampler.endsWith('always_off')
     ? new AlwaysOffSampler()
     : sampler.endsWith('traceidratio')
