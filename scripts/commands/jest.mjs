@@ -44,7 +44,7 @@ export async function run(given) {
     await (await import('../pack/coordinator.mjs')).bundleForTests();
     // System suites spend much of their time waiting.
     if (!args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
-      process.argv.push(`--maxWorkers=${testWorkers(availableCores() * 2)}`);
+      process.argv.push(`--maxWorkers=${testWorkers(availableCores() + 1)}`);
   }
   await import(jest);
 }
