@@ -75,8 +75,8 @@ function detailsOf(saga: SagaContract, { gid, contract, op, begunAtMs }: Verifie
   const { remainingMs, traceparent } = surroundings;
   const warn = (message: string) => surroundings.warn(`${contract} ${op}: ${message}`);
   return {
-    ...saga.options,
     gid,
+    ...saga.options,
     begunAtMs,
     remainingMs,
     traceparent,
