@@ -65,8 +65,8 @@ export function runInContext<T>(context: Partial<TransactionContext>, work: () =
     joinToken: undefined,
     traceparent: undefined,
     role: 'none' as const,
-    branches: new Set<string>(),
-    calls: new CallNumbers(context.role === 'initiator' ? '' : undefined),
+    branches: context.branches ?? new Set<string>(),
+    calls: context.calls ?? new CallNumbers(context.role === 'initiator' ? '' : undefined),
     ...context,
   };
   return storage.run(whole, work);

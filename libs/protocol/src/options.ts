@@ -78,13 +78,13 @@ export function checkOptions<Options extends object>(
   options: Options,
   rules: { readonly [Name in keyof Options]?: OptionRule },
 ): void {
-  const problems = Object.entries(rules as Readonly<Record<string, OptionRule>>).flatMap(
-    ([name, { allowed, accepts, isSecret, isRequired }]) => {
-      const value = (options as Readonly<Record<string, unknown>>)[name];
-      if (value === undefined ? isRequired !== true : accepts(value)) return [];
-      return `${name} ${isSecret === true && value !== undefined ? '' : `is ${shown(value)}, but `}must be ${allowed}`;
-    },
-  );
+  const problems: string[] = [];
+  for (const name in rules) {
+    const { allowed, accepts, isSecret, isRequired } = rules[name]!;
+    const value: unknown = options[name];
+    if (value === undefined ? isRequired !== true : accepts(value)) continue;
+    problems.push(`${name} ${isSecret === true && value !== undefined ? '' : `is ${shown(value)}, but `}must be ${allowed}`);
+  }
   if (problems.length > 0) throw new OptionError(`${owner}: ${problems.join('; ')}`);
 }
 

@@ -53,7 +53,7 @@ export class Ledger {
   readonly isOrdered: boolean;
   /** The requests whose outcomes have not been delivered yet, keyed by `recordedAs`. */
   readonly open = new Map<string, Entry>();
-  private readonly recorded: ReadonlyMap<string, Recorded>;
+  private readonly recorded = new Map<string, Recorded>();
   /** The recorded entries that the function has not requested in this run. */
   private readonly missing: Set<string>;
   /** The entries whose outcomes are still to be delivered, in order. */
@@ -68,9 +68,10 @@ export class Ledger {
   ) {
     const isRequested = (id: string) => !id.startsWith(PATCH) && !id.startsWith(MARK) && id !== HAND_OVER;
     this.isOrdered = isOrdered(history);
-    this.recorded = new Map([...Object.entries(history.steps), ...Object.entries(history.open ?? {})]);
+    for (const entries of [history.steps, history.open ?? {}]) for (const id of Object.keys(entries)) this.recorded.set(id, entries[id]!);
     this.due = this.isOrdered ? history.journal!.filter((id) => isRequested(id) && !this.recorded.get(id)?.closed) : [];
-    this.missing = new Set([...this.due, ...this.recorded.keys()].filter(isRequested));
+    this.missing = new Set(this.due);
+    for (const id of this.recorded.keys()) if (isRequested(id)) this.missing.add(id);
   }
 
   /** The first recorded entry that the function has not requested in this run. */
@@ -101,12 +102,14 @@ export class Ledger {
       this.events.entered(request, settled);
       return settled;
     }
-    let settlers!: Pick<Entry, 'resolve' | 'reject'>;
-    const promise = new Promise((resolve, reject) => {
-      settlers = { resolve, reject };
+    let resolve!: Entry['resolve'];
+    let reject!: Entry['reject'];
+    const promise = new Promise((onResult, onError) => {
+      resolve = onResult;
+      reject = onError;
     });
     const [node, isNew, cause] = [this.events.entered(request, promise), recorded === undefined, this.cause];
-    const entry = { request, recordedAs, isNew, arm, cause, node, isMuted: false, isDropped: false, promise, ...settlers };
+    const entry = { request, recordedAs, isNew, arm, cause, node, isMuted: false, isDropped: false, promise, resolve, reject };
     this.entries.push(entry);
     this.open.set(recordedAs, entry);
     return promise;

@@ -46,7 +46,7 @@ export class Methods {
   progress: string | undefined;
   /** While the callbacks of an inline step run, using the context is an error instead of a hang. */
   areCallbacksRunning = false;
-  private readonly requestsByPromise = new WeakMap<object, Request>();
+  private readonly requestsByPromise = new Map<object, Request>();
   /** The calls of `continueWith`, keyed by the token that the function must return. */
   private readonly successors = new Map<unknown, { readonly text: string; readonly arm: Arm }>();
 

@@ -21,9 +21,29 @@ const afterMicrotasks: (work: () => void) => unknown =
 
 /** Finds a promise's watcher by transaction context. Up to Node 22, a separate `AsyncLocalStorage` would slow down every promise. */
 const watchers = new WeakMap<TransactionContext, PromiseWatcher>();
-const nodes = new WeakMap<object, PromiseNode>();
 /** The hooks stay installed during a run and for `AFTERMATH_MS` after it. While `isMuted` is set, new promises are not observed. */
 const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0, microtasks: 0 };
+
+/** Returns its argument, so that a subclass adds its private fields to that object. */
+const Stamp = function (this: unknown, target: object) {
+  return target;
+} as unknown as new (
+  target: object,
+) => object;
+
+/** Keeps the node of a promise in a private field of that promise. A `WeakMap` would keep each run alive until a full garbage collection. */
+class Watched extends Stamp {
+  readonly #node: PromiseNode;
+
+  constructor(promise: Promise<unknown>, node: PromiseNode) {
+    super(promise);
+    this.#node = node;
+  }
+
+  static nodeOf(promise: object): PromiseNode | undefined {
+    return #node in promise ? promise.#node : undefined;
+  }
+}
 
 /** The `watchers` of every copy of this library, because the test kit and the application may have loaded different ones. */
 const allWatchers = shared('saga-watchers.v1', () => new Set<typeof watchers>()).add(watchers);
@@ -41,7 +61,7 @@ function onInit(promise: Promise<unknown>, parent: Promise<unknown> | undefined)
 }
 
 function onSettled(promise: Promise<unknown>): void {
-  if (hooks.activeRuns > 0) nodes.get(promise)?.settle();
+  if (hooks.activeRuns > 0) Watched.nodeOf(promise)?.settle();
 }
 
 function onBefore(): void {
@@ -70,7 +90,7 @@ function muted(work: () => void): void {
 }
 
 function guard(promise: Promise<unknown>): void {
-  const node = nodes.get(promise);
+  const node = Watched.nodeOf(promise);
   try {
     void Promise.prototype.then.call(promise, undefined, (error: unknown) => {
       if (node !== undefined) node.rejection = { error };
@@ -85,7 +105,7 @@ export class PromiseWatcher {
   readonly outside: OutsideWork;
   private unguarded: Promise<unknown>[] = [];
   /** The transaction contexts of the saga function and of the arms of its races. Those of its callbacks are not listed. */
-  private readonly arms = new WeakMap<TransactionContext, Arm>();
+  private readonly arms = new Map<TransactionContext, Arm>();
   private isGuardQueued = false;
   private isTurnEndQueued = false;
   private guardsUntilMs = Number.POSITIVE_INFINITY;
@@ -129,26 +149,26 @@ export class PromiseWatcher {
 
   /** Runs `work` in a separate context. Its promises get a rejection handler, but are not added to the graph. */
   callback<T>(work: () => T): T {
-    return runInContext({ ...currentContext() }, () => {
+    return runInContext(currentContext() ?? {}, () => {
       watchers.set(currentContext()!, this);
       return work();
     });
   }
 
   nodeOf(promise: Promise<unknown>): PromiseNode | undefined {
-    return nodes.get(promise);
+    return Watched.nodeOf(promise);
   }
 
   add(promise: Promise<unknown>, parent: Promise<unknown> | undefined, context: TransactionContext): void {
     const isActive = this.onTurnEnd !== undefined;
     if (!isActive && performance.now() > this.guardsUntilMs) return;
-    const parentNode = parent === undefined ? undefined : nodes.get(parent);
+    const parentNode = parent === undefined ? undefined : Watched.nodeOf(parent);
     const arm = isActive ? this.arms.get(context) : undefined;
     if (arm !== undefined) {
       if (this.microtask !== hooks.microtasks) this.graph.endMicrotask();
       if (parent !== undefined && parentNode === undefined) this.outside.note();
       this.microtask = hooks.microtasks;
-      nodes.set(promise, this.graph.add(parentNode, arm));
+      new Watched(promise, this.graph.add(parentNode, arm));
       this.endTurnSoon();
     } else if (parentNode !== undefined) {
       parentNode.handlers += 1;

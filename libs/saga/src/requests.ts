@@ -2,7 +2,7 @@
  * Validates the arguments of the methods of `SagaContext`, and turns each call into the entry that it requests from the coordinator
  * (docs/code-sagas.md#in-other-languages).
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { types } from 'node:util';
 import { errorOf } from '@assent/context';
 import { depthOf, harmfulContentIn, initiatorBranch, isLegalId, MAX_RESULT_DEPTH, optionGroup, writeFiniteJson } from '@assent/protocol';
@@ -304,12 +304,16 @@ export function progressText(value: object): string {
 
 /** Hashes JSON regardless of the order of its keys. Running sagas have stored such hashes, so the algorithm must never change. */
 export function hashOf(content: readonly unknown[], length = 16): string {
-  return createHash('sha256').update(JSON.stringify(content, sortKeys)).digest('hex').slice(0, length);
+  return hash('sha256', JSON.stringify(content, sortKeys)).slice(0, length);
 }
 
 function sortKeys(_key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  const keys = Object.keys(value).sort();
+  // An assignment to `__proto__` would add no member.
+  const sorted = (keys.includes('__proto__') ? Object.create(null) : {}) as Record<string, unknown>;
+  for (const key of keys) sorted[key] = (value as typeof sorted)[key];
+  return sorted;
 }
 
 export function requireLegal(id: string, what: string): void {
