@@ -5,7 +5,7 @@ import { schemaScript } from '@assent/participant/schema';
 import { BranchCaller, conformance } from 'assent/testing';
 import { HotelProcess } from '../e2e/support/hotel-process.js';
 import { COMMAND_WITHIN_MS, runCommand } from '../outside/support/command.js';
-import { describeOnPostgres, postgres } from '../support/databases.js';
+import { describeOnPostgres, itInMatrix, postgres } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { blocksOfPage } from '../tooling/code-blocks.js';
 import { projectFolder } from './support/folders.js';
@@ -68,7 +68,7 @@ it('every line of code in docs/database-clients.md is in a file that these suite
   expect(quoted.filter((line) => !tested.has(line))).toEqual([]);
 });
 
-it(
+itInMatrix(
   'the suites of this folder, which the root project cannot compile without their packages, have correct types',
   () => runCommand(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'test/clients']).then(() => undefined),
   COMMAND_WITHIN_MS,

@@ -3,7 +3,7 @@ import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { betterSqlite3For } from '../../libs/database/src/sqlite/driver.js';
-import { createTestDatabase, describeOnMariadb, mariadb, postgres, runsAllDatabases, type TestDatabase } from '../support/databases.js';
+import { createTestDatabase, itInMatrix, mariadb, postgres, runsAllDatabases, type TestDatabase } from '../support/databases.js';
 import { freePortsInARow } from '../support/ports.js';
 import { expectSagasToRun } from './support/any-stack.js';
 import { itRunsTheCinema } from './support/cinema.js';
@@ -40,7 +40,7 @@ describe('the packages', () => {
     COMMAND_WITHIN_MS,
   );
 
-  it.each(['assent', ...(runsAllDatabases ? libraries : [])])(
+  itInMatrix.each(['assent', ...libraries])(
     'have types for every way of importing them: %s',
     async (name) => {
       await runCommand('npx', ['--yes', '@arethetypeswrong/cli@0.18.5', tarballOf(name)]);
@@ -82,7 +82,7 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
-  it(
+  itInMatrix(
     'can be bundled as an ES module without the optional packages',
     async () => {
       await npm('install', tarball, '--omit=optional');
@@ -102,7 +102,7 @@ describe('the package assent', () => {
     ['pg', postgres],
   ] as const;
 
-  (drivers.some(([, server]) => server.url === null) ? it.skip : it).each(drivers)(
+  (drivers.some(([, server]) => server.url === null) ? it.skip : itInMatrix).each(drivers)(
     'contains the driver %s',
     async (driver, server) => {
       await npm('install', tarball);
@@ -117,22 +117,27 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
-  it.each([
-    ['without Nest and TypeORM', 'standalone'],
-    ['with Nest but without TypeORM', 'nest'],
-  ] as const)(
-    'runs sagas in a project %s',
-    async (_, service) => {
+  it(
+    'runs sagas in a project without Nest and TypeORM',
+    async () => {
       await npm('install', tarball);
-      if (service === 'standalone') await expectFirstSagaToRun(folder);
-      await expectSagasToRun(folder, service);
-      if (service === 'standalone') await expectOwnStepsToRun(folder);
+      await expectFirstSagaToRun(folder);
+      await expectSagasToRun(folder, 'standalone');
+      await expectOwnStepsToRun(folder);
     },
     COMMAND_WITHIN_MS,
   );
 
-  // This installs and builds the whole repository again, so only the full matrix runs it.
-  (runsAllDatabases ? it : it.skip)(
+  itInMatrix(
+    'runs sagas in a project with Nest but without TypeORM',
+    async () => {
+      await npm('install', tarball);
+      await expectSagasToRun(folder, 'nest');
+    },
+    COMMAND_WITHIN_MS,
+  );
+
+  itInMatrix(
     'is built by an installation from git, of the last commit, and runs sagas',
     async () => {
       await npm('install', '--allow-git=all', `git+file://${repository}`);
@@ -205,8 +210,10 @@ describe('getting started with NestJS 12 and SQLite, installed from the folder',
   itRunsTheCinema(project);
 });
 
+const describeOnMariadbInMatrix = runsAllDatabases && mariadb.url !== null ? describe : describe.skip;
+
 // This project has no better-sqlite3, so its coordinator uses libsql.
-describeOnMariadb('getting started with NestJS 11, CommonJS and MariaDB, installed from the tarball', () => {
+describeOnMariadbInMatrix('getting started with NestJS 11, CommonJS and MariaDB, installed from the tarball', () => {
   const filesFor = (type: 'mysql' | 'postgres') =>
     sourceFilesFor(type).map(({ path, text }) => ({ path, text: text.replace(/(from '\.\/.*)\.js'/g, "$1'") }));
   let database: TestDatabase;

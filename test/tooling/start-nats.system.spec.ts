@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { itInMatrix } from '../support/databases.js';
 import { describeOnNats } from '../support/nats.js';
 import { freePortsInARow } from '../support/ports.js';
 
@@ -17,7 +18,8 @@ describeOnNats('npm start -- --nats', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it(
+  // The suite of the dashboards runs this demo in every CI run.
+  itInMatrix(
     'reports its NATS server, processes the same 200 orders over it, and cleans up',
     async () => {
       const firstPort = await freePortsInARow(DEMO_PORTS);

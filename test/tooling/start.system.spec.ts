@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sqliteDriver } from '@assent/database/sqlite';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeInMatrix, describeOnPostgres, itInMatrix } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
 import { queryOnce } from '../support/sql-connection.js';
 
@@ -118,7 +118,7 @@ describe('npm start', () => {
   });
 });
 
-describe('a second npm start', () => {
+describeInMatrix('a second npm start', () => {
   it(
     'keeps the state and skips finished orders; even after kill -9, no process remains',
     async () => {
@@ -132,7 +132,7 @@ describe('a second npm start', () => {
   );
 });
 
-describe('npm start | head', () => {
+describeInMatrix('npm start | head', () => {
   it(
     'stops everything without a stack',
     async () => {
@@ -167,7 +167,7 @@ describe('npm start -- --once', () => {
 });
 
 describeOnPostgres('npm start -- --once', (server) => {
-  it(
+  itInMatrix(
     'keeps the transactions on the server, apart from the state of earlier runs on SQLite',
     async () => {
       const database = await server.createDatabase();

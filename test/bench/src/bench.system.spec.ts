@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { request } from 'undici';
-import { describeOnMariadb } from '../../support/databases.js';
+import { describeOnMariadb, itInMatrix } from '../../support/databases.js';
 import type { Report } from './report/index.js';
 
 const WITHIN_MS = 180_000;
@@ -85,7 +85,7 @@ describeOnMariadb('npm run bench', () => {
     WITHIN_MS,
   );
 
-  it(
+  itInMatrix(
     'measures this coordinator over the wire of others',
     async () => {
       const file = join(folder, 'own.json');
@@ -97,7 +97,7 @@ describeOnMariadb('npm run bench', () => {
     WITHIN_MS,
   );
 
-  it(
+  itInMatrix(
     'detects a server that did not make the calls, and fails',
     async () => {
       const { server, url } = await otherServer(false);

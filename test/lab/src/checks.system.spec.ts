@@ -1,5 +1,5 @@
 /** The lab judges its schemes rightly: on SQL by the quick checks, and the inventory of the example shop by all. */
-import { createTestDatabase, describeOnMariadb } from '../../support/databases.js';
+import { createTestDatabase, describeOnMariadb, itInMatrix } from '../../support/databases.js';
 import { type CheckName, checksOf, mistakeIn } from './checks.js';
 import { PrivateServers } from './private-servers.js';
 import type { Scheme } from './scheme.js';
@@ -22,7 +22,7 @@ describeOnMariadb('Every SQL scheme of the lab', () => {
     return mistakes.filter((mistake) => mistake !== null);
   };
 
-  it('breaks exactly the checks that it names, when orders stop and are repeated', async () => {
+  itInMatrix('breaks exactly the checks that it names, when orders stop and are repeated', async () => {
     expect((await Promise.all(sqlSchemes.map(judged))).flat()).toEqual([]);
   });
 });
