@@ -218,7 +218,7 @@ export class Durable {
     }
     if (before.owner !== update.knownOwner)
       this.findings.add('O', gid, `${self} updated it as if ${update.knownOwner} owned it; it was ${before.owner}`);
-    if (before.owner !== null && before.owner !== self && this.fences.isAlive(before.owner)) {
+    if (before.owner !== null && before.owner !== self && this.fences.hasNeverEnded(before.owner)) {
       this.findings.add('O', gid, `${self} took it from ${before.owner}, which is alive`);
     }
     if (update.image === null) this.marks.reach(markOf(before.owner, update.owner));

@@ -15,6 +15,8 @@ interface KnownNode {
 
 export class Fences {
   private nodes = new Map<Incarnation, KnownNode>();
+  /** Nodes whose end was among the commits that the database lost. */
+  private readonly revived = new Set<Incarnation>();
 
   constructor(private readonly findings: Findings) {}
 
@@ -32,6 +34,11 @@ export class Fences {
 
   isAlive(incarnation: Incarnation): boolean {
     return this.nodes.get(incarnation)?.state === 'alive';
+  }
+
+  /** True if no node can have read that it has ended. A takeover that began before the database lost that record may continue. */
+  hasNeverEnded(incarnation: Incarnation): boolean {
+    return this.isAlive(incarnation) && !this.revived.has(incarnation);
   }
 
   /** True if others were allowed to take over, because they had observed it for a lease. */
@@ -74,6 +81,7 @@ export class Fences {
     const kept = new Map(this.nodes);
     return () => {
       const regressed = [...this.nodes].filter(([id, node]) => (kept.get(id)?.flushes ?? 0) < node.flushes - 2).map(([id]) => id);
+      for (const [id, { state }] of this.nodes) if (state !== 'alive') this.revived.add(id);
       this.nodes = new Map(kept);
       return regressed;
     };
