@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { ALLOW_WRITES, dataSourceAddress, readDatabaseUrl, supportsXa } from '@assent/database/mysql';
 import { sqliteOptions } from '@assent/database/sqlite';
 import type { FactoryProvider } from '@nestjs/common';
+import { outsideHandler } from 'assent/participant';
 import mysql from 'mysql2/promise';
 import { DataSource, type DataSourceOptions, type EntityManager, type MixedList, QueryFailedError, type QueryRunner } from 'typeorm';
 
@@ -175,7 +176,8 @@ export class LockedRows {
   }
 
   private probeLater(): void {
-    this.timer ??= setTimeout(() => void this.probeAll(), PROBE_EVERY_MS).unref();
+    // The handler that found the lock is rolled back, after which its code cannot begin a transaction.
+    this.timer ??= setTimeout(() => void outsideHandler(() => this.probeAll()), PROBE_EVERY_MS).unref();
   }
 
   /** Stops tracking the rows that are no longer locked. */
