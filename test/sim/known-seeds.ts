@@ -27,4 +27,5 @@ export const knownSeeds: readonly KnownSeed[] = [
   { seed: 12533, showed: 'a repair that confirmed a payment which it had not repeated yet' },
   { seed: 294, showed: 'an action without a version that was applied during another write, which the judge took for an outdated one' },
   { seed: 388, showed: 'a takeover from a dead node whose death the database then lost, which the judge took for one from a live node' },
+  { seed: 4837, showed: 'a second retry after an outage, which the judge held to the stored time of the first' },
 ];

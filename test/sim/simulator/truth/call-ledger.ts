@@ -98,6 +98,8 @@ export class CallLedger {
     if (delayedMs > CLOCK_TOLERANCE_MS) this.add(call, `left ${delayedMs} ms before the end of its delay`);
     const { state } = isForward ? branch.forward : branch.end;
     if (state.kind !== 'retrying' && state.kind !== 'pending') return;
+    // The stored time is for the call after the stored ones. If an outage let that call leave early, the time says nothing about later ones.
+    if (call.attempt > (this.durableCounts.get(call.gid)?.get(`${call.branch}/${call.op}`)?.calls ?? call.attempt) + 1) return;
     const earlyMs = state.notBeforeMs - this.nowMs();
     if (earlyMs > CLOCK_TOLERANCE_MS) this.add(call, `left ${earlyMs} ms before its time`);
   }
