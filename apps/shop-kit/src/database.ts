@@ -1,10 +1,10 @@
 /** Database helpers for the example services: connecting to SQLite, MySQL or MariaDB with TypeORM, and running single statements. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ALLOW_WRITES, dataSourceAddress, readDatabaseUrl, supportsXa } from '@assent/database/mysql';
 import { sqliteOptions } from '@assent/database/sqlite';
 import type { FactoryProvider } from '@nestjs/common';
-import { outsideHandler } from 'assent/participant';
 import mysql from 'mysql2/promise';
 import { DataSource, type DataSourceOptions, type EntityManager, type MixedList, QueryFailedError, type QueryRunner } from 'typeorm';
 
@@ -125,6 +125,8 @@ export class LockedRows {
   private readonly waiting = new Map<string, { statements: number; acquiredAtMs: number }>();
   private readonly probe: string;
   private timer: NodeJS.Timeout | null = null;
+  /** The probes must not belong to the handler that found the lock, because code of a rolled-back handler cannot begin a transaction. */
+  private readonly outside = AsyncLocalStorage.snapshot();
 
   /** `key`: the column of `table` that contains the ids. */
   constructor(
@@ -176,8 +178,7 @@ export class LockedRows {
   }
 
   private probeLater(): void {
-    // The handler that found the lock is rolled back, after which its code cannot begin a transaction.
-    this.timer ??= setTimeout(() => void outsideHandler(() => this.probeAll()), PROBE_EVERY_MS).unref();
+    this.timer ??= this.outside(() => setTimeout(() => void this.probeAll(), PROBE_EVERY_MS).unref());
   }
 
   /** Stops tracking the rows that are no longer locked. */
