@@ -63,13 +63,13 @@ describeOnEveryDatabase('payloads and results', (ground) => {
   it('of a saga as code are masked like those of branches', async () => {
     const saga = randomUUID();
     shop.on('payment.checkout', 'next', () => ({ status: 200, body: { receipt: 'r-2', iban: 'DE03' } }));
-    const code = { contract: 'payment.checkout', payload: { card: '4111' } };
+    const code = { contract: 'payment.checkout', payload: { card: 'visa-4111' } };
     const begun = await ask('POST', '', 'order', { gid: saga, pattern: 'saga', code, wait: 'final' });
     expect(begun.body).toMatchObject({ status: 'committed', code: { call: { result: { iban: 'DE03' } } } });
     const seen = JSON.stringify((await ask('GET', `/${saga}`, 'eve')).body);
-    expect([seen.includes('"iban":"***"'), seen.includes('DE03'), seen.includes('4111')]).toEqual([true, false, false]);
+    expect([seen.includes('"iban":"***"'), seen.includes('DE03'), seen.includes('visa')]).toEqual([true, false, false]);
     const { body } = await ask('POST', `/${saga}/payloads`, 'ada', { branch: '_initiator', reason: 'a dispute' });
-    expect(body).toMatchObject({ payload: { card: '4111' }, results: { next: { iban: 'DE03' } } });
+    expect(body).toMatchObject({ payload: { card: 'visa-4111' }, results: { next: { iban: 'DE03' } } });
   });
 
   it('are masked in the preview of an action', async () => {

@@ -31,9 +31,9 @@ describe('a logger', () => {
 
   it('shows the message of an error, but never the statement and values that a driver attaches', () => {
     const { logger, lines } = recordingLogger('info');
-    const driverError = Object.assign(new Error('disk full'), { sql: "INSERT INTO t VALUES ('4111-1111')", errno: 1021 });
+    const driverError = Object.assign(new Error('disk full'), { sql: "INSERT INTO t VALUES ('visa-4111')", errno: 1021 });
     const failed = Object.assign(new Error('disk full', { cause: driverError }), {
-      ...{ query: 'INSERT INTO t VALUES (?)', parameters: ['4111-1111'], driverError, code: 'ER_DISK_FULL' },
+      ...{ query: 'INSERT INTO t VALUES (?)', parameters: ['visa-4111'], driverError, code: 'ER_DISK_FULL' },
     });
     logger.error({ err: failed }, 'Request failed unexpectedly');
     new NestLogger(logger).error(failed);
@@ -43,7 +43,7 @@ describe('a logger', () => {
       { err: { code: 'ER_DISK_FULL' } },
       { err: { message: 'no error at all' } },
     ]);
-    expect(JSON.stringify(lines)).not.toMatch(/4111|INSERT/);
+    expect(JSON.stringify(lines)).not.toMatch(/visa|INSERT/);
   });
 
   it.each(['the program that reads the log has ended', 'the disk is full'])('lets the process end if %s', async (problem) => {
