@@ -12,6 +12,10 @@ describe('the command line', () => {
     expect(options).toMatchObject({ scenarios: ['saga', 'tcc'], json: 'x.json', settings: { rows: 5_000_000, roundMs: 50, warmUpMs: 50 } });
   });
 
+  it('accepts a number of rounds', () => {
+    expect(readOptions(['--rounds', '30']).settings.rounds).toBe(30);
+  });
+
   it('accepts a folder for profiles, as an absolute path', () => {
     expect(readOptions(['--profile', 'profiles']).profileFolder).toBe(`${process.cwd()}/profiles`);
     expect(readOptions([]).profileFolder).toBeNull();

@@ -12,6 +12,7 @@ export const help = `Usage: npm run bench -- [options]
   --json FILE       Write all figures as JSON
   --report          Write the main figures to docs/performance.md, each table only if the run has measured all of it
   --from FILE       Read the figures from an earlier --json file instead of running scenarios
+  --rounds N        Number of rounds (default ${fullSettings.rounds}); comparisons of two servers split each into shorter ones
   --round-ms N      Duration of a round and of the warm-up in milliseconds (default ${fullSettings.roundMs}; ${quickSettings.roundMs} with --quick)
   --rows N          Number of finished rows, and of rows at rest (default ${fullSettings.rows}; millions of rows need gigabytes of disk)
   --transactions N  Number of transactions in the memory scenario (default ${fullSettings.memoryTransactions})
@@ -65,6 +66,7 @@ export function readOptions(args: readonly string[]): Options {
       report: { type: 'boolean', default: false },
       from: { type: 'string' },
       profile: { type: 'string' },
+      rounds: { type: 'string' },
       'round-ms': { type: 'string' },
       rows: { type: 'string' },
       transactions: { type: 'string' },
@@ -83,6 +85,7 @@ export function readOptions(args: readonly string[]): Options {
     settings: {
       ...base,
       ...(roundMs === null ? {} : { roundMs, warmUpMs: roundMs }),
+      rounds: wholeNumber('--rounds', values.rounds) ?? base.rounds,
       rows: wholeNumber('--rows', values.rows) ?? base.rows,
       memoryTransactions: wholeNumber('--transactions', values.transactions) ?? base.memoryTransactions,
     },
