@@ -4,6 +4,8 @@ import type { Figures } from './figures.js';
 import type { Work } from './load/index.js';
 import type { Settings } from './settings.js';
 
+const WARM_UP_TURN_MS = 1_000;
+
 /** Runs one round. */
 export type Contender = (inFlight: number, durationMs: number) => Promise<Measured>;
 export type Contenders<Name extends string> = Readonly<Record<Name, Contender>>;
@@ -12,8 +14,15 @@ export function looping(work: Work): Contender {
   return (inFlight, durationMs) => closedLoop(inFlight, durationMs, work);
 }
 
+/**
+ * Warms up the contenders in short turns. Of two identical coordinators that are warmed up one after the other, the one that has to wait
+ * can stay up to 15 % slower in all later rounds.
+ */
 export async function warmUp(contenders: Contenders<string>, inFlight: number, durationMs: number): Promise<void> {
-  for (const run of Object.values(contenders)) await run(inFlight, durationMs);
+  const turns = Math.ceil(durationMs / WARM_UP_TURN_MS);
+  for (let turn = 0; turn < turns; turn += 1) {
+    for (const run of Object.values(contenders)) await run(inFlight, durationMs / turns);
+  }
 }
 
 /** Returns the rounds of each contender. Every other round reverses their order. Throws if any work fails, which would distort a ratio. */
