@@ -16,7 +16,7 @@ export function looping(work: Work): Contender {
 
 /**
  * Warms up the contenders in short turns. Of two identical coordinators that are warmed up one after the other, the one that has to wait
- * can stay up to 15 % slower in all later rounds.
+ * can stay up to 17 % slower in all later rounds.
  */
 export async function warmUp(contenders: Contenders<string>, inFlight: number, durationMs: number): Promise<void> {
   const turns = Math.ceil(durationMs / WARM_UP_TURN_MS);
