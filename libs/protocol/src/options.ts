@@ -35,6 +35,8 @@ export function oneOf(...values: readonly string[]): OptionRule {
   return { allowed: values.map((value) => `"${value}"`).join(' or '), accepts: (value) => values.includes(value as string) };
 }
 
+export const trueOrFalse: OptionRule = { allowed: 'true or false', accepts: (value) => typeof value === 'boolean' };
+
 /** `allowed` describes the pattern in words and completes "it must be ...". */
 export function textLike(pattern: RegExp, allowed: string): OptionRule {
   return { allowed, accepts: (value) => typeof value === 'string' && pattern.test(value) };

@@ -32,6 +32,7 @@ describe('the options of a participant', () => {
     [{ name: 'theatre.seat' }, 'name is "theatre.seat"'],
     [{ keys: undefined }, 'keys is undefined'],
     [{ http: 'no' }, 'http is "no", but must be "served" or "off"'],
+    [{ strict: 'true' }, 'strict is "true", but must be true or false'],
     [{ nats: { servers: [] } }, 'nats of ParticipantModule: servers is []'],
     [{ nats: { servers: 'nats:4222', pingInterval: -1 } }, 'pingInterval is -1'],
     [{ announce: { endpoints: ['theatre:4102'] } }, 'endpoints is ["theatre:4102"]'],

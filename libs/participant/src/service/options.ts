@@ -11,6 +11,7 @@ import {
   optionGroup,
   required,
   textLike,
+  trueOrFalse,
   wholeNumberFrom,
 } from '@assent/protocol';
 import { DEFAULT_RETENTION_MS, retentionRule } from '../core/barrier/index.js';
@@ -67,6 +68,11 @@ export interface ParticipantOptions {
    * operators. They may contain SQL or personal data. By default, they are sent only to a coordinator that runs in development mode.
    */
   readonly errorDetails?: 'sent' | 'withheld' | undefined;
+  /**
+   * Stops and reports an error wherever the library would otherwise continue with a warning. It is the default for the service's sagas,
+   * handlers, outbox and event consumers, each of which can override it. Defaults to `false`.
+   */
+  readonly strict?: boolean | undefined;
   /** Returns the current time in milliseconds since the epoch. Defaults to `Date.now`. */
   readonly now?: () => number;
   /** The fault injection points (failpoints) to enable in tests. By default, none are enabled. */
@@ -157,7 +163,8 @@ export function checkParticipantOptions<Options extends ParticipantSetup>(given:
     workMs,
     nats: optionGroup,
     coordinator: { allowed: `${optionGroup.allowed}, or true`, accepts: (value) => value === true || optionGroup.accepts(value) },
-    createTables: { allowed: 'true or false', accepts: (value) => typeof value === 'boolean' },
+    createTables: trueOrFalse,
+    strict: trueOrFalse,
     announce: optionGroup,
   });
   const { nats, coordinator, announce } = options;
