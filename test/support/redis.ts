@@ -30,9 +30,6 @@ export function redisIsInstalled(): boolean {
   return program().path !== null;
 }
 
-/** `describe` where a Redis can be started, else a skipped one (the runner has said so loudly). */
-export const describeOnRedis = (name: string, suite: () => void): void => (redisIsInstalled() ? describe : describe.skip)(name, suite);
-
 /** Starts a server and waits until it answers. Throws when Redis is not installed or does not come up. */
 export async function startRedis(): Promise<RedisServer> {
   const server = new RedisServer(await freePort(), program());

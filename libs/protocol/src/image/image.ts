@@ -68,17 +68,13 @@ export function imageOf(tx: Transaction): Image {
   return named.length + progress.texts.length === 0 ? image : { ...image, texts: [...named, ...progress.texts] };
 }
 
+const NO_PROGRESS: Column = { json: '', texts: NO_TEXTS };
+
 /**
  * Returns the `progress` column, which is empty if the whole state can be inferred from the definition and the status. A decision that also
  * finished the transaction is omitted, because the row already has the finish time. Calls in flight are stored only as a count, so that a
  * node that takes over does not reuse their message ids.
  */
-export function progressOf(tx: Transaction): string {
-  return progressColumnOf(tx).json;
-}
-
-const NO_PROGRESS: Column = { json: '', texts: NO_TEXTS };
-
 function progressColumnOf(tx: Transaction): Column {
   const progress = progressJsonOf(tx);
   if (Object.keys(progress).length === 0) return NO_PROGRESS;
