@@ -2,7 +2,6 @@
  * The table of transaction patterns (docs/design.md#patterns): saga, TCC, XA and message. The state machine reads only its columns, and
  * never checks which pattern a transaction has.
  */
-import type { Definition } from './model/definition.js';
 
 export type PatternName = 'saga' | 'tcc' | 'xa' | 'message';
 
@@ -137,33 +136,4 @@ const priorities: ReadonlyMap<string, CallPriority> = new Map(
 /** Returns the priority of an op. `deliver` is `normal`, because it releases nothing and a backlog of messages would delay new work. */
 export function priorityOf(op: string): CallPriority {
   return priorities.get(op === 'undo' ? 'compensate' : op) ?? 'normal';
-}
-
-/**
- * The version of the state machine, which each node records in its own database row (docs/design.md#rolling-updates). Each version added:
- * - 1: saga and TCC.
- * - 2: XA, and messages, including delayed ones.
- * - 3: sagas as code.
- * - 4: dialects (dtm transactions), whose branches older nodes would call in the wrong format.
- * - 5: the journal of sagas as code, and a per-transaction deadline that overrides the policy's.
- * - 6: storage format 5, which includes the rules and versions of saga functions, races, and sagas that continue.
- */
-export const stateMachineVersion = 6;
-
-/** The first version of the state machine that reads storage format 5. Data of that format is written only if all live nodes have it. */
-export const FORMAT_5_VERSION = 6;
-
-/** The first version of the state machine that supports the journal and the commands that were introduced with it. */
-export const JOURNAL_VERSION = 5;
-
-/**
- * Returns the oldest state machine version that can drive this transaction. During a rolling update, an older node may take over any
- * transaction, so new transactions that it could not drive are rejected while it is running.
- */
-export function stateMachineVersionFor({ pattern, code, dialect, deadlineMs, lock }: Definition): number {
-  if (code?.maxEntries !== undefined || lock !== undefined) return FORMAT_5_VERSION;
-  if (code?.journal || deadlineMs !== undefined) return JOURNAL_VERSION;
-  if (dialect !== undefined) return 4;
-  if (code !== undefined) return 3;
-  return pattern === 'xa' || pattern === 'message' ? 2 : 1;
 }

@@ -9,7 +9,7 @@ import { Client, type Dispatcher } from 'undici';
 import { EgressDeniedError, type EgressPolicy, type EgressProblem } from './egress.js';
 import { readRetryAfter } from './http/answers.js';
 import { openConnection, targetOf } from './http/connection.js';
-import { firstValue } from './http/delivery.js';
+import { firstValue } from './http/exchange.js';
 import { Signer } from './signing.js';
 
 /** The bounds for a webhook receiver's `Retry-After`. A longer wait would delay an alert for too long. */

@@ -9,12 +9,8 @@ import { createPostgresControlClient } from '@prisma/orm-postgres/control';
 import { BusinessRejection } from 'assent/participant/standalone';
 import pg from 'pg';
 import { checkGeneratedHandlers, HANDLER_TABLES, LOCK_ROW } from '../../../libs/participant/test/support/generated-handlers.js';
-import {
-  type DatabaseConformanceOptions,
-  type DatabaseUnderTest,
-  databaseConformance,
-} from '../../../libs/testing/src/database/database-conformance.js';
-import { TestedDatabase } from '../../../libs/testing/src/database/tested-database.js';
+import { type DatabaseConformanceOptions, databaseConformance } from '../../../libs/testing/src/database/database-conformance.js';
+import { type DatabaseUnderTest, TestedDatabase } from '../../../libs/testing/src/database/tested-database.js';
 import { contract, openMikro, openPrisma, Seat } from './clients.js';
 
 const url = process.env.DATABASE_URL ?? '';

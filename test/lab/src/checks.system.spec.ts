@@ -1,8 +1,9 @@
 /** The lab judges its schemes rightly: on SQL by the quick checks, and the inventory of the example shop by all. */
 import { createTestDatabase, describeOnMariadb, itInMatrix } from '../../support/databases.js';
-import { type CheckName, checksOf, mistakeIn } from './checks.js';
+import { checksOf, mistakeIn } from './checks.js';
 import { PrivateServers } from './private-servers.js';
 import type { Scheme } from './scheme.js';
+import { type CheckName } from './scheme.js';
 import { schemesNamed } from './schemes/index.js';
 import { sqlSchemes } from './schemes/sql.js';
 

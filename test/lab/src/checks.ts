@@ -3,24 +3,8 @@ import { Latch } from '../../../libs/participant/test/support/latch.js';
 import { killedCaller } from './killed-caller.js';
 import { startLossy } from './lossy.js';
 import { atOnce, Sale, type Units } from './sale.js';
-import type { Gap, Scheme, Servers, Stock } from './scheme.js';
-
-export const checkNames = [
-  'race',
-  'pause',
-  'late-commit',
-  'aba',
-  'together',
-  'repeat',
-  'lost-answer',
-  'basket',
-  'edit',
-  'caller-killed',
-  'server-killed',
-  'partition',
-] as const;
-
-export type CheckName = (typeof checkNames)[number];
+import type { CheckName, Gap, Scheme, Servers, Stock } from './scheme.js';
+import { checkNames } from './scheme.js';
 
 /** A power cut of all servers. MariaDB comes back complete, Redis with what it has saved. */
 export interface Outage {

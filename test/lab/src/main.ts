@@ -1,11 +1,12 @@
 /** `npm run lab`: every known scheme of taking stock, under the same faults. */
 import { parseArgs } from 'node:util';
 import { redisIsInstalled } from '../../support/redis.js';
-import { type CheckName, checksOf, mistakeIn } from './checks.js';
+import { checksOf, mistakeIn } from './checks.js';
 import { PrivateServers } from './private-servers.js';
 import { writeReport } from './report.js';
 import { atOnce } from './sale.js';
 import type { Scheme } from './scheme.js';
+import { type CheckName } from './scheme.js';
 import { schemes, schemesNamed } from './schemes/index.js';
 import { redisSchemes } from './schemes/redis.js';
 import { type Speed, speedsOf } from './speed.js';

@@ -1,5 +1,4 @@
 /** What the lab compares: schemes of taking stock, behind one interface. */
-import type { CheckName } from './checks.js';
 
 export interface Line {
   readonly sku: string;
@@ -57,3 +56,20 @@ export interface Scheme {
   readonly isInMemory?: boolean;
   open(servers: Servers): Promise<Stock>;
 }
+
+export const checkNames = [
+  'race',
+  'pause',
+  'late-commit',
+  'aba',
+  'together',
+  'repeat',
+  'lost-answer',
+  'basket',
+  'edit',
+  'caller-killed',
+  'server-killed',
+  'partition',
+] as const;
+
+export type CheckName = (typeof checkNames)[number];

@@ -9,7 +9,6 @@ import { textOf } from '@assent/runtime/environment';
 import { z } from 'zod';
 import { apiKeyProblem, hashOfKey, isReservedName, type Role, roles, type TokenRules, type ValidKey } from './callers.js';
 import { fieldNames, isLoopback, origins, pairs, quoted, type ReadResult } from './values.js';
-import type { Variables } from './variables.js';
 
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'] as const;
 
@@ -70,6 +69,8 @@ export const accessVariables = {
     .meta({ description: 'Claim that holds the role: `service`, `viewer`, `operator` or `admin`. `sub` names the principal.' }),
 };
 
+type AccessValues = z.infer<z.ZodObject<typeof accessVariables>> & { readonly ASSENT_HTTP_HOST: string };
+
 /** Validates `name:role`. */
 function readApiKeyOwner(text: string): ReadResult<string> {
   const [name = '', role = '', ...more] = text.split(':');
@@ -101,14 +102,14 @@ export interface AccessConfiguration {
 }
 
 /** Returns the access settings, or `null` if access control is off. Throws for an unreadable public key, as `accessProblems` reports. */
-export function accessOf(values: Variables): AccessConfiguration | null {
+export function accessOf(values: AccessValues): AccessConfiguration | null {
   if (values.ASSENT_AUTH === 'off') return null;
   const keys = [...values.ASSENT_API_KEYS].map(([owner, key]) => ({ hash: hashOfKey(key), ...ownerOf(owner), expiresAtMs: null }));
   return { keys, tokens: tokensOf(values), publicMetrics: values.ASSENT_METRICS_PUBLIC === 'yes' };
 }
 
 /** Returns one message per problem, like every `...Problems` function. `values` omits variables that failed their own validation. */
-export function accessProblems(values: Partial<Variables>): string[] {
+export function accessProblems(values: Partial<AccessValues>): string[] {
   return [
     ...exposureProblems(values),
     ...credentialProblems(values),
@@ -118,7 +119,7 @@ export function accessProblems(values: Partial<Variables>): string[] {
   ];
 }
 
-function tokensOf(values: Variables): TokenRules | null {
+function tokensOf(values: AccessValues): TokenRules | null {
   const {
     ASSENT_JWT_ISSUER: issuer,
     ASSENT_JWT_AUDIENCE: audience,
@@ -130,19 +131,19 @@ function tokensOf(values: Variables): TokenRules | null {
   return { issuer, audience, algorithm, roleClaim, keys: jwksUrl === '' ? { publicKey: textOf(readFileSync(file)) } : { jwksUrl } };
 }
 
-function exposureProblems({ ASSENT_AUTH: auth, ASSENT_HTTP_HOST: host }: Partial<Variables>): string[] {
+function exposureProblems({ ASSENT_AUTH: auth, ASSENT_HTTP_HOST: host }: Partial<AccessValues>): string[] {
   if (auth !== 'off' || host === undefined || isLoopback(host)) return [];
   return ['ASSENT_HTTP_HOST must be a loopback address (127.0.0.1, ::1, localhost) unless ASSENT_AUTH=on'];
 }
 
-function credentialProblems({ ASSENT_AUTH: auth, ASSENT_API_KEYS: keys, ASSENT_JWT_ISSUER: issuer }: Partial<Variables>): string[] {
+function credentialProblems({ ASSENT_AUTH: auth, ASSENT_API_KEYS: keys, ASSENT_JWT_ISSUER: issuer }: Partial<AccessValues>): string[] {
   if (auth !== 'off') return [];
   const set = [(keys?.size ?? 0) > 0 && 'ASSENT_API_KEYS', (issuer ?? '') !== '' && 'ASSENT_JWT_ISSUER'].filter((one) => one !== false);
   return set.map((name) => `${name} requires ASSENT_AUTH=on`);
 }
 
 /** A principal has one role, and a key identifies one principal. */
-function duplicateKeyProblems({ ASSENT_API_KEYS: keys }: Partial<Variables>): string[] {
+function duplicateKeyProblems({ ASSENT_API_KEYS: keys }: Partial<AccessValues>): string[] {
   const names = [...(keys?.keys() ?? [])].map((owner) => ownerOf(owner).principal);
   const duplicates = names.filter((name, index) => names.indexOf(name) !== index);
   const texts = [...(keys?.values() ?? [])];
@@ -153,7 +154,7 @@ function duplicateKeyProblems({ ASSENT_API_KEYS: keys }: Partial<Variables>): st
   ];
 }
 
-function issuerProblems(values: Partial<Variables>): string[] {
+function issuerProblems(values: Partial<AccessValues>): string[] {
   const { ASSENT_JWT_ISSUER: issuer, ASSENT_JWT_AUDIENCE: audience, ASSENT_JWT_JWKS_URL: url, ASSENT_JWT_PUBLIC_KEY_FILE: file } = values;
   if (issuer === undefined || audience === undefined || url === undefined || file === undefined) return [];
   if (issuer === '') return audience + url + file === '' ? [] : ['ASSENT_JWT_ISSUER is required by the other ASSENT_JWT_ variables'];
@@ -163,7 +164,7 @@ function issuerProblems(values: Partial<Variables>): string[] {
   ];
 }
 
-function publicKeyProblems({ ASSENT_JWT_ISSUER: issuer, ASSENT_JWT_PUBLIC_KEY_FILE: file }: Partial<Variables>): string[] {
+function publicKeyProblems({ ASSENT_JWT_ISSUER: issuer, ASSENT_JWT_PUBLIC_KEY_FILE: file }: Partial<AccessValues>): string[] {
   if (issuer === undefined || issuer === '' || file === undefined || file === '') return [];
   try {
     createPublicKey(textOf(readFileSync(file)));

@@ -17,7 +17,6 @@ import {
   type Transaction,
   view,
 } from '@assent/protocol';
-import type { Exemption } from './descendants.js';
 import type { ActionSpec } from './operator-action.js';
 
 /** The immediate effect of an operator action. Later effects depend on the responses to `calls`. */
@@ -199,3 +198,6 @@ function failedStepsOf(workflow: Transaction): readonly string[] {
 function failedEnds({ branches }: Transaction): number {
   return branches.filter(({ end }) => end.state.kind === 'failed').length;
 }
+
+/** Why an action leaves an unfinished descendant as it is. `not_included`: the action would reach it with `children`. */
+export type Exemption = 'not_included' | 'own_pause' | 'cannot_abort' | 'policy_unfit';

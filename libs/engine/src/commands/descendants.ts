@@ -3,11 +3,9 @@
  * actions share this code, so they cannot disagree about which sagas are reached.
  */
 import { awaitsParent, continuedAs, isFinal, type Transaction, type TransactionView } from '@assent/protocol';
+import type { Exemption } from './action-effect.js';
 import type { ActionSpec } from './operator-action.js';
 import type { ActionPreview, CurrentState } from './previews.js';
-
-/** Why an action leaves an unfinished descendant as it is. `not_included`: the action would reach it with `children`. */
-export type Exemption = 'not_included' | 'own_pause' | 'cannot_abort' | 'policy_unfit';
 
 export interface Descendant {
   readonly state: CurrentState;

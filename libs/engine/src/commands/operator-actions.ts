@@ -18,7 +18,7 @@ import { type ActiveTransaction, type Driver, type FlushOutcome, outcomeUnknown,
 import { transactionOf } from '../rows.js';
 import type { DatabaseTime } from '../time.js';
 import type { AuditRow, StoredTransaction, TransactionStore } from '../transaction-store.js';
-import type { WriteItem } from '../writer/item.js';
+import type { WriteItem } from '../writer/batch.js';
 import type { Writer } from '../writer/writer.js';
 import { type CommandPorts, MAX_TRIES } from './commands.js';
 import {

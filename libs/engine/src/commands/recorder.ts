@@ -8,8 +8,7 @@ import { outcomeUnknown } from '../driver/index.js';
 import type { Hints, Random, Timer } from '../ports.js';
 import { Loop, type Scheduler, type TimerTarget } from '../time.js';
 import type { CommandRow, TransactionStore } from '../transaction-store.js';
-import type { Batch } from '../writer/batch.js';
-import type { WriteItem } from '../writer/item.js';
+import type { Batch, WriteItem } from '../writer/batch.js';
 import type { Writer } from '../writer/writer.js';
 import type { OperatorAction } from './operator-action.js';
 

@@ -20,8 +20,7 @@ import type { Gate } from '../dispatch/index.js';
 import type { EngineOptions } from '../options.js';
 import type { Timer } from '../ports.js';
 import type { AttemptRow, AuditRow, Incarnation } from '../transaction-store.js';
-import type { Batch } from '../writer/batch.js';
-import type { WriteItem } from '../writer/item.js';
+import type { Batch, WriteItem } from '../writer/batch.js';
 import { type Acknowledgement, DURABLE, type FlushOutcome } from './acknowledgements.js';
 
 /** The methods of `Driver` to which a transaction passes the writer's calls; see `WriteItem`. */

@@ -5,7 +5,7 @@
  */
 import type { Clock, Timer } from '../ports.js';
 import type { TransactionStore } from '../transaction-store.js';
-import type { WriteItem } from './item.js';
+import type { WriteItem } from './batch.js';
 
 const CHECK_EVERY_MS = 1_000;
 

@@ -14,9 +14,10 @@ import {
   TraceFlags,
   trace,
 } from '@opentelemetry/api';
-import { parseTraceParent, W3CTraceContextPropagator } from '@opentelemetry/core';
+import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { B3Propagator } from '@opentelemetry/propagator-b3';
 import type { SpanExporter } from '@opentelemetry/sdk-trace-base';
+import { formatTrace } from './traceparent.js';
 import type { TransactionTracer } from './transaction-tracer.js';
 
 /** The options from the coordinator's `OTEL_` variables. The SDK reads the others itself, such as endpoint, headers and timeouts. */
@@ -119,17 +120,6 @@ export function readTrace(headers: IncomingHeaders): string | undefined {
   if (found === undefined && (single === '0' || sampled === '0'))
     return formatTrace(randomBytes(16).toString('hex'), randomBytes(8).toString('hex'), TraceFlags.NONE);
   return found === undefined ? undefined : formatTrace(found.traceId, found.spanId, found.traceFlags);
-}
-
-/** The span named by a `traceparent`, as a remote parent; `undefined` if invalid. */
-export function parentIn(traceparent: string | undefined): SpanContext | undefined {
-  const parsed = traceparent === undefined ? null : parseTraceParent(traceparent);
-  return parsed === null ? undefined : { ...parsed, isRemote: true };
-}
-
-/** Writes a `traceparent` of version 00. */
-export function formatTrace(traceId: string, spanId: string, flags: number): string {
-  return `00-${traceId}-${spanId}-${(flags & TraceFlags.SAMPLED) !== 0 ? '01' : '00'}`;
 }
 
 function spanContextIn(context: Context): SpanContext | undefined {

@@ -19,7 +19,7 @@ import { hrTimeDuration, type InstrumentationScope, millisToHrTime } from '@open
 import type { Resource } from '@opentelemetry/resources';
 import { type ReadableSpan, type Sampler, SamplingDecision, type SpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { coordinatorMessage } from '../logger.js';
-import { formatTrace, parentIn } from './tracing.js';
+import { formatTrace, parentIn } from './traceparent.js';
 
 type Phase = 'forward' | 'commit' | 'rollback';
 

@@ -1,5 +1,4 @@
 /** The outcome of a call to a participant, and the coordinator's own failure reasons: exhausted attempts and a missed deadline. */
-import type { TransactionView } from '../view/transaction.js';
 import type { Policy } from './policy.js';
 
 /** Why an op was rejected or failed: a machine-readable `code` and a human-readable `message`. */
@@ -84,8 +83,13 @@ export function missedDeadline(policy: Policy, ownDeadlineMs?: number | null, ex
   return { code: DEADLINE, message: `not decided within ${ownDeadlineMs ?? policy.deadlineMs} ms, ${source}${explanation}` };
 }
 
+/** A transaction, or its view. */
+interface Decided {
+  readonly decision: { readonly kind: 'commit' | 'abort'; readonly reason?: Refusal & { readonly branch?: string } } | null;
+}
+
 /** Returns the deadline that aborted the transaction, in milliseconds from its start, or `null` if no deadline aborted it. */
-export function missedDeadlineMs({ decision }: Pick<TransactionView, 'decision'>): number | null {
+export function missedDeadlineMs({ decision }: Decided): number | null {
   const reason = decision?.kind === 'abort' && decision.reason?.branch === undefined ? decision.reason : undefined;
   const ms = reason?.code === DEADLINE ? /^not decided within (\d{1,15}) ms,/.exec(reason.message)?.[1] : undefined;
   return ms === undefined ? null : Number(ms);

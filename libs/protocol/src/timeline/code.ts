@@ -2,8 +2,9 @@
 import type { EpochMs } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
 import { lockInWords } from '../model/lock.js';
+import type { BranchView } from '../view/branch.js';
 import type { NoteView, WaitView } from '../view/code.js';
-import type { BranchView, TransactionView } from '../view/transaction.js';
+import type { TransactionView } from '../view/transaction.js';
 import { durationInWords, timeInWords } from './times.js';
 
 /** A timeline event of a saga as code that is not a call. `id` is the id of the note or step, or the name of the signal. */

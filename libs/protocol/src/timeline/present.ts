@@ -8,7 +8,8 @@ import { errorIn, lastAnswerCodeIn, type ParticipantError } from '../model/outco
 import { patterns } from '../patterns.js';
 import { participantOfContract } from '../reconciliation/differences.js';
 import type { Attention } from '../view/attention.js';
-import { type BranchView, type OpView, type TransactionView } from '../view/transaction.js';
+import { type BranchView, type OpView } from '../view/branch.js';
+import { type TransactionView } from '../view/transaction.js';
 import { causeInWords } from './causes.js';
 import { intendedWaitsOf } from './code.js';
 import { problemInWords, reasonInWords, type TimelineCall } from './history.js';

@@ -1,5 +1,6 @@
 import type { Attention } from '../view/attention.js';
-import type { BranchView, OpView, TransactionView } from '../view/transaction.js';
+import type { BranchView, OpView } from '../view/branch.js';
+import type { TransactionView } from '../view/transaction.js';
 import type { TimelineCall } from './history.js';
 import { summaryOf } from './present.js';
 

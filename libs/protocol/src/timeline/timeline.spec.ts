@@ -1,6 +1,7 @@
 import { shippedPolicies } from '../index.js';
 import { missedDeadline } from '../model/outcome.js';
-import type { BranchView, OpView, TransactionView } from '../view/transaction.js';
+import type { BranchView, OpView } from '../view/branch.js';
+import type { TransactionView } from '../view/transaction.js';
 import { momentInWords, momentsOf, type TimelineCall } from './history.js';
 import { headlineOf } from './present.js';
 import { durationInWords, timeInWords } from './times.js';

@@ -1,5 +1,6 @@
+import type { BranchView, OpView } from './branch.js';
 import { branchDecisionOf } from './decisions.js';
-import type { BranchView, OpView, TransactionView } from './transaction.js';
+import type { TransactionView } from './transaction.js';
 
 function branch(outcome?: OpView['outcome']): BranchView {
   const end = outcome === undefined ? null : ({ op: 'commit', outcome, attempts: 1 } as const);

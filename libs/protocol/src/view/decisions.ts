@@ -2,7 +2,9 @@
  * The request and response bodies of `POST /v1/decisions` (over NATS: `assent.registry.decisions`). A participant with in-doubt XA branches
  * uses it to query their transactions' decisions when the coordinator's calls do not reach it (docs/design.md#in-doubt-branches).
  */
-import type { OpView, TransactionView } from './transaction.js';
+
+import type { OpView } from './branch.js';
+import type { TransactionView } from './transaction.js';
 
 /**
  * What the participant must do with a prepared branch:

@@ -1,6 +1,6 @@
 /** The user-facing view of a transaction: its type, how it is built from the state, and its JSON form (`GET /v1/transactions/{gid}`). */
 import { readExactly } from '../json/exact-json.js';
-import { type BranchId, type Endpoint, type EpochMs, type Gid, momentAfter } from '../model/definition.js';
+import { type Endpoint, type EpochMs, type Gid, momentAfter } from '../model/definition.js';
 import {
   deadlineAtMs,
   endsWithDecision,
@@ -13,61 +13,14 @@ import {
 } from '../model/facts.js';
 import { asleepUntilMs, isFunctionDue, sleepsAfter } from '../model/journal.js';
 import { failureOf } from '../model/op-states.js';
-import { missedDeadlineMs, type Refusal } from '../model/outcome.js';
+import { missedDeadlineMs } from '../model/outcome.js';
 import type { PolicyRef } from '../model/policy.js';
 import type { AbortReason, BranchState, CallTimes, OpState, Status, Transaction } from '../model/transaction.js';
 import type { Op, PatternName } from '../patterns.js';
-import { type CodeRecord, type CodeStatus, type CodeStepView, codeRecordOf, codeStatusOf, codeStepOf } from './code.js';
+import type { BranchView, OpView } from './branch.js';
+import { type CodeRecord, type CodeStatus, codeRecordOf, codeStatusOf, codeStepOf } from './code.js';
 import { type LockView, lockViewOf } from './lock.js';
 import { workflowOf, workflowStepOf } from './workflow.js';
-
-/** The state of one operation of a branch, such as its `try` or its `compensate`. */
-export interface OpView {
-  readonly op: Op;
-  /**
-   * - `none`: not called yet, as far as the coordinator knows.
-   * - `waiting`: the last call had no valid response, and a retry is scheduled.
-   * - `unknown`: the last call had no valid response, and no retry is scheduled.
-   * - `skipped`: not needed.
-   * - `by_hand`: succeeded, according to an operator.
-   * - `failed`: will never succeed, according to an operator.
-   */
-  readonly outcome: 'none' | 'waiting' | 'in_flight' | 'pending' | 'unknown' | 'succeeded' | 'rejected' | 'skipped' | 'by_hand' | 'failed';
-  readonly attempts: number;
-  /** The participant's result. It is an `ExactJson`, which keeps the original text, if `JSON.parse` would lose precision or change it. */
-  readonly result?: unknown;
-  /** Set if the result was discarded because it was too large to store. */
-  readonly resultLeftOut?: true;
-  /** Set if the result was too large for this response. Request the results of this branch separately to get it. */
-  readonly resultOnRequest?: true;
-  /** Why the last call did not succeed: the code of a rejection, or a code such as `timeout` or `http_500`. */
-  readonly problem?: Refusal;
-  /** When the next retry or poll is due. */
-  readonly nextAtMs?: EpochMs;
-  /** When the successful call was sent, and how long it took, if known. */
-  readonly times?: CallTimes;
-}
-
-/**
- * The state of one branch of a transaction: its forward operation, and the operation that commits it or rolls it back.
- *
- * @example
- * const { branches } = await checkout.run({ wait: 'final' });
- * const rejected = branches.filter(({ forward }) => forward?.outcome === 'rejected');
- */
-export interface BranchView extends CodeStepView {
-  readonly id: BranchId;
-  readonly contract?: string;
-  readonly urls?: Readonly<Partial<Record<Op, string>>>;
-  readonly after: readonly BranchId[];
-  readonly pivot: boolean;
-  readonly run: 'coordinator' | 'self';
-  readonly forward: OpView | null;
-  /** The commit or rollback operation. It is `null` if there is no decision yet, or if the branch has no such operation. */
-  readonly end: OpView | null;
-  /** Why an operator may want to look at this branch. */
-  readonly attention: 'none' | 'retrying' | 'parked' | 'failed';
-}
 
 /** The decision to commit or abort a transaction, which is never reversed. */
 export interface DecisionView {

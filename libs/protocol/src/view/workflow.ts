@@ -5,7 +5,7 @@
 
 import type { Definition } from '../model/definition.js';
 import { isLine } from '../text.js';
-import type { BranchView, OpView } from './transaction.js';
+import type { BranchView, OpView } from './branch.js';
 
 /** The maximum length of a workflow's name, which is the same as for the name of a transaction. */
 const MAX_NAME_LENGTH = 128;

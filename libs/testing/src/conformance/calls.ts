@@ -1,5 +1,6 @@
 /** The conformance checks for duplicate, late, concurrent and rejected calls, which every participant can receive over a real network. */
-import { always, type Check, changeBetween, isSame, shown, UncheckedError, withoutRollback } from './check.js';
+import { always, type Check, UncheckedError, withoutRollback } from './check.js';
+import { changeBetween, isSame, shown } from './observations.js';
 import { ConformanceError, inWords } from './reply.js';
 import type { TestedBranch, TestedContract } from './tested-contract.js';
 

@@ -2,7 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { beginId, header } from '@assent/protocol';
 import type { SignedCall } from '../branch-caller.js';
-import { always, type Check, changeBetween, isSame, shown, UncheckedError } from './check.js';
+import { always, type Check, UncheckedError } from './check.js';
+import { changeBetween, isSame, shown } from './observations.js';
 import { ConformanceError, inWords } from './reply.js';
 import type { TestedBranch, TestedContract } from './tested-contract.js';
 

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { patterns } from '@assent/protocol';
 import type { BranchCaller, SignedCall } from '../branch-caller.js';
-import { isSame, mayBeVersion, shown } from './check.js';
+import { isSame, mayBeVersion, shown } from './observations.js';
 import { ConformanceError, inWords, noReply, type Refused, type Reply, readReply, type Succeeded } from './reply.js';
 
 export interface ContractOptions {

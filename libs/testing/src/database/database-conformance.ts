@@ -1,21 +1,7 @@
 /** Tests that an adapter for a database client keeps every protection of local transactions (docs/database-clients.md#protections). */
-import type { Database } from '@assent/participant/standalone';
 import { type DeclareTest, globalIt } from '../conformance/conformance.js';
 import { databaseChecks } from './checks.js';
-
-/**
- * A database adapter and its client, connected to a database in which the tests of `databaseConformance` may create tables and stored
- * routines.
- */
-export interface DatabaseUnderTest<Tx, Client> {
-  readonly database: Database<Tx>;
-  /** The application's global database client, as opposed to a transaction handle. Handlers must not write through it. */
-  readonly client: Client;
-  /** Closes the client and its pool. */
-  close(): unknown;
-}
-
-export type Execute<Through> = (through: Through, sql: string) => PromiseLike<unknown>;
+import type { DatabaseUnderTest, Execute } from './tested-database.js';
 
 export interface DatabaseConformanceOptions<Tx, Client> {
   /**

@@ -4,7 +4,6 @@ import { openPool } from '@assent/participant/pool';
 import { schemaStatements } from '@assent/participant/schema';
 import { createParticipant, type Database } from '@assent/participant/standalone';
 import { BranchCaller } from '../branch-caller.js';
-import type { DatabaseUnderTest, Execute } from './database-conformance.js';
 
 export interface Response {
   readonly status: number;
@@ -116,3 +115,17 @@ export class TestedDatabase {
     return { ...(text === '' ? {} : (JSON.parse(text) as object)), status: response.status };
   }
 }
+
+/**
+ * A database adapter and its client, connected to a database in which the tests of `databaseConformance` may create tables and stored
+ * routines.
+ */
+export interface DatabaseUnderTest<Tx, Client> {
+  readonly database: Database<Tx>;
+  /** The application's global database client, as opposed to a transaction handle. Handlers must not write through it. */
+  readonly client: Client;
+  /** Closes the client and its pool. */
+  close(): unknown;
+}
+
+export type Execute<Through> = (through: Through, sql: string) => PromiseLike<unknown>;

@@ -2,17 +2,10 @@
  * The errors of the REST API. Throw `ApiError` with an `ErrorCode` from the catalogue, or with a feature's own `ErrorDefinition`. The
  * response is a problem document (RFC 9457). `docs/errors.md` and the OpenAPI document are generated from the catalogue.
  */
+
+import type { ErrorEntry } from './error-entry.js';
 import { accessErrors, requestErrors, serviceErrors } from './request-errors.js';
 import { actionErrors, commandErrors, definitionErrors } from './transaction-errors.js';
-
-/** The description of an error of the REST API. Clients can rely on its code and status; `title` and `help` may change. */
-export interface ErrorEntry {
-  readonly status: number;
-  /** Short description, the same for every occurrence. At most 60 characters, no full stop. */
-  readonly title: string;
-  /** What the user can do about it. */
-  readonly help: string;
-}
 
 /** An error that only one feature has. It is defined beside the code that throws it. */
 export interface ErrorDefinition extends ErrorEntry {

@@ -5,6 +5,7 @@
 export * from './begin.js';
 export * from './commands.js';
 export * from './definition.js';
+export * from './error-entry.js';
 export * from './errors.js';
 export * from './json-body.js';
 export * from './responses.js';

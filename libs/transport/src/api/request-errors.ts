@@ -1,5 +1,5 @@
 /** Part of the error catalogue: invalid requests, access, and availability. */
-import type { ErrorEntry } from './errors.js';
+import type { ErrorEntry } from './error-entry.js';
 
 export const requestErrors = {
   not_json: {

@@ -1,5 +1,5 @@
 /** Part of the error catalogue: invalid transactions, and commands and operator actions that a transaction's state does not allow. */
-import type { ErrorEntry } from './errors.js';
+import type { ErrorEntry } from './error-entry.js';
 
 export const definitionErrors = {
   unknown_policy: {

@@ -6,7 +6,7 @@
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { Client, type Dispatcher } from 'undici';
-import type { Exchange } from './delivery.js';
+import type { Exchange } from './exchange.js';
 
 /** How long an idle connection stays open. Common servers close theirs after 5 s, and a call must not race with that close. */
 const IDLE_MS = 4_000;

@@ -1,18 +1,9 @@
 /** What must be reached, and whether it was. The ratios are of one run on one machine; absolute figures of two machines do not compare. */
 import type { Figures } from '../figures.js';
+import type { Bar } from './bar.js';
 import { consoleBars } from './console-bars.js';
 import { restateBars } from './restate-bars.js';
 import { workflowBars } from './workflow-bars.js';
-
-export interface Bar {
-  readonly what: string;
-  /** In words, with the unit. */
-  readonly wanted: string;
-  /** What it is judged by. */
-  readonly figures: readonly string[];
-  readonly isMet: (values: readonly number[]) => boolean;
-  readonly show: (values: readonly number[]) => string;
-}
 
 export interface Verdict {
   readonly what: string;

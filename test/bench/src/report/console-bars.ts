@@ -1,5 +1,5 @@
 /** The budget of the operator console: the scenario `console`. */
-import type { Bar } from './bars.js';
+import type { Bar } from './bar.js';
 
 const inMs = (values: readonly number[]) => values.map((value) => `${value.toFixed(0)} ms`).join(', ');
 const allAtMost = (most: number) => (values: readonly number[]) => values.every((value) => value <= most);

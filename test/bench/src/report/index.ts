@@ -1,5 +1,7 @@
 /** What becomes of the figures of a run. */
-export { type Bar, bars, judge, type Verdict } from './bars.js';
+
+export type { Bar } from './bar.js';
+export { bars, judge, type Verdict } from './bars.js';
 export { commitAtHand, type Report, reportOf } from './report.js';
 export { rowsOf } from './rows.js';
 export { linesOf } from './terminal.js';

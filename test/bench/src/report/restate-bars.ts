@@ -1,5 +1,5 @@
 /** The bars of the scenario `restate`. */
-import type { Bar } from './bars.js';
+import type { Bar } from './bar.js';
 
 const show = (ratios: readonly number[]) => ratios.map((ratio) => ratio.toFixed(2)).join(', ');
 

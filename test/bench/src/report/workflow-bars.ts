@@ -1,5 +1,5 @@
 /** The bars of sagas as code that wait or are large: the scenario `workflows`. */
-import type { Bar } from './bars.js';
+import type { Bar } from './bar.js';
 
 const STEPS = 10_000;
 

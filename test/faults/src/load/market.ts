@@ -1,6 +1,6 @@
 /** The goods and wallets of a scenario, and the orders that want them. */
 import { request } from 'undici';
-import type { Holdings } from '../audit/index.js';
+import type { Holdings } from '../audit/audit.js';
 import type { ShopFront } from '../stack/index.js';
 import type { OrderRequest } from './customers.js';
 

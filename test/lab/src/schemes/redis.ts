@@ -1,9 +1,8 @@
 /** Schemes on Redis, alone or with an SQL database. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import type { CheckName } from '../checks.js';
 import { isDuplicate } from '../database.js';
-import type { Answer, Gap, Order, Scheme, Servers, Stock } from '../scheme.js';
+import type { Answer, CheckName, Gap, Order, Scheme, Servers, Stock } from '../scheme.js';
 import { connectRedis, giveBackScript, keysOf, type Redis, runScript, takeScript } from './redis-client.js';
 import { RedisLog } from './redis-log.js';
 import { openSql, readThen, setVersion, together } from './sql.js';

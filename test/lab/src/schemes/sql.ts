@@ -3,9 +3,8 @@
  * primary key stops a repeated order.
  */
 import { randomInt, randomUUID } from 'node:crypto';
-import type { CheckName } from '../checks.js';
 import { Database, isDuplicate, OutdatedError, type Session } from '../database.js';
-import type { Answer, Gap, Line, Order, Scheme, Servers, Stock } from '../scheme.js';
+import type { Answer, CheckName, Gap, Line, Order, Scheme, Servers, Stock } from '../scheme.js';
 
 export type Take = (database: Database, order: Order, gap: Gap) => Promise<Answer>;
 

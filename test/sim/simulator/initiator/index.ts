@@ -3,4 +3,5 @@ export { Api } from './api.js';
 export type { AttendantContext, JudgeSeal } from './attendant.js';
 export { Initiator } from './initiator.js';
 export { policies, shortestRetryMs } from './policies.js';
-export { RequestMaker, requestOf, type Shelves } from './requests.js';
+export { RequestMaker, requestOf } from './requests.js';
+export type { Shelves } from './workflows.js';

@@ -4,10 +4,8 @@ import type { BranchDefinition, Definition } from '@assent/protocol';
 import type { SimRandom } from '../kernel/index.js';
 import type { CheckoutPlan, Steps } from '../participant/checkout.js';
 import type { Order } from '../participant/shop.js';
+import type { Shelves } from './workflows.js';
 import { WorkflowMaker } from './workflows.js';
-
-/** By service, its pools. */
-export type Shelves = ReadonlyMap<string, readonly string[]>;
 
 const MAX_QUANTITY = 3;
 const DELAY_MS = [100, 4_000] as const;

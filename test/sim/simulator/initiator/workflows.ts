@@ -2,7 +2,6 @@
 import type { SimRandom } from '../kernel/index.js';
 import { type SubscriptionPlan } from '../participant/subscription.js';
 import { INLINE, type Member, type WorkflowPlan } from '../participant/workflow.js';
-import type { Shelves } from './requests.js';
 
 /** The signals for which plans wait. Each chain has its own, because only one wait per name may be open. */
 export const SIGNALS = ['a', 'b', 'c'] as const;
@@ -77,3 +76,6 @@ export class WorkflowMaker {
     return Math.round(this.random.between(...TIMER_MS));
   }
 }
+
+/** By service, its pools. */
+export type Shelves = ReadonlyMap<string, readonly string[]>;

@@ -1,7 +1,7 @@
 /** The transactions in the life of an order. All steps of one get the same payload, from which they can repeat their change after a restore. */
 import type { BeginRequest } from '@assent/engine';
 import type { BranchDefinition, Definition } from '@assent/protocol';
-import { requestOf } from '../initiator/index.js';
+import { requestOf } from '../initiator/requests.js';
 import type { CheckoutPlan, Steps } from '../participant/checkout.js';
 
 export interface Purchase {

@@ -8,17 +8,17 @@ import { EngineError, everyTransaction, readActionAudit, StoreUnavailableError }
 import type { Attention, Status } from '@assent/protocol';
 import { LeaderLeases } from '@assent/store';
 import { Injectable } from '@nestjs/common';
-import { AccessControl, type Credential, type Role } from '../../rest/access/index.js';
+import { AccessControl, type Role } from '../../rest/access/index.js';
 import { apiErrorOf } from '../../rest/api/responses.js';
 import { ApiError } from '../../rest/errors.js';
 import { Log, StoreHandle } from '../../rest/handles.js';
 import { newGid } from '../../rest/ids.js';
 import { PeriodicService } from '../../rest/periodic-task.js';
 import { ActionService } from '../actions/action.service.js';
-import type { ActionParameters } from '../actions/catalogue.js';
 import { withFamilies } from '../search/families.js';
 import { readCursor, writeCursor } from '../search/list-query.js';
-import { chosenBy, type JobBody } from './job.schema.js';
+import type { StoredJob } from './job.schema.js';
+import { chosenBy } from './job.schema.js';
 import { type ItemResult, type Job, type JobItem, type JobState, JobTable } from './job-table.js';
 
 /** Number of items that a job runs first, one after the other. The job stops if one of them fails. */
@@ -29,16 +29,6 @@ type Patience = 'waits' | 'over';
 
 /** How the job's action ended for one transaction. */
 type Outcome = Pick<JobItem, 'state' | 'code' | 'detail'>;
-
-/** The stored request of a job. */
-export interface StoredJob {
-  readonly query: JobBody['query'];
-  readonly parameters: ActionParameters;
-  /** Transactions that started after this time are not part of the job, because its dry run did not count them. */
-  readonly begunBeforeMs?: number;
-  /** The credential that created or last retried the job; absent if access control was off. */
-  readonly credential?: Credential;
-}
 
 /** Maximum number of transactions per job. */
 export const MAX_ITEMS = 100_000;

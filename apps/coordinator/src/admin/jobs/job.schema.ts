@@ -1,13 +1,13 @@
 /** Request and response schemas of `/v1/jobs`. A job runs one operator action on all transactions that match a query. */
 import type { SearchFilter } from '@assent/engine';
-import type { Role } from '../../rest/access/index.js';
+import type { Credential, Role } from '../../rest/access/index.js';
 import { transactionSchema } from '../../rest/api/response-schemas.js';
 import { isoTime } from '../../rest/api/responses.js';
 import { type BodyOf, count, flag, idSchema, orNull, partialObject, reasonSchema, requestOf, text, time } from '../../rest/api/schemas.js';
 import { safetySchema } from '../../rest/operator-requests.js';
+import type { ActionParameters } from '../actions/catalogue.js';
 import { actionNames, shownParameters } from '../actions/catalogue.js';
 import { filterOf, listQuery } from '../search/list-query.js';
-import type { StoredJob } from './job-runner.js';
 import type { Job, JobItem } from './job-table.js';
 
 /** The filters of `GET /v1/transactions`, without the search by `find` and the parameters for order and pages. */
@@ -171,4 +171,14 @@ export function itemBody({ place, gid, state, code, detail, atMs }: JobItem, aud
     at: isoTime(atMs),
     links: { transaction: `/v1/transactions/${gid}`, timeline: `/v1/transactions/${gid}/timeline` },
   };
+}
+
+/** The stored request of a job. */
+export interface StoredJob {
+  readonly query: JobBody['query'];
+  readonly parameters: ActionParameters;
+  /** Transactions that started after this time are not part of the job, because its dry run did not count them. */
+  readonly begunBeforeMs?: number;
+  /** The credential that created or last retried the job; absent if access control was off. */
+  readonly credential?: Credential;
 }

@@ -41,8 +41,9 @@ import {
   jobSchema,
   MAX_LISTED,
   previewResponse,
+  type StoredJob,
 } from './job.schema.js';
-import { CANARY, hasCollected, JobRunner, type StoredJob } from './job-runner.js';
+import { CANARY, hasCollected, JobRunner } from './job-runner.js';
 import { type Job, JobTable } from './job-table.js';
 import { JobSelections, selectionGone } from './selection.js';
 

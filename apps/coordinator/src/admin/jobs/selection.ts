@@ -9,8 +9,8 @@ import { ApiError, type ErrorDefinition } from '../../rest/errors.js';
 import { StoreHandle } from '../../rest/handles.js';
 import { newGid } from '../../rest/ids.js';
 import type { ActionParameters } from '../actions/catalogue.js';
+import type { StoredJob } from './job.schema.js';
 import { chosenBy, type JobBody } from './job.schema.js';
-import type { StoredJob } from './job-runner.js';
 import { type Job, JobTable } from './job-table.js';
 
 /** Maximum number of gids that are stored for a dry run. */

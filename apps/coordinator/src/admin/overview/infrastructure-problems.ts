@@ -1,6 +1,6 @@
 /** The problems of `GET /v1/now` that concern no participant: those of stored data, clocks, the database and the broker. */
 import { MINUTE_MS } from '../participants/node-reports.js';
-import type { Problem, Situation } from './problems.js';
+import type { Problem, Situation } from './situation.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

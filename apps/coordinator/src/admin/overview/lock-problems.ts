@@ -1,7 +1,7 @@
 /** The problems of `GET /v1/now` for locks whose holder needs an operator while other transactions are waiting. */
 import type { Definition } from '@assent/protocol';
 import type { OpenedStore } from '@assent/store';
-import type { Problem } from './problems.js';
+import type { Problem } from './situation.js';
 
 const MAX_LOCKS = 5;
 

@@ -11,7 +11,7 @@ import { count, orNull, text, textOrNull, time, timeOrNull } from '../../rest/ap
 import { NodeReports } from '../participants/node-reports.js';
 import { MinuteRecorder } from './minute-recorder.js';
 import { OverviewService } from './overview.js';
-import { problemKinds } from './problems.js';
+import { problemKinds } from './situation.js';
 
 const listOf = (items: object) => ({ type: 'array', items }) as const;
 

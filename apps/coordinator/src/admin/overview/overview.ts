@@ -25,7 +25,9 @@ import { ParticipantService } from '../participants/participant.service.js';
 import { type ClockJump, readClockJump } from '../retention/clock-jump.js';
 import { causeBody } from '../search/list-body.js';
 import { readLockProblems } from './lock-problems.js';
-import { alertOf, type KnownAlert, type Problem, problemsOf, type Situation } from './problems.js';
+import { alertOf, type KnownAlert, problemsOf } from './problems.js';
+import type { Hour, HourOfCalls } from './situation.js';
+import { type Problem, type Situation } from './situation.js';
 
 const MINUTES = 60;
 
@@ -202,34 +204,6 @@ function alertBody({ id, state, acknowledgedBy, acknowledgedAtMs, comment }: Kno
 
 const MAX_PARTICIPANTS = 50;
 const MAX_ABORT_CODES = 10;
-
-/** One hour of statistics, with one array element per minute. Percentiles are the slowest node's, or `null` if nothing was measured. */
-export interface Hour {
-  /** Start of the first minute. */
-  readonly fromMs: number;
-  readonly committed: readonly number[];
-  readonly aborted: readonly number[];
-  readonly refused: readonly number[];
-  readonly mixed: readonly number[];
-  readonly integrityAlarms: readonly number[];
-  /** Time from the acceptance of a transaction to its decision. */
-  readonly decidedP99Ms: readonly (number | null)[];
-  /** Duration of the database commits (flushes). */
-  readonly flushP99Ms: readonly (number | null)[];
-  /** Why transactions were aborted, the most frequent codes first. */
-  readonly abortCodes: readonly { readonly code: string; readonly count: number }[];
-  readonly participants: Readonly<Record<string, HourOfCalls>>;
-  /** The 99th percentile of flush duration in the last minute, by node incarnation. */
-  readonly flushP99MsOf: ReadonlyMap<string, number | null>;
-}
-
-/** Calls to one participant. `refused` counts rejections, and `failed` counts errors and calls that got no response. */
-interface HourOfCalls {
-  readonly answered: readonly number[];
-  readonly refused: readonly number[];
-  readonly failed: readonly number[];
-  readonly p99Ms: readonly (number | null)[];
-}
 
 /** Aggregates the reports of the hour that starts at `fromMs`, and ignores all others. */
 export function hourOf(reports: readonly StoredReport[], fromMs: number): Hour {

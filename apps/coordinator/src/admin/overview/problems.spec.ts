@@ -1,5 +1,6 @@
 import type { AttentionCount, DispatchState } from '@assent/engine';
-import { alertOf, type Problem, problemsOf, type Situation } from './problems.js';
+import { alertOf, problemsOf } from './problems.js';
+import { type Problem, type Situation } from './situation.js';
 
 const NOW_MS = 10_000_000;
 const none = Array.from({ length: 60 }, () => 0);

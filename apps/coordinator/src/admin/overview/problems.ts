@@ -1,72 +1,12 @@
 /** Derives from the state of all nodes and transactions what is wrong now, and which participant or node causes it, for `GET /v1/now`. */
-import type { AttentionCount, RecentRefusals } from '@assent/engine';
+import type { AttentionCount } from '@assent/engine';
 import { type Attention, causeInWords, recoveryOf } from '@assent/protocol';
 import type { Alert } from '../alerts/alert-tables.js';
 import { MAX_NAME_CHARS } from '../alerts/deliveries.js';
-import type { DrivingNode } from '../participants/node-reports.js';
 import { IDLE_MS, type ParticipantStatus } from '../participants/participant.service.js';
-import type { ClockJump } from '../retention/clock-jump.js';
 import { infrastructureProblems, secondsOf } from './infrastructure-problems.js';
-import type { Hour } from './overview.js';
-
-/** Problems of the same severity are listed in this order. */
-export const problemKinds = [
-  'node_gone',
-  'integrity',
-  'clock_differs',
-  'clock_jumped',
-  'database_slow',
-  'breaker_open',
-  'overloaded',
-  'parked',
-  'lock_blocked',
-  'mixed',
-  'failing',
-  'paused',
-  'unserved',
-  'oldest_unfinished',
-  'events_late',
-] as const;
-
-export interface Problem {
-  readonly kind: (typeof problemKinds)[number];
-  readonly severity: 'critical' | 'warning';
-  readonly participant: string | null;
-  readonly sinceMs: number | null;
-  /** Number of affected transactions or, for `integrity`, number of alarms. */
-  readonly count: number;
-  readonly title: string;
-  readonly message: string;
-  /** What happens if no operator acts. */
-  readonly withoutAction: string;
-  /** The earliest time at which a deadline aborts one of the transactions, or `null` if no deadline will. */
-  readonly firstDeadlineMs: number | null;
-  /** The query for `GET /v1/transactions` that finds the affected transactions, or `null` if there is no such query. */
-  readonly query: string | null;
-}
-
-/** What the problems are derived from. */
-export interface Situation {
-  readonly nowMs: number;
-  /** Transactions that need attention, counted by reason and participant. */
-  readonly causes: readonly AttentionCount[];
-  /** New transactions that were refused within the last minute, by cause. */
-  readonly refusals: readonly RecentRefusals[];
-  /** For each node that has any, the requests that it rejected with `too_many_waiters` within the last minute. */
-  readonly refusedWaits: readonly RecentRefusals[];
-  readonly participants: readonly Pick<ParticipantStatus, 'name' | 'pause' | 'state'>[];
-  readonly nodes: readonly DrivingNode[];
-  /** Nodes whose clock differs from the database clock. */
-  readonly wrongClocks: readonly { readonly node: string; readonly aheadMs: number }[];
-  readonly clockJump: ClockJump | null;
-  /** The oldest unfinished transaction, and the participant that it waits for. */
-  readonly oldest: { readonly gid: string; readonly sinceMs: number; readonly participant: string | null } | null;
-  readonly hour: Pick<Hour, 'fromMs' | 'flushP99Ms' | 'integrityAlarms'>;
-  /** When the oldest unpublished event was stored, or `null` if there is none. */
-  readonly eventsSinceMs: number | null;
-  /** Interval between the probe calls of an open circuit breaker. */
-  readonly probeEveryMs: number;
-}
+import type { Problem, Situation } from './situation.js';
+import { problemKinds } from './situation.js';
 
 /** A pause counts as a problem after this many milliseconds, even if no transaction is waiting for it to end. */
 const LONG_PAUSE_MS = 3_600_000;

@@ -10,8 +10,7 @@ import { API_KEY_PREFIX, hashOfKey, type ValidKey } from '../../configuration/in
 import { ApiError } from '../errors.js';
 import type { Log } from '../handles.js';
 import { PeriodicTask } from '../periodic-task.js';
-import type { CredentialSource } from './authenticator.js';
-import type { Principal } from './principal.js';
+import type { CredentialSource, Principal } from './principal.js';
 
 /** How often a node rereads the table, in milliseconds. A key created or revoked at another node takes effect here after this time. */
 const REREAD_EVERY_MS = 2_000;

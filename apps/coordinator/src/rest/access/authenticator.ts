@@ -2,17 +2,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { API_KEY_PREFIX } from '../../configuration/index.js';
 import { ApiError } from '../errors.js';
-import type { Principal } from './principal.js';
+import type { CredentialSource, Principal } from './principal.js';
 import { type Sessions, sessionsIn } from './sessions.js';
-
-/** Verifies one kind of credential: API keys or tokens. */
-export interface CredentialSource {
-  /**
-   * Returns the credential's principal, or `null` if it is invalid. Throws `ApiError` `invalid_credentials` if there is a specific reason
-   * to report, and a 503 error such as `issuer_unavailable` if the credential cannot be verified right now.
-   */
-  find(credential: string): Principal | null | Promise<Principal | null>;
-}
 
 /** Longer credentials are rejected without a lookup. */
 const MAX_CREDENTIAL_LENGTH = 8_192;

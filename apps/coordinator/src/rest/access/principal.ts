@@ -75,3 +75,12 @@ export const openTo = {
 export const Caller = createParamDecorator((_data: unknown, context: ExecutionContext) =>
   principalOf(context.switchToHttp().getResponse<FastifyReply>()),
 );
+
+/** Verifies one kind of credential: API keys or tokens. */
+export interface CredentialSource {
+  /**
+   * Returns the credential's principal, or `null` if it is invalid. Throws `ApiError` `invalid_credentials` if there is a specific reason
+   * to report, and a 503 error such as `issuer_unavailable` if the credential cannot be verified right now.
+   */
+  find(credential: string): Principal | null | Promise<Principal | null>;
+}

@@ -5,8 +5,7 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import { ApiError } from '../errors.js';
 import type { ApiKeys } from './api-keys.js';
-import type { CredentialSource } from './authenticator.js';
-import type { Principal } from './principal.js';
+import type { CredentialSource, Principal } from './principal.js';
 
 /** The prefix of session cookie names. An older build used it as the whole name. */
 const COOKIE = 'assent_session';

@@ -7,9 +7,9 @@ import { errors, type JWTPayload, jwtVerify } from 'jose';
 import { isReservedName, type Role, roles, type TokenRules } from '../../configuration/index.js';
 import { ApiError } from '../errors.js';
 import type { Log } from '../handles.js';
-import { type CredentialSource, invalidCredentials } from './authenticator.js';
+import { invalidCredentials } from './authenticator.js';
 import { IssuerKeys, type KeyDocuments } from './issuer-keys.js';
-import { type Principal, TOKEN_PRINCIPAL_PREFIX } from './principal.js';
+import { type CredentialSource, type Principal, TOKEN_PRINCIPAL_PREFIX } from './principal.js';
 
 /** Tolerated difference between the clocks of issuer and coordinator. */
 const CLOCK_TOLERANCE_S = 5;

@@ -3,7 +3,7 @@
  * none is sent after one that has ended the transaction in the database. Once the work has finished, its handle rejects all statements,
  * because they could otherwise run in the next transaction on the same connection.
  */
-import { Attempt, BusinessRejection, isErrorOf, noteRefusal } from '@assent/context';
+import { Attempt, BusinessRejection, isErrorOf, noteRefusal, shared } from '@assent/context';
 import {
   type Dialect,
   type Gate,
@@ -14,7 +14,6 @@ import {
   withinMs,
 } from './dialect.js';
 import { StatementForbiddenError, TransactionLostError, TransactionOverError, UnfinishedStatementsError, USE_REJECTION } from './errors.js';
-import { lend } from './handles.js';
 import { NestedRollbacks } from './nested-rollbacks.js';
 import { followNesting } from './nesting.js';
 import { Savepoints } from './savepoints.js';
@@ -270,4 +269,15 @@ export class LocalTransaction<Tx = unknown> implements Statements {
 /** Returns the library's refusal in place of `error` if the client may have wrapped it. Clients do so in too many ways to check. */
 export function unwrap({ wrapsErrors }: Pick<Dialect, 'wrapsErrors'>, attempt: Attempt | undefined, error: unknown): unknown {
   return wrapsErrors === true && !isErrorOf(BusinessRejection, error) ? (attempt?.refusal ?? error) : error;
+}
+
+/** The local transaction of each handle. All copies of this library in the process share the map. */
+export const lent = shared('lent-handles.v1', () => new WeakMap<object, LocalTransaction>());
+
+/** Registers a handle. Throws if another open transaction has the same handle, because the outbox could then write into the wrong one. */
+export function lend(tx: unknown, transaction: LocalTransaction): void {
+  if (Object(tx) !== tx) return;
+  if (lent.get(tx as object)?.isOver === false)
+    throw new Error('database.transaction must pass a separate handle to each transaction, but has passed the same one twice');
+  lent.set(tx as object, transaction);
 }

@@ -1,0 +1,92 @@
+/** The facts from which the overview derives its problems, and the form of a problem. */
+import type { AttentionCount, RecentRefusals } from '@assent/engine';
+import type { DrivingNode } from '../participants/node-reports.js';
+import type { ParticipantStatus } from '../participants/participant.service.js';
+import type { ClockJump } from '../retention/clock-jump.js';
+
+/** One hour of statistics, with one array element per minute. Percentiles are the slowest node's, or `null` if nothing was measured. */
+export interface Hour {
+  /** Start of the first minute. */
+  readonly fromMs: number;
+  readonly committed: readonly number[];
+  readonly aborted: readonly number[];
+  readonly refused: readonly number[];
+  readonly mixed: readonly number[];
+  readonly integrityAlarms: readonly number[];
+  /** Time from the acceptance of a transaction to its decision. */
+  readonly decidedP99Ms: readonly (number | null)[];
+  /** Duration of the database commits (flushes). */
+  readonly flushP99Ms: readonly (number | null)[];
+  /** Why transactions were aborted, the most frequent codes first. */
+  readonly abortCodes: readonly { readonly code: string; readonly count: number }[];
+  readonly participants: Readonly<Record<string, HourOfCalls>>;
+  /** The 99th percentile of flush duration in the last minute, by node incarnation. */
+  readonly flushP99MsOf: ReadonlyMap<string, number | null>;
+}
+
+/** Calls to one participant. `refused` counts rejections, and `failed` counts errors and calls that got no response. */
+export interface HourOfCalls {
+  readonly answered: readonly number[];
+  readonly refused: readonly number[];
+  readonly failed: readonly number[];
+  readonly p99Ms: readonly (number | null)[];
+}
+
+/** Problems of the same severity are listed in this order. */
+export const problemKinds = [
+  'node_gone',
+  'integrity',
+  'clock_differs',
+  'clock_jumped',
+  'database_slow',
+  'breaker_open',
+  'overloaded',
+  'parked',
+  'lock_blocked',
+  'mixed',
+  'failing',
+  'paused',
+  'unserved',
+  'oldest_unfinished',
+  'events_late',
+] as const;
+
+export interface Problem {
+  readonly kind: (typeof problemKinds)[number];
+  readonly severity: 'critical' | 'warning';
+  readonly participant: string | null;
+  readonly sinceMs: number | null;
+  /** Number of affected transactions or, for `integrity`, number of alarms. */
+  readonly count: number;
+  readonly title: string;
+  readonly message: string;
+  /** What happens if no operator acts. */
+  readonly withoutAction: string;
+  /** The earliest time at which a deadline aborts one of the transactions, or `null` if no deadline will. */
+  readonly firstDeadlineMs: number | null;
+  /** The query for `GET /v1/transactions` that finds the affected transactions, or `null` if there is no such query. */
+  readonly query: string | null;
+}
+
+/** What the problems are derived from. */
+export interface Situation {
+  readonly nowMs: number;
+  /** Transactions that need attention, counted by reason and participant. */
+  readonly causes: readonly AttentionCount[];
+  /** New transactions that were refused within the last minute, by cause. */
+  readonly refusals: readonly RecentRefusals[];
+  /** For each node that has any, the requests that it rejected with `too_many_waiters` within the last minute. */
+  readonly refusedWaits: readonly RecentRefusals[];
+  readonly participants: readonly Pick<ParticipantStatus, 'name' | 'pause' | 'state'>[];
+  readonly nodes: readonly DrivingNode[];
+  /** Nodes whose clock differs from the database clock. */
+  readonly wrongClocks: readonly { readonly node: string; readonly aheadMs: number }[];
+  readonly clockJump: ClockJump | null;
+  /** The oldest unfinished transaction, and the participant that it waits for. */
+  readonly oldest: { readonly gid: string; readonly sinceMs: number; readonly participant: string | null } | null;
+  readonly hour: Pick<Hour, 'fromMs' | 'flushP99Ms' | 'integrityAlarms'>;
+  /** When the oldest unpublished event was stored, or `null` if there is none. */
+  readonly eventsSinceMs: number | null;
+  /** Interval between the probe calls of an open circuit breaker. */
+  readonly probeEveryMs: number;
+}
