@@ -102,7 +102,7 @@ export const dispatchMutants = [
   },
   {
     name: 'queues calls that end branches behind forward ops',
-    file: 'libs/protocol/src/state-machine-versions.ts',
+    file: 'libs/protocol/src/patterns.ts',
     original: "return priorities.get(op === 'undo' ? 'compensate' : op) ?? 'normal';",
     mutated: "return priorities.get('') ?? 'normal';",
     suite: 'libs/transport/src/call-queue.spec.ts',

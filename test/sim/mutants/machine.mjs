@@ -116,7 +116,7 @@ export const machineMutants = [
   },
   {
     name: 'lets an older node take over a transaction with a dialect',
-    file: `${protocol}/patterns.ts`,
+    file: `${protocol}/state-machine-versions.ts`,
     original: '  if (dialect !== undefined) return 4;',
     mutated: '  if (dialect !== undefined) return 3;',
     suite: 'libs/engine/src/ownership/rolling-update.spec.ts',
