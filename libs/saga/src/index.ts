@@ -1,9 +1,10 @@
 /**
  * Runs saga functions (docs/code-sagas.md). `replay` answers the coordinator's `next` call, and `findInlineStep` prepares its `run` and
  * `undo` calls. Both start a `Run`, which gives the function the recorded outcomes and collects the entries that it requests next.
+ * docs/architecture.md#a-call-of-a-saga-function shows the way of a call through the folders.
  */
 export type { Jsonified } from '@assent/context';
-export { forbiddenIn, type SagaAnswer } from './answer.js';
+export { forbiddenIn, type SagaAnswer } from './api/answer.js';
 export type {
   ChildOptions,
   CodeStepOptions,
@@ -15,11 +16,12 @@ export type {
   SagaFunction,
   StepLimits,
   ValueOptions,
-} from './context.js';
-export { type ContinuedAnswer, continuedBody, invitationIn, withContinuation } from './continuation.js';
-export { SagaChangedError, StepFailedError, StepRefusedError } from './errors.js';
-export { type PayloadSchema, readHistory, type SagaCall, type SagaHistory } from './history.js';
-export { findInlineStep, type InlineOp, isInlineOp } from './inline.js';
-export { type SagaOptions, sagaOptionsIn } from './options.js';
-export { isInSagaFunction } from './promise-watcher.js';
-export { checkHistory, replay } from './replay.js';
+} from './api/context.js';
+export { SagaChangedError, StepFailedError, StepRefusedError } from './api/errors.js';
+export { type SagaOptions, sagaOptionsIn } from './api/options.js';
+export { type ContinuedAnswer, continuedBody, invitationIn, withContinuation } from './calls/continuation.js';
+export { findInlineStep, type InlineOp, isInlineOp } from './calls/inline.js';
+export { checkHistory, replay } from './calls/next.js';
+export { isInSagaFunction } from './promises/index.js';
+export type { PayloadSchema, SagaCall, SagaHistory } from './read/history.js';
+export { readHistory } from './read/parse.js';

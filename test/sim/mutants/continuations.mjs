@@ -1,7 +1,7 @@
 /** Mutants of continuations. Each needs an order of events that is rare in the simulator, or code that it does not run. */
 const rules = 'libs/protocol/src/continuation.ts';
 const engine = { file: 'libs/engine/src/driver/continuations.ts', suite: 'libs/engine/src/driver/continuations.spec.ts' };
-const library = { file: 'libs/saga/src/continuation.ts', suite: 'libs/client/src/continuations.spec.ts' };
+const library = { file: 'libs/saga/src/calls/continuation.ts', suite: 'libs/client/src/continuations.spec.ts' };
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const continuationMutants = [

@@ -1,6 +1,6 @@
 /** Records the error of a `saga.value` callback, and recreates it so that every run sees the same one (docs/saga-rules.md#values). */
 import { BusinessRejection, errorOf } from '@assent/context';
-import type { ErrorClass } from './context.js';
+import type { ErrorClass } from '../api/context.js';
 
 const MAX_MESSAGE_LENGTH = 1_024;
 

@@ -1,7 +1,7 @@
 /** The warnings that concern a function and not one saga. Each is logged once per function and process. */
 import { MAX_BRANCHES, MAX_HISTORY_BYTES } from '@assent/protocol';
-import type { SagaCall, SagaHistory } from './history.js';
-import { isBookkeeping } from './requests.js';
+import { isBookkeeping } from '../read/entries.js';
+import type { SagaCall, SagaHistory } from '../read/history.js';
 
 const WARNED_SHARE = 0.75;
 const logged = new WeakMap<object, Set<string>>();

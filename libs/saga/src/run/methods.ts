@@ -1,31 +1,34 @@
 /** Implements `SagaContext` for the function and for each arm of its races. Each method turns its arguments into an entry of the ledger. */
 import { type ContractRef, contractNameOf, errorOf } from '@assent/context';
 import { MAX_BRANCHES } from '@assent/protocol';
-import { misuse } from './answer.js';
-import type { Arm } from './arm.js';
-import type { ChildOptions, RaceOptions, SagaContext, ValueOptions } from './context.js';
-import { SagaChangedError } from './errors.js';
-import type { SagaCall, SagaHistory } from './history.js';
+import { misuse } from '../api/answer.js';
+import type { ChildOptions, RaceOptions, SagaContext, ValueOptions } from '../api/context.js';
+import { SagaChangedError } from '../api/errors.js';
+import type { Promises } from '../promises/index.js';
+import { FAILED, type Request } from '../read/entries.js';
+import type { SagaCall, SagaHistory } from '../read/history.js';
+import type { Rules } from '../read/rules.js';
+import { progressText, successorText } from './arguments.js';
+import { Arm } from './arm.js';
 import type { Ledger } from './ledger.js';
-import type { PromiseWatcher } from './promise-watcher.js';
 import type { Arms, Races } from './races.js';
-import { FAILED, type InlineStep, progressText, type Request, type Requests, successorText } from './requests.js';
+import type { InlineStep, Requests } from './requests.js';
 import type { Values } from './values.js';
 import type { Waits } from './waits.js';
 
 interface MethodParts {
   readonly history: SagaHistory;
+  readonly rules: Rules;
   readonly call: SagaCall;
   readonly requests: Requests;
   readonly ledger: Ledger;
   readonly values: Values;
   readonly waits: Waits;
   readonly races: Races;
-  readonly watcher: PromiseWatcher;
+  readonly promises: Promises<Arm>;
   /** Calls `work` unless the run has ended, and ends the run if it throws. */
   readonly attempt: <T>(work: () => T) => T | undefined;
   readonly hasEnded: () => boolean;
-  readonly mayRecord: () => boolean;
   readonly mayRead: () => boolean;
   /** Returns true if the run was looking for this inline step, and has now ended. */
   readonly stopsAt: (id: string, step: InlineStep) => boolean;
@@ -54,7 +57,7 @@ export class Methods {
 
   /** Creates a `SagaContext`. Its methods do not use `this`, so that the saga function can destructure it. */
   contextOf(arm: Arm): SagaContext {
-    const { history, call, requests, values, waits, races, attempt, hasEnded, mayRecord } = this.parts;
+    const { history, call, requests, ledger, values, waits, races, attempt, hasEnded } = this.parts;
     const { prefix } = arm;
     const waitFor = (work: () => Promise<unknown> | undefined) => this.waitFor(arm, work);
     const step = (member: 'contract' | 'child') => (ref: ContractRef, payload: object, options?: ChildOptions) =>
@@ -77,7 +80,7 @@ export class Methods {
       race: (arms: Arms, options?: RaceOptions) => waitFor(() => races.start(arm, arms, options, (inner) => this.contextOf(inner))),
       continueWith: (payload: object) => waitFor(() => this.continueWith(payload, arm)),
       patched: (id: string) => {
-        const patched = () => values.patched(id, mayRecord);
+        const patched = () => values.patched(id, () => !hasEnded() && ledger.isComplete);
         return hasEnded() ? patched() : attempt(patched);
       },
       retirePatch: (id: string) => attempt(() => values.retire(id)),
@@ -108,7 +111,7 @@ export class Methods {
 
   /** An entry of an outer context would survive the arm that requested it. */
   private refuseOuterContext(used: Arm): void {
-    const { path = [] } = this.parts.watcher.currentArm ?? {};
+    const { path = [] } = this.parts.promises.currentArm ?? {};
     const inner = path.slice(0, path.findIndex(({ race }) => race!.owner === used) + 1);
     const arm = inner.find(({ hasLost, race }) => hasLost || race!.settle === undefined);
     if (arm !== undefined)
@@ -127,16 +130,16 @@ export class Methods {
   }
 
   private value(request: Request, read: () => unknown, options: ValueOptions | undefined, arm: Arm): Promise<unknown> {
-    const { ledger, values, mayRead } = this.parts;
+    const { rules, ledger, values, mayRead } = this.parts;
     const errors = options?.errors ?? [];
     if (!(Array.isArray(options?.errors ?? []) && errors.every((type) => typeof type === 'function')))
       throw misuse(`the option "errors" of "${request.id}" must be a list of error classes`);
     const recordedAs = ledger.idOf(request);
     const isToRead = ledger.find(recordedAs) === undefined && mayRead();
-    if (isToRead && !ledger.isOrdered) return values.readInLockstep(request.id, read);
+    if (isToRead && !rules.followsJournal) return values.readInLockstep(request.id, read);
     const promise = this.enter(request, arm);
     if (recordedAs.startsWith(FAILED)) values.reproduceFailure(request.id, read, errors);
-    else if (isToRead) values.read(request.id, read, promise, errors);
+    else if (isToRead) values.read(request.id, read, errors);
     return promise;
   }
 

@@ -3,11 +3,12 @@
  * outcomes in the order of the journal.
  */
 import { errorOf } from '@assent/context';
+import { SagaChangedError, StepFailedError, StepRefusedError } from '../api/errors.js';
+import type { Usage } from '../promises/index.js';
+import { FAILED, hasSignal, isMovable, MARK, PATCH, prefixed, type Request, type Span } from '../read/entries.js';
+import type { Recorded, SagaHistory } from '../read/history.js';
+import type { Rules } from '../read/rules.js';
 import type { Arm } from './arm.js';
-import { SagaChangedError, StepFailedError, StepRefusedError } from './errors.js';
-import { isOrdered, type Recorded, type SagaHistory } from './history.js';
-import type { PromiseNode } from './promise-graph.js';
-import { FAILED, hasSignal, isMovable, MARK, PATCH, prefixed, type Request, type Span } from './requests.js';
 
 /** A request of this run. It is open until the function receives its outcome. */
 export interface Entry {
@@ -19,7 +20,7 @@ export interface Entry {
   readonly arm: Arm;
   /** The entry whose outcome led the function to request this one. */
   readonly cause: Entry | undefined;
-  readonly node: PromiseNode | undefined;
+  readonly usage: Usage | undefined;
   /** A muted entry runs to its end, but its promise never settles. */
   isMuted: boolean;
   /** See `Ledger.drop`. */
@@ -35,8 +36,8 @@ const HAND_OVER = '_continue';
 type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
 interface LedgerEvents {
-  /** Called for every request, and returns the node of its promise. */
-  readonly entered: (request: Request, promise: Promise<unknown>) => PromiseNode | undefined;
+  /** Called for every request, and returns the usage of its promise. */
+  readonly entered: (request: Request, promise: Promise<unknown>) => Usage | undefined;
   /** Called for every successful outcome, just before the saga function receives it. */
   readonly succeeded: (request: Request) => void;
 }
@@ -50,7 +51,6 @@ export class Ledger {
   readonly extensions = new Map<string, Span>();
   /** The entry that was delivered last. */
   private cause: Entry | undefined;
-  readonly isOrdered: boolean;
   /** The requests whose outcomes have not been delivered yet, keyed by `recordedAs`. */
   readonly open = new Map<string, Entry>();
   private readonly recorded = new Map<string, Recorded>();
@@ -63,13 +63,13 @@ export class Ledger {
 
   constructor(
     private readonly history: SagaHistory,
+    private readonly rules: Rules,
     readonly comparison: 'content' | 'ids',
     private readonly events: LedgerEvents,
   ) {
     const isRequested = (id: string) => !id.startsWith(PATCH) && !id.startsWith(MARK) && id !== HAND_OVER;
-    this.isOrdered = isOrdered(history);
     for (const entries of [history.steps, history.open ?? {}]) for (const id of Object.keys(entries)) this.recorded.set(id, entries[id]!);
-    this.due = this.isOrdered ? history.journal!.filter((id) => isRequested(id) && !this.recorded.get(id)?.closed) : [];
+    this.due = rules.followsJournal ? history.journal!.filter((id) => isRequested(id) && !this.recorded.get(id)?.closed) : [];
     this.missing = new Set(this.due);
     for (const id of this.recorded.keys()) if (isRequested(id)) this.missing.add(id);
   }
@@ -77,6 +77,11 @@ export class Ledger {
   /** The first recorded entry that the function has not requested in this run. */
   get firstMissing(): string | undefined {
     return this.missing.values().next().value;
+  }
+
+  /** True if the function has requested everything that is recorded. Only then do its result, rejection and new steps count. */
+  get isComplete(): boolean {
+    return this.comparison === 'content' && this.missing.size === 0;
   }
 
   find(id: string): Recorded | undefined {
@@ -95,7 +100,7 @@ export class Ledger {
     const recorded = this.recorded.get(recordedAs);
     if (recorded !== undefined) this.compare(request, recorded);
     this.missing.delete(recordedAs);
-    if (recorded !== undefined && !this.isOrdered && recordedAs === request.id) {
+    if (recorded !== undefined && !this.rules.followsJournal && recordedAs === request.id) {
       const outcome = this.outcomeOf(request, recorded);
       const settled =
         'result' in outcome ? Promise.resolve(outcome.result) : new LockstepRejection((_, reject) => reject(errorOf(outcome.error)));
@@ -108,8 +113,8 @@ export class Ledger {
       resolve = onResult;
       reject = onError;
     });
-    const [node, isNew, cause] = [this.events.entered(request, promise), recorded === undefined, this.cause];
-    const entry = { request, recordedAs, isNew, arm, cause, node, isMuted: false, isDropped: false, promise, resolve, reject };
+    const [usage, isNew, cause] = [this.events.entered(request, promise), recorded === undefined, this.cause];
+    const entry = { request, recordedAs, isNew, arm, cause, usage, isMuted: false, isDropped: false, promise, resolve, reject };
     this.entries.push(entry);
     this.open.set(recordedAs, entry);
     return promise;

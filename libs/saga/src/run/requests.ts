@@ -1,53 +1,19 @@
 /**
- * Validates the arguments of the methods of `SagaContext`, and turns each call into the entry that it requests from the coordinator
+ * Turns each call of a method of `SagaContext` into the entry that it requests from the coordinator
  * (docs/code-sagas.md#in-other-languages).
  */
-import { hash } from 'node:crypto';
 import { types } from 'node:util';
-import { errorOf } from '@assent/context';
-import { depthOf, harmfulContentIn, initiatorBranch, isLegalId, MAX_RESULT_DEPTH, optionGroup, writeFiniteJson } from '@assent/protocol';
-import { misuse } from './answer.js';
-import type { ChildOptions, InlineCall, StepLimits } from './context.js';
-import { SagaChangedError } from './errors.js';
-import { isSupported, type Recorded, type SagaHistory } from './history.js';
+import { initiatorBranch } from '@assent/protocol';
+import { misuse } from '../api/answer.js';
+import type { ChildOptions, InlineCall, StepLimits } from '../api/context.js';
+import { SagaChangedError } from '../api/errors.js';
+import { FAILED, hashOf, isBookkeeping, isStep, LOST, MAX_ID_LENGTH, prefixed, type Request, type Span, WAIT } from '../read/entries.js';
+import type { SagaHistory } from '../read/history.js';
+import type { Rules } from '../read/rules.js';
+import { checkChild, durationMs, jsonOf, MAX_OLD_SLEEP_MS, MAX_WAIT_MS, requireLegal, timeoutOf, withinDepth } from './arguments.js';
 
-const DAY_MS = 86_400_000;
-const MAX_WAIT_MS = 366 * DAY_MS;
-/** The longest sleep that older coordinators, which keep no journal, accept. */
-const MAX_OLD_SLEEP_MS = 7 * DAY_MS;
 const MAX_ATTEMPTS = 1_000_000;
 const MAX_CALL_MS = 600_000;
-const MAX_KEY_LENGTH = 128;
-const MAX_PROGRESS_BYTES = 4_096;
-const MAX_ID_LENGTH = 64;
-
-/** The id prefixes of the history entries that record a `saga.patched` call, and an error thrown by a `saga.value` callback. */
-export const PATCH = '_patch.';
-export const FAILED = '_failed.';
-/** The id prefixes of the library's own notes, and of the compensations of a race. */
-export const MARK = '_mark.';
-const LOST = '_lost.';
-/** The prefix that distinguishes the fingerprint (`check`) of a wait from that of a step. */
-const WAIT = 'wait-';
-
-export interface Request {
-  readonly id: string;
-  /** An `irreversible` step has no compensation. Unlike a `pivot`, it does not commit the saga. */
-  readonly kind: 'step' | 'irreversible' | 'pivot' | 'value' | 'sleep' | 'signal' | 'undo';
-  /** The JSON text for the response. A recorded step needs none, and a value has none until it has been read. */
-  readonly text?: string | undefined;
-  readonly check?: string;
-  /** The name of the signal to wait for, or the id of the step to compensate. */
-  readonly subject?: string;
-  readonly isChild?: boolean;
-  readonly span?: Span | undefined;
-}
-
-/** How long a sleep or a wait asks to last. It is empty for a wait without a timeout. */
-export interface Span {
-  readonly forMs?: number | undefined;
-  readonly untilMs?: number;
-}
 
 type GivenOptions = { readonly [Key in keyof ChildOptions]?: ChildOptions[Key] | undefined };
 
@@ -67,29 +33,6 @@ export interface InlineStep extends StepLimits {
   readonly callTimeoutMs?: number;
 }
 
-export function isStep({ kind }: Request): boolean {
-  return kind === 'step' || kind === 'irreversible' || kind === 'pivot';
-}
-
-export function isTimer(request: Request | undefined): boolean {
-  return request?.kind === 'sleep' || request?.kind === 'signal';
-}
-
-/** True for the entries that do not count towards the limit. */
-export function isBookkeeping(id: string): boolean {
-  return id.startsWith(PATCH) || id.startsWith(MARK) || id.startsWith(LOST);
-}
-
-/** True for a recorded step or value. A new version of the saga function may reorder these, but not its sleeps and waits for signals. */
-export function isMovable(recorded: Recorded): boolean {
-  return 'value' in recorded || recorded.check?.startsWith(WAIT) === false;
-}
-
-/** True for a recorded wait that has received a signal. */
-export function hasSignal({ check, result }: Recorded): boolean {
-  return result !== undefined && check?.startsWith(WAIT) === true;
-}
-
 /** Builds the requests for steps, sleeps and waits in one run of a saga function. Invalid arguments throw `handler_invalid` rejections. */
 export class Requests {
   /** The id of the pivot, once the run has seen it succeed. */
@@ -98,7 +41,10 @@ export class Requests {
   private readonly ids = new Set<string>();
   private readonly valueIds = new Set<string>();
 
-  constructor(private readonly history: SagaHistory) {}
+  constructor(
+    private readonly history: SagaHistory,
+    private readonly rules: Rules,
+  ) {}
 
   /** How many entries the function has requested in this run. */
   get count(): number {
@@ -150,11 +96,11 @@ export class Requests {
 
   sleep(time: number | Date, given: string | undefined, prefix: string): Request {
     const id = this.claim(given ?? this.numbered('sleep', prefix));
-    const { steps, open = {}, journal } = this.history;
+    const { steps, open = {} } = this.history;
     // A sleep that has already started is not validated again, because its argument may depend on the clock.
     if (Object.hasOwn(steps, id) || Object.hasOwn(open, id)) return { id, kind: 'sleep', span: spanOf(time) };
     if (!types.isDate(time)) {
-      const sleepMs = durationMs(time, id, journal === undefined ? MAX_OLD_SLEEP_MS : MAX_WAIT_MS);
+      const sleepMs = durationMs(time, id, this.rules.allowsLongSleeps ? MAX_WAIT_MS : MAX_OLD_SLEEP_MS);
       return { id, kind: 'sleep', text: JSON.stringify({ sleepMs }) };
     }
     this.requireJournal(id);
@@ -242,12 +188,12 @@ export class Requests {
   }
 
   requireSupport(what: string): void {
-    if (!isSupported(this.history))
+    if (!this.rules.allowsRacesAndVersions)
       throw new SagaChangedError(`${what} needs a saga with a journal, and a coordinator whose nodes have all been upgraded`);
   }
 
   private requireJournal(id: string): void {
-    if (this.history.journal === undefined)
+    if (!this.rules.allowsWaitsAndInlineSteps)
       throw new SagaChangedError(
         `"${id}" needs a journal, which this saga lacks because it started while an older coordinator was running`,
       );
@@ -259,92 +205,8 @@ export function compensationOf(step: string): Request {
   return { id: prefixed(LOST, step), kind: 'undo', text: JSON.stringify({ undo: step, loser: true }), subject: step };
 }
 
-function checkChild(id: string, { key, signalsFrom = {}, detached, pivot, timeoutMs, attempts }: ChildOptions): void {
-  if (key !== undefined && (typeof key !== 'string' || key.length > MAX_KEY_LENGTH || !/^\P{Cc}+$/u.test(key)))
-    throw misuse(`the option "key" of "${id}" must be one line of 1 to ${MAX_KEY_LENGTH} characters`);
-  const isList = (senders: unknown = []) => Array.isArray(senders) && senders.every((sender) => typeof sender === 'string');
-  if (!optionGroup.accepts(signalsFrom) || !Object.values(signalsFrom).every(isList))
-    throw misuse(`the option "signalsFrom" of "${id}" must map the names of signals to lists of senders`);
-  if (detached === true && (pivot ?? timeoutMs ?? attempts) !== undefined)
-    throw misuse(`"${id}" is detached, so it cannot have "pivot", "timeoutMs" or "attempts"`);
-}
-
 function spanOf(time: number | Date): Span | undefined {
   if (Number.isNaN(Number(time))) return undefined;
   if (!types.isDate(time)) return { forMs: Math.min(MAX_WAIT_MS, Math.ceil(time)) };
   return { untilMs: Math.max(0, time.getTime()) };
-}
-
-export function successorText(payload: object): string {
-  const text = jsonOf(payload, 'the payload of saga.continueWith');
-  if (text?.startsWith('{') === true) return withinDepth('saga.continueWith', text);
-  throw misuse('the payload of saga.continueWith must be an object');
-}
-
-export function markerOf(patch: string): string {
-  requireLegal(patch, 'id of a patch');
-  return prefixed(PATCH, patch);
-}
-
-/** Adds a prefix to an id, and shortens the result with a hash if it would be too long. */
-export function prefixed(prefix: string, id: string): string {
-  const whole = prefix + id;
-  return whole.length <= MAX_ID_LENGTH ? whole : whole.slice(0, MAX_ID_LENGTH - 16) + hashOf([id]);
-}
-
-export function valueText(id: string, value: unknown): string {
-  return withinDepth(id, `{"value":${jsonOf(value, `the value "${id}"`) ?? 'null'}}`);
-}
-
-export function progressText(value: object): string {
-  const text = jsonOf(value, 'the progress');
-  if (text?.startsWith('{') === true && Buffer.byteLength(text) <= MAX_PROGRESS_BYTES) return withinDepth('progress', text);
-  throw misuse(`the progress must be an object of at most ${MAX_PROGRESS_BYTES} bytes`);
-}
-
-/** Hashes JSON regardless of the order of its keys. Running sagas have stored such hashes, so the algorithm must never change. */
-export function hashOf(content: readonly unknown[], length = 16): string {
-  return hash('sha256', JSON.stringify(content, sortKeys)).slice(0, length);
-}
-
-function sortKeys(_key: string, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  const keys = Object.keys(value).sort();
-  // An assignment to `__proto__` would add no member.
-  const sorted = (keys.includes('__proto__') ? Object.create(null) : {}) as Record<string, unknown>;
-  for (const key of keys) sorted[key] = (value as typeof sorted)[key];
-  return sorted;
-}
-
-export function requireLegal(id: string, what: string): void {
-  if (typeof id !== 'string' || !isLegalId(id))
-    throw misuse(`"${String(id)}" is not a valid ${what}: use 1 to ${MAX_ID_LENGTH} letters, digits, ".", "_" or "-"`);
-}
-
-/** Validates a duration. A negative one counts as zero, because it is typically computed from a time that has just passed. */
-function durationMs(ms: number, id: string, maxMs = MAX_WAIT_MS): number {
-  if (ms <= maxMs) return Math.max(0, Math.ceil(ms));
-  throw misuse(`"${id}" must take at most ${maxMs} ms (${maxMs / DAY_MS} days), and not ${ms}`);
-}
-
-/** Validates a timeout. `null`, such as from an empty column, is rejected: it would count as zero, but probably means no limit. */
-function timeoutOf(ms: number | null | undefined, id: string): number | undefined {
-  if (ms === null) throw misuse(`the option "timeoutMs" of "${id}" must be a number or undefined, and not null`);
-  return ms === undefined ? undefined : durationMs(ms, id);
-}
-
-function withinDepth(id: string, text: string): string {
-  if (depthOf(text) <= MAX_RESULT_DEPTH) return text;
-  throw misuse(`the content of "${id}" must not be nested deeper than ${MAX_RESULT_DEPTH - 1} levels`);
-}
-
-function jsonOf(value: unknown, what: string): string | undefined {
-  try {
-    const text = writeFiniteJson(value);
-    const harm = text === undefined ? null : harmfulContentIn(text);
-    if (harm === null) return text;
-    throw new TypeError(`it has ${harm}`);
-  } catch (error) {
-    throw misuse(`${what} must be JSON: ${errorOf(error).message}`);
-  }
 }

@@ -5,12 +5,14 @@
 // These are imported because tests of sagas may replace the global timers.
 import { clearImmediate, setImmediate } from 'node:timers';
 import { firstUnsafeNumber, MAX_CONTINUATION_BYTES, memberText } from '@assent/protocol';
-import type { SagaAnswer } from './answer.js';
-import type { SagaFunction } from './context.js';
-import { readHistory, type SagaCall, type SagaHistory } from './history.js';
-import { perform, withEnd } from './replay.js';
-import { Run, type RunEnd } from './run.js';
-import { warnAboutHistory } from './warnings.js';
+import type { SagaAnswer } from '../api/answer.js';
+import type { SagaFunction } from '../api/context.js';
+import type { SagaCall, SagaHistory } from '../read/history.js';
+import { readHistory } from '../read/parse.js';
+import type { RunEnd } from '../run/purpose.js';
+import { warnAboutHistory } from '../run/warnings.js';
+import { perform, withEnd } from './perform.js';
+import { Run } from './run.js';
 
 type Success = Extract<SagaAnswer, { kind: 'succeeded' }>;
 

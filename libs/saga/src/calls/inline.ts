@@ -6,12 +6,14 @@ import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { BusinessRejection, errorOf, isErrorOf, resultText, runInContext } from '@assent/context';
 import { RESULT_INVALID } from '@assent/protocol';
-import type { SagaAnswer } from './answer.js';
-import type { SagaFunction } from './context.js';
-import { SagaChangedError } from './errors.js';
-import { isSupported, type SagaCall, type SagaHistory } from './history.js';
-import { perform, withEnd } from './replay.js';
-import { hashOf, type InlineStep } from './requests.js';
+import type { SagaAnswer } from '../api/answer.js';
+import type { SagaFunction } from '../api/context.js';
+import { SagaChangedError } from '../api/errors.js';
+import { hashOf } from '../read/entries.js';
+import type { SagaCall, SagaHistory } from '../read/history.js';
+import type { Rules } from '../read/rules.js';
+import type { InlineStep } from '../run/requests.js';
+import { perform, withEnd } from './perform.js';
 import { Run } from './run.js';
 
 /** The length of an idempotency key: 128 bits in hexadecimal, which the common payment providers accept. */
@@ -47,7 +49,7 @@ export async function findInlineStep(
     run.runsCallbacks();
     const work = (signal: AbortSignal) => {
       const callbacks = new Callbacks(end.step, call, id, signal);
-      return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run(history) : callbacks.undo(history)));
+      return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run(run.rules) : callbacks.undo(history)));
     };
     try {
       return { kind: 'succeeded', result: await until(endsAtMs, id, work) };
@@ -88,13 +90,13 @@ class Callbacks {
   ) {}
 
   /** Runs the action. A result that cannot be stored has a code of its own, which tells the coordinator that the action took effect. */
-  async run(history: SagaHistory): Promise<string | null> {
+  async run(rules: Rules): Promise<string | null> {
     const { action } = this.step;
     const result = await action(this.argumentFor('action'));
     try {
       return resultText(result, this.call.warn);
     } catch (error) {
-      if (!isSupported(history)) throw error;
+      if (!rules.allowsInvalidResults) throw error;
       throw new BusinessRejection(RESULT_INVALID, `"${this.id}" has run, but its result cannot be stored. ${errorOf(error).message}`);
     }
   }

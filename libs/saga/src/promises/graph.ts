@@ -1,17 +1,16 @@
 /**
  * Analyzes the promises that one run of a saga function has created, to find out which rejections are unhandled, whether the function is
- * awaiting a promise that did not come from the saga context, and which steps have lost a race. V8 reports only the creation of a promise,
- * its parent and its settlement, so the last two answers are heuristics. The tests of `playSaga` list the coding patterns that must be
- * recognized correctly.
- *
- * A turn lasts from one event, such as the delivery of an outcome, until the microtask queue is empty.
+ * awaiting a promise that did not come from the saga context, and which steps have lost a race. The tests of `playSaga` list the
+ * coding patterns that must be recognized correctly.
  */
-import type { Arm } from './arm.js';
-import { isStep, isTimer, type Request } from './requests.js';
+
+import { isStep, isTimer, type Request } from '../read/entries.js';
+import type { Rules } from '../read/rules.js';
+import type { Owner, Usage } from './promises.js';
 
 let settlements = 0;
 
-export class PromiseNode {
+export class PromiseNode implements Usage {
   /** The promise at the start of the `then` chain that this one belongs to. */
   root: PromiseNode;
   /** For a root, all promises that were derived from it. */
@@ -37,7 +36,7 @@ export class PromiseNode {
     readonly parent: PromiseNode | undefined,
     readonly position: number,
     /** The arm of `saga.race` whose code has created this promise. Nothing in a closed arm matters any more. */
-    readonly owner: Arm,
+    readonly owner: Owner,
     /** The promise of the last entry that had been delivered when this one was created. */
     readonly cause: PromiseNode | undefined,
   ) {
@@ -48,7 +47,14 @@ export class PromiseNode {
     this.root.derived.push(this);
   }
 
-  /** True if the only code that awaited this promise was in races that have already settled without it. */
+  get isAwaited(): boolean {
+    return this.handlers > 0;
+  }
+
+  get uses(): number {
+    return this.derived.length;
+  }
+
   get isOutrun(): boolean {
     return this.derived.length > 0 && this.derived.every(({ handlers, hasLost }) => handlers > 0 || hasLost);
   }
@@ -109,9 +115,9 @@ export class PromiseGraph {
   private readonly losers: Loser[] = [];
   private hasLosingHelper = false;
 
-  constructor(private readonly rules: number | undefined) {}
+  constructor(private readonly rules: Rules) {}
 
-  add(parent: PromiseNode | undefined, owner: Arm): PromiseNode {
+  add(parent: PromiseNode | undefined, owner: Owner): PromiseNode {
     const node = new PromiseNode(parent, this.nodes.length, owner, this.cause);
     this.nodes.push(node);
     if (parent === undefined) {
@@ -130,7 +136,7 @@ export class PromiseGraph {
 
   /** A combinator creates its arms synchronously, so the promises of a later microtask are not among them. */
   endMicrotask(): void {
-    if (this.rules === 2) this.opening = undefined;
+    if (this.rules.separatesCallersFromArms) this.opening = undefined;
   }
 
   /** Analyzes the turn that has just ended. `cause` is the request whose outcome started it, or `undefined` for an external event. */
@@ -166,12 +172,10 @@ export class PromiseGraph {
     return this.nodes.some((node) => isPendingSource(node) && !node.isLeaf && (node.handlers === 0 || !this.hasLosingHelper));
   }
 
-  /** The first rejection that nothing has handled. */
   get unhandled(): { readonly error: unknown } | undefined {
     return this.nodes.find(({ rejection, handlers, owner }) => rejection !== undefined && handlers === 0 && !owner.isClosed)?.rejection;
   }
 
-  /** The ids of the steps that have lost a race against a sleep or a signal, and that nothing has awaited since. */
   get abandonedSteps(): string[] {
     return this.losers.flatMap(({ arm, step }) => (step !== undefined && isForgotten(arm) ? [step] : []));
   }
@@ -182,10 +186,9 @@ export class PromiseGraph {
   }
 
   /** Notes the promise through which `saga.race` awaits an arm, so that it is not taken for the arm of a plain race. */
-  addArm(handler: PromiseNode | undefined): PromiseNode | undefined {
+  addArm(handler: PromiseNode | undefined): void {
     if (this.opening?.arms.at(-1) === handler) this.opening?.arms.pop();
     this.opening = undefined;
-    return handler;
   }
 
   /** Notes that an arm of `saga.race` has lost. If it only returned a promise from outside, the race cannot stop the work behind it. */
@@ -226,7 +229,7 @@ export class PromiseGraph {
     }
     this.markLosers();
     for (const race of this.races.filter(({ isSettled }) => isSettled)) {
-      const arms = this.rules === 2 ? withoutCallers(race) : race.arms;
+      const arms = this.rules.separatesCallersFromArms ? withoutCallers(race) : race.arms;
       const lost = arms.filter(isPending);
       this.hasLosingHelper ||= lost.some(({ root }) => isPendingSource(root));
       if (!arms.some((arm) => arm.isSettled && !arm.isWrapper && (isTimer(cause) || isTimer(arm.root.request)))) continue;

@@ -2,14 +2,16 @@
  * `saga.race` (docs/saga-rules.md#races). The winner is not recorded: it follows from the order of the journal, so every replay closes the
  * same arms at the same point.
  */
-import { misuse } from './answer.js';
+
+import { misuse } from '../api/answer.js';
+import type { RaceOptions } from '../api/context.js';
+import { StepFailedError } from '../api/errors.js';
+import type { Promises } from '../promises/index.js';
+import { isStep, isTimer } from '../read/entries.js';
+import { requireLegal } from './arguments.js';
 import { Arm, type Race } from './arm.js';
-import type { RaceOptions } from './context.js';
-import { StepFailedError } from './errors.js';
 import type { Entry, Ledger } from './ledger.js';
-import type { PromiseNode } from './promise-graph.js';
-import type { PromiseWatcher } from './promise-watcher.js';
-import { compensationOf, isStep, isTimer, type Requests, requireLegal } from './requests.js';
+import { compensationOf, type Requests } from './requests.js';
 import type { Values } from './values.js';
 import type { Waits } from './waits.js';
 
@@ -18,7 +20,7 @@ interface RaceParts {
   readonly requests: Requests;
   readonly values: Values;
   readonly waits: Waits;
-  readonly watcher: PromiseWatcher;
+  readonly promises: Promises<Arm>;
   /** Runs work that a promise has triggered, and ends the run if it throws. */
   readonly attempt: (work: () => void) => void;
 }
@@ -28,8 +30,8 @@ export type Arms = Readonly<Record<string, (scope: unknown) => unknown>>;
 export class Races {
   private readonly unresolved = new Set<Race>();
   private readonly counts = new Map<Arm, number>();
-  /** For each arm, the promise through which the race awaits it. */
-  private readonly handlers = new Map<Arm, PromiseNode | undefined>();
+  /** For each arm, the function that reports its loss to `promises`. */
+  private readonly onLoss = new Map<Arm, () => void>();
   /** The losers' steps that were never sent, and those whose compensation has been requested. */
   private readonly withdrawn = new Set<string>();
   private readonly compensated = new Set<string>();
@@ -37,7 +39,7 @@ export class Races {
   constructor(private readonly parts: RaceParts) {}
 
   start(owner: Arm, arms: Arms, options: RaceOptions | undefined, contextOf: (arm: Arm) => unknown): Promise<unknown> {
-    const { requests, watcher, attempt } = this.parts;
+    const { requests, promises, attempt } = this.parts;
     const number = (this.counts.get(owner) ?? 0) + 1;
     this.counts.set(owner, number);
     requests.requireSupport('saga.race');
@@ -59,13 +61,13 @@ export class Races {
       for (const [key, code] of Object.entries(arms)) {
         const arm = new Arm(`${race.id}.${key}.`, race);
         race.arms.push(arm);
-        const handler = watcher
+        const handler = promises
           .inArm(arm, () => promiseOf(() => code(contextOf(arm))))
           .then(
             (value) => attempt(() => win(arm, () => resolve({ key, value }))),
             (error: Error) => attempt(() => win(arm, () => reject(error))),
           );
-        this.handlers.set(arm, watcher.graph.addArm(watcher.nodeOf(handler)));
+        this.onLoss.set(arm, promises.trackArm(handler));
       }
     });
   }
@@ -102,12 +104,12 @@ export class Races {
   }
 
   private closeRivals(winner: Arm, loses: (rival: Arm) => boolean): void {
-    const { ledger, waits, watcher } = this.parts;
+    const { ledger, waits } = this.parts;
     const race = winner.race!;
     const losers = race.arms.filter((arm) => arm !== winner && !arm.hasLost && loses(arm));
     for (const arm of losers) {
       arm.hasLost = true;
-      watcher.graph.loseArm(this.handlers.get(arm));
+      this.onLoss.get(arm)?.();
     }
     for (const entry of this.entriesOf(losers)) {
       const { request } = entry;

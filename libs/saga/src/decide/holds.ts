@@ -2,25 +2,21 @@
  * Decides which of the newly requested entries may start, and which steps are held back to protect an effect that cannot be undone
  * (docs/saga-rules.md#held-steps). A later run requests a held step again.
  */
-import { misuse } from './answer.js';
-import type { SagaHistory } from './history.js';
-import type { Entry, Ledger } from './ledger.js';
-import { startedByLosers } from './losers.js';
-import type { PromiseGraph } from './promise-graph.js';
-import type { Races } from './races.js';
-import { isStep } from './requests.js';
+
+import { misuse } from '../api/answer.js';
+import type { Promises } from '../promises/index.js';
+import { isStep } from '../read/entries.js';
+import type { Rules } from '../read/rules.js';
+import type { Selection } from '../respond/responses.js';
+import type { Entry, Ledger } from '../run/ledger.js';
+import type { Races } from '../run/races.js';
 
 interface HoldParts {
-  readonly history: SagaHistory;
+  readonly rules: Rules;
   readonly ledger: Ledger;
-  readonly graph: PromiseGraph;
+  readonly promises: Promises;
   readonly races: Races;
   readonly warnOnce: (topic: string, message: string) => void;
-}
-
-export interface Selection {
-  readonly ready: readonly Entry[];
-  readonly held: readonly { readonly id: string; readonly reason: string }[];
 }
 
 const isFinal = ({ request: { kind } }: Entry) => kind === 'pivot' || kind === 'irreversible';
@@ -31,10 +27,10 @@ export class Holds {
 
   /** Throws if the saga must abort instead of starting the entries. */
   select(): Selection {
-    const { ledger, graph, warnOnce } = this.parts;
+    const { rules, ledger, promises, warnOnce } = this.parts;
     const open = [...ledger.open.values()];
     const pivots = open.filter(({ request }) => request.kind === 'pivot');
-    if (pivots.length > 0 && (ledger.isOrdered ? pivots : open).length > 1)
+    if (pivots.length > 0 && (rules.holdsPivot ? pivots : open).length > 1)
       throw misuse(`the pivot "${pivots[0]!.request.id}" cannot run beside other steps. Wait for them first`);
     if (pivots.some(({ isNew }) => isNew)) this.refuseAbandonedSteps();
     const work = open.filter(({ request }) => isStep(request) || request.kind === 'undo');
@@ -45,8 +41,8 @@ export class Holds {
       return reason === undefined ? [] : [{ id: entry.request.id, reason }];
     });
     const ready = fresh.filter(({ request }) => !held.some(({ id }) => id === (request.kind === 'undo' ? request.subject : request.id)));
-    const final = ready.filter((entry) => (ledger.isOrdered ? isFinal(entry) : entry.request.kind === 'pivot'));
-    const unhandled = final.length > 0 ? graph.unhandled : undefined;
+    const final = ready.filter((entry) => (rules.guardsIrreversibleSteps ? isFinal(entry) : entry.request.kind === 'pivot'));
+    const unhandled = final.length > 0 ? promises.unhandled : undefined;
     if (unhandled !== undefined) throw unhandled.error;
     for (const { request } of final.filter((entry) => strays.includes(entry)))
       warnOnce('loser', `"${request.id}" cannot be undone, and starts for code that has lost a race. Use saga.race to stop a loser`);
@@ -54,9 +50,9 @@ export class Holds {
   }
 
   refuseAbandonedSteps(): void {
-    const { ledger, graph } = this.parts;
+    const { rules, ledger, promises } = this.parts;
     const isUndone = (step: string) => ledger.entries.some(({ request }) => request.kind === 'undo' && request.subject === step);
-    const id = ledger.isOrdered ? graph.abandonedSteps.find((step) => !isUndone(step)) : undefined;
+    const id = rules.refusesAbandonedSteps ? promises.abandonedSteps.find((step) => !isUndone(step)) : undefined;
     if (id === undefined) return;
     throw misuse(
       `"${id}" lost a race against a sleep or a signal, but a race does not stop a step. Use its option "timeoutMs", saga.undo, or await it. saga.race stops its losers.`,
@@ -74,13 +70,13 @@ export class Holds {
 
   /** Returns the open steps with which the losers of plain races have gone on. */
   private strays(): readonly Entry[] {
-    const { history, ledger, graph } = this.parts;
+    const { rules, ledger, promises } = this.parts;
     const steps = [...ledger.open.values()].filter(({ request }) => isStep(request));
-    return history.rules === 2 && steps.length > 0 ? startedByLosers(graph, steps) : [];
+    return rules.stopsStrays && steps.length > 0 ? promises.straysAmong(steps) : [];
   }
 
   private reasonToHold(step: Entry, work: readonly Entry[], strays: readonly Entry[]): string | undefined {
-    const { history, races } = this.parts;
+    const { rules, races } = this.parts;
     const { kind } = step.request;
     const others = work.filter((other) => other !== step);
     if (kind === 'pivot') {
@@ -88,9 +84,9 @@ export class Holds {
       return waitFor(others[0], 'because a pivot runs alone') ?? (race && `waits for "${race.id}", whose losers may need compensation`);
     }
     const running = others.filter(({ isNew, request, arm }) => !isNew && isStep(request) && !arm.competesWith(step.arm));
-    const holdsIt = ({ request }: Entry) => history.rules !== 2 || (kind === 'irreversible' && !request.isChild);
-    const forgotten = running.find((other) => other.node?.handlers === 0 && holdsIt(other));
-    if (forgotten !== undefined || history.rules !== 2) return waitFor(forgotten, 'which is not awaited yet');
+    const holdsIt = ({ request }: Entry) => !rules.holdsOnlyIrreversibleSteps || (kind === 'irreversible' && !request.isChild);
+    const forgotten = running.find((other) => other.usage?.isAwaited === false && holdsIt(other));
+    if (forgotten !== undefined) return waitFor(forgotten, 'which is not awaited yet');
     // The function may be about to return, for example once it has confirmed a cancellation.
     const isStray = kind === 'irreversible' && strays.includes(step);
     const last = isStray ? running.find((other) => !strays.includes(other) && !other.request.isChild) : undefined;
@@ -99,7 +95,8 @@ export class Holds {
 
   /** A step that follows a rejection may be a cleanup, which must not overtake the steps that started together with the rejected one. */
   private reasonAfterRejection(step: Entry, running: readonly Entry[]): string | undefined {
-    const { ledger } = this.parts;
+    const { rules, ledger } = this.parts;
+    if (!rules.holdsCleanups) return undefined;
     for (let cause = step.cause; cause !== undefined && running.length > 0; cause = cause.cause) {
       const { arm, recordedAs } = cause;
       const { refused, failed, namedAfter } = ledger.find(recordedAs) ?? {};

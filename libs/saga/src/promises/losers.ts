@@ -2,16 +2,20 @@
  * Finds the steps with which the loser of a plain `Promise.race` goes on (docs/saga-rules.md#plain-races). V8 does not report which helper
  * requested a step, so a step counts as the loser's if a chain of outcomes leads to it from an entry with which the loser began.
  */
-import type { Entry } from './ledger.js';
-import type { PromiseGraph, PromiseNode } from './promise-graph.js';
+import type { PromiseGraph, PromiseNode } from './graph.js';
 
-export function startedByLosers(graph: PromiseGraph, steps: readonly Entry[]): Entry[] {
+export function startedByLosers<Step>(
+  graph: PromiseGraph,
+  steps: readonly Step[],
+  nodeOf: (step: Step) => PromiseNode | undefined,
+): Step[] {
   return graph.runningLosers.flatMap(({ arm, race, winner, lostAt }) => {
     const first = new Set(firstEntriesOf(arm.root, race, graph.nodes));
     // The code that awaited the race is not the loser, whatever it descends from.
     const outside = new Set([winner, ...lineageOf(race.cause)]);
-    return steps.filter(({ node, request }) => {
-      if (node === undefined || (node.position < lostAt && request.kind !== 'pivot')) return false;
+    return steps.filter((step) => {
+      const node = nodeOf(step);
+      if (node === undefined || (node.position < lostAt && node.request?.kind !== 'pivot')) return false;
       const origin = lineageOf(node).find((one) => first.has(one) || outside.has(one));
       return origin !== undefined && !outside.has(origin);
     });

@@ -1,19 +1,26 @@
 /** Writes the response with which a run ends (docs/participant-protocol.md#sagas-as-code). */
-import type { SagaAnswer } from './answer.js';
-import { isSupported, type SagaCall, type SagaHistory } from './history.js';
-import type { Selection } from './holds.js';
-import type { Ledger } from './ledger.js';
-import type { Methods } from './methods.js';
-import type { Values } from './values.js';
-import type { Waits } from './waits.js';
+import type { SagaAnswer } from '../api/answer.js';
+import type { SagaCall, SagaHistory } from '../read/history.js';
+import type { Rules } from '../read/rules.js';
+import type { Entry, Ledger } from '../run/ledger.js';
+import type { Methods } from '../run/methods.js';
+import type { Values } from '../run/values.js';
+import type { Waits } from '../run/waits.js';
 
 interface ResponseParts {
   readonly history: SagaHistory;
+  readonly rules: Rules;
   readonly call: SagaCall;
   readonly ledger: Ledger;
   readonly values: Values;
   readonly waits: Waits;
   readonly methods: Methods;
+}
+
+/** The new entries that may start, and the steps that are held back. */
+export interface Selection {
+  readonly ready: readonly Entry[];
+  readonly held: readonly { readonly id: string; readonly reason: string }[];
 }
 
 /** The fields of a JSON object as JSON texts. Those that are `undefined` are left out. */
@@ -39,23 +46,23 @@ export class Responses {
 
   /** Adds the last progress and the unread signals to a result or a rejection. */
   final(answer: SagaAnswer): SagaAnswer {
-    const { history, ledger, waits } = this.parts;
-    if (answer.kind === 'next' || !ledger.isOrdered) return answer;
-    if (isSupported(history)) return this.answer([], 'any', { end: endOf(answer) });
+    const { history, rules, waits } = this.parts;
+    if (answer.kind === 'next' || !rules.reportsWaits) return answer;
+    if (rules.allowsRacesAndVersions) return this.answer([], 'any', { end: endOf(answer) });
     // An older coordinator learns of unread signals only from a response that precedes the final one.
     const reported = Object.keys(history.steps).filter((id) => history.steps[id]!.unread);
     return waits.unread.join() === reported.join() ? answer : this.answer([], 'none', {});
   }
 
   private answer(steps: readonly string[], wait: 'any' | 'none', newer: Fields): SagaAnswer {
-    const { history, call, ledger, waits, methods } = this.parts;
+    const { history, rules, call, ledger, waits, methods } = this.parts;
     const fields: Fields = {
       steps: `{${steps.join()}}`,
-      wait: ledger.isOrdered ? `"${wait}"` : undefined,
+      wait: rules.reportsWaits ? `"${wait}"` : undefined,
       input: this.input,
-      progress: history.journal === undefined ? undefined : methods.progress,
-      unread: ledger.isOrdered ? listOf(waits.unread) : undefined,
-      ...(isSupported(history) && {
+      progress: rules.allowsProgress ? methods.progress : undefined,
+      unread: rules.reportsWaits ? listOf(waits.unread) : undefined,
+      ...(rules.allowsRacesAndVersions && {
         rules: this.input === undefined ? undefined : history.rules,
         version: call.version,
         extend: ledger.extensions.size === 0 ? undefined : JSON.stringify(Object.fromEntries(ledger.extensions)),

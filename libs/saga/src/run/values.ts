@@ -1,19 +1,22 @@
 /** Runs the callbacks of `saga.value`, and collects the values, failures and patch markers that one run adds to the history. */
 import { types } from 'node:util';
 import { errorOf } from '@assent/context';
-import type { ErrorClass } from './context.js';
-import { SagaChangedError } from './errors.js';
+import type { ErrorClass } from '../api/context.js';
+import { SagaChangedError } from '../api/errors.js';
+import { outdated } from '../api/options.js';
+import type { Promises } from '../promises/index.js';
+import { FAILED, MARK, PATCH, prefixed } from '../read/entries.js';
+import type { SagaHistory } from '../read/history.js';
+import type { Rules } from '../read/rules.js';
+import { markerOf, valueText } from './arguments.js';
 import { adopt, classesOf, type Failure, failureOf, plainError, releaseStandIn, restored, standInFor } from './failures.js';
-import type { SagaHistory } from './history.js';
 import type { Entry, Ledger } from './ledger.js';
-import { outdated } from './options.js';
-import type { PromiseWatcher } from './promise-watcher.js';
-import { FAILED, MARK, markerOf, PATCH, prefixed, valueText } from './requests.js';
 
 interface ValueParts {
   readonly history: SagaHistory;
+  readonly rules: Rules;
   readonly ledger: Ledger;
-  readonly watcher: PromiseWatcher;
+  readonly promises: Promises;
   readonly warn: ((message: string) => void) | undefined;
   /** Ends the run because a value cannot be recorded. */
   readonly fail: (error: unknown) => void;
@@ -22,8 +25,8 @@ interface ValueParts {
 export class Values {
   /** How many callbacks are running. */
   reading = 0;
-  /** The new entries in the order in which the function receives them. `failed` is the promise of a value whose callback has thrown. */
-  private readonly added: { readonly id: string; readonly text: string; readonly failed?: Promise<unknown> }[] = [];
+  /** The new entries in the order in which the function receives them. `failed` is the entry of a value whose callback has thrown. */
+  private readonly added: { readonly id: string; readonly text: string; readonly failed?: Entry }[] = [];
   private readonly patches = new Map<string, boolean>();
   /** The recorded markers that the function has not asked for in this run. */
   private readonly unknownMarkers: Set<string>;
@@ -32,8 +35,8 @@ export class Values {
   private isClosed = false;
 
   constructor(private readonly parts: ValueParts) {
-    const { rules, steps } = parts.history;
-    this.unknownMarkers = new Set(rules === 2 ? Object.keys(steps).filter((id) => id.startsWith(PATCH)) : []);
+    const { rules, history } = parts;
+    this.unknownMarkers = new Set(rules.requiresKnownMarkers ? Object.keys(history.steps).filter((id) => id.startsWith(PATCH)) : []);
   }
 
   /** Returns the error for code that has not asked for every recorded marker, and may therefore predate one. */
@@ -60,16 +63,16 @@ export class Values {
 
   /** The new entries as JSON fields of the response. A failure that the function never awaited is omitted, so the next run retries it. */
   get members(): string[] {
-    const isSeen = (failed: Promise<unknown>) => this.parts.watcher.nodeOf(failed)?.handlers !== 0;
-    return this.added.filter(({ failed }) => failed === undefined || isSeen(failed)).map(({ id, text }) => `"${id}":${text}`);
+    return this.added.filter(({ failed }) => failed?.usage?.isAwaited !== false).map(({ id, text }) => `"${id}":${text}`);
   }
 
-  read(id: string, read: () => unknown, promise: Promise<unknown>, errors: readonly ErrorClass[]): void {
-    const { ledger, history } = this.parts;
+  read(id: string, read: () => unknown, errors: readonly ErrorClass[]): void {
+    const { ledger, rules } = this.parts;
+    const entry = ledger.open.get(id)!;
     const succeeded = (value: unknown) => ledger.addReading(id, { result: this.record(id, value) });
     this.call(read, succeeded, (error) => {
-      const failure = { ...failureOf(error), ...((history.rules === 2 || errors.length > 0) && { classes: classesOf(error) }) };
-      this.added.push({ id: prefixed(FAILED, id), text: valueText(id, failure), failed: promise });
+      const failure = { ...failureOf(error), ...((rules.repeatsValueErrors || errors.length > 0) && { classes: classesOf(error) }) };
+      this.added.push({ id: prefixed(FAILED, id), text: valueText(id, failure), failed: entry });
       // This run must not see fields that the replays will lack.
       const same = restored(failure, errors);
       ledger.addReading(id, { error: same === undefined ? error : Object.assign(same, { stack: errorOf(error).stack }) });
@@ -78,10 +81,10 @@ export class Values {
 
   /** Reads a value in lockstep mode. It must take exactly as many microtasks as in earlier versions, because step ids depend on that. */
   async readInLockstep(id: string, read: () => unknown): Promise<unknown> {
-    const { watcher, fail } = this.parts;
+    const { promises, fail } = this.parts;
     this.reading += 1;
     try {
-      const value = await watcher.callback(read);
+      const value = await promises.callback(read);
       try {
         return await Promise.resolve(this.record(id, value));
       } catch (error) {
@@ -90,20 +93,20 @@ export class Values {
       }
     } finally {
       this.reading -= 1;
-      watcher.endTurnSoon();
+      promises.endTurnSoon();
     }
   }
 
   /** Delivers a recorded failure. Unless its class is listed, the callback runs again, because only it can produce such an error. */
   reproduceFailure(id: string, read: () => unknown, errors: readonly ErrorClass[]): void {
-    const { ledger, history } = this.parts;
+    const { ledger, rules } = this.parts;
     const recordedAs = prefixed(FAILED, id);
     const failure = ledger.find(recordedAs)?.value as Failure;
     const deliver = (error: unknown) => ledger.addReading(recordedAs, { error });
     const differs = () => deliver(this.standIn(id, failure));
     const listed = restored({ classes: [failure.name], ...failure }, errors);
     if (listed !== undefined) deliver(listed);
-    else this.call(read, differs, (error) => (history.rules !== 2 || adopt(error, failure) ? deliver(error) : differs()));
+    else this.call(read, differs, (error) => (!rules.repeatsValueErrors || adopt(error, failure) ? deliver(error) : differs()));
   }
 
   private standIn(id: string, failure: Failure): Error {
@@ -155,15 +158,15 @@ export class Values {
   }
 
   private call(read: () => unknown, succeeded: (value: unknown) => void, failed: (error: unknown) => void): void {
-    const { watcher, fail } = this.parts;
+    const { promises, fail } = this.parts;
     this.reading += 1;
-    watcher.callback(() => {
+    promises.callback(() => {
       void new Promise((resolve) => resolve(read()))
         .then(succeeded, failed)
         .catch(fail)
         .finally(() => {
           this.reading -= 1;
-          watcher.endTurnSoon();
+          promises.endTurnSoon();
         });
     });
   }

@@ -1,15 +1,16 @@
 /** Extends a sleep or a timed wait for which the running code asks more time than was recorded (docs/saga-rules.md#sleeps). */
-import type { Recorded, SagaHistory } from './history.js';
-import type { Entry } from './ledger.js';
-import type { Span } from './requests.js';
+
+import type { Span } from '../read/entries.js';
+import type { Recorded, SagaHistory } from '../read/history.js';
+import type { Entry } from '../run/ledger.js';
 
 /** A duration that grows with the clock in coarse steps looks like a new deployment each time, and must still end. */
 const MAX_EXTENSIONS = 3;
 const SECOND_MS = 1_000;
 
 /** Returns the record of a sleep or a wait whose time has run out, unless the function has already got past it. */
-function justEnded({ request: { id, span } }: Entry, { rules, seen, journal = [], steps }: SagaHistory): Recorded | undefined {
-  if (span === undefined || rules !== 2 || seen === undefined || journal.indexOf(id) < seen) return undefined;
+function justEnded({ request: { id, span } }: Entry, { seen, journal = [], steps }: SagaHistory): Recorded | undefined {
+  if (span === undefined || seen === undefined || journal.indexOf(id) < seen) return undefined;
   const { woken, closed, result } = steps[id]!;
   return woken || closed || result !== undefined ? undefined : steps[id];
 }

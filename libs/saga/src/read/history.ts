@@ -1,8 +1,8 @@
 /** The request that the coordinator sends to a saga function (docs/code-sagas.md#in-other-languages). */
 
 import type { SchemaIssue } from '@assent/context';
-import { quoteUnsafeNumbers, type Refusal } from '@assent/protocol';
-import type { SagaOptions } from './options.js';
+import type { Refusal } from '@assent/protocol';
+import type { SagaOptions } from '../api/options.js';
 
 /** What the coordinator has recorded about one entry in a saga's history: a step, a `saga.value`, a sleep, or a wait for a signal. */
 export interface Recorded {
@@ -91,48 +91,4 @@ interface Validation {
 
 export function isEmpty({ steps, open = {} }: SagaHistory): boolean {
   return Object.keys(steps).length + Object.keys(open).length === 0;
-}
-
-/**
- * True if the function receives its outcomes one at a time, in the order in which they were recorded (`journal`). A saga that an older
- * coordinator or library has run stays in the legacy "lockstep" mode instead, in which every finished entry resolves immediately. It cannot
- * switch modes, because its automatically numbered step ids depend on the order in which promises resolve.
- */
-export function isOrdered(history: SagaHistory): boolean {
-  return Array.isArray(history.journal) && (history.input !== undefined || isEmpty(history));
-}
-
-/** True if the coordinator accepts races, successors, versions and the other additions that came with rules 2 for this saga. */
-export function isSupported(history: SagaHistory): boolean {
-  return (history.maxRules ?? history.rules ?? 1) >= 2 && isOrdered(history);
-}
-
-/**
- * Parses the body of a call, and throws if it is not a JSON object. Integers that a double cannot represent become strings, and so do such
- * decimals under the earlier rules or on request. All remain numbers in the values and input that the function recorded itself, and in
- * sagas in lockstep mode (see `isOrdered`), whose earlier runs have already seen the rounded numbers.
- */
-export function readHistory(text: string, options: SagaOptions = {}, parse: (text: string) => unknown = JSON.parse): SagaHistory {
-  const rounded = historyIn(parse(text));
-  const isNew = isSupported(rounded) && rounded.input === undefined;
-  const rules = rounded.rules ?? (isNew ? (options.rules ?? 2) : 1);
-  const source = { bytes: Buffer.byteLength(text), isRounded: false, copy: () => readHistory(text, options, parse) };
-  const isToQuote = (literal: string) => {
-    const isKept = rules === 1 || options.decimals === 'strings' || /^-?\d+$/.test(literal) || !Number.isFinite(Number(literal));
-    source.isRounded ||= !isKept;
-    return isKept;
-  };
-  const added = { source, ...(rules > 1 && { rules }) };
-  const quoted = isOrdered(rounded) ? quoteUnsafeNumbers(text, isToQuote) : text;
-  if (quoted === text) return Object.assign(rounded, added);
-  const exact = historyIn(parse(quoted));
-  const values = Object.entries(rounded.steps).filter(([, entry]) => 'value' in entry);
-  return { ...exact, ...added, steps: { ...exact.steps, ...Object.fromEntries(values) }, ...(rounded.input && { input: rounded.input }) };
-}
-
-function historyIn(body: unknown): SagaHistory {
-  if (typeof body !== 'object' || body === null) throw new SyntaxError('The body must be a JSON object');
-  // The coordinator wraps the history of a saga that older libraries must not run.
-  if (!('history' in body)) return { payload: undefined, steps: {}, ...body };
-  return Object.assign(historyIn(body.history), 'nowMs' in body ? { nowMs: Number(body.nowMs) } : {});
 }

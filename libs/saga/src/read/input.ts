@@ -5,8 +5,9 @@
 import { types } from 'node:util';
 import { errorOf, invalidPayload } from '@assent/context';
 import { harmfulContentIn } from '@assent/protocol';
-import { SagaChangedError } from './errors.js';
-import { isEmpty, isOrdered, type PayloadSchema, type RecordedInput, type SagaCall, type SagaHistory } from './history.js';
+import { SagaChangedError } from '../api/errors.js';
+import { isEmpty, type PayloadSchema, type RecordedInput, type SagaCall, type SagaHistory } from './history.js';
+import type { Rules } from './rules.js';
 
 /** The size limit of the recorded output. It is sent in the first response, which is limited to 1 MiB and also holds the first steps. */
 const MAX_OUTPUT_BYTES = 512 * 1_024;
@@ -20,10 +21,10 @@ export interface Input {
 }
 
 /** Returns the function's input. If the schema fails, throws a rejection in the first run, and `SagaChangedError` in a replay. */
-export async function inputOf(history: SagaHistory, call: SagaCall): Promise<Input> {
+export async function inputOf(history: SagaHistory, rules: Rules, call: SagaCall): Promise<Input> {
   const { payload, input } = history;
   if (input !== undefined && input.kind !== 'revalidate') return { value: restored(input, payload) };
-  if (input !== undefined || !isOrdered(history)) return { value: await validated(history, call) };
+  if (input !== undefined || !rules.recordsInput) return { value: await validated(history, call) };
   if (call.schema === undefined) return { value: payload, record: '{"kind":"unchanged"}' };
   // A schema may modify the payload in place.
   const given = JSON.stringify(payload);

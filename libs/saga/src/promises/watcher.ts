@@ -8,9 +8,12 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate, setTimeout } from 'node:timers';
 import { promiseHooks } from 'node:v8';
 import { currentContext, runInContext, shared, type TransactionContext } from '@assent/context';
-import type { Arm } from './arm.js';
+import type { Request } from '../read/entries.js';
+import type { Rules } from '../read/rules.js';
+import { PromiseGraph, type PromiseNode } from './graph.js';
+import { startedByLosers } from './losers.js';
 import { OutsideWork } from './outside-work.js';
-import { PromiseGraph, type PromiseNode } from './promise-graph.js';
+import type { Owner, Promises, Usage } from './promises.js';
 
 /** How long new promises still get a rejection handler after a run has ended, because code that was awaiting I/O may resume later. */
 const AFTERMATH_MS = 10_000;
@@ -20,7 +23,7 @@ const afterMicrotasks: (work: () => void) => unknown =
   'clock' in Reflect.get(process, 'nextTick') ? setImmediate : process.nextTick.bind(process);
 
 /** Finds a promise's watcher by transaction context. Up to Node 22, a separate `AsyncLocalStorage` would slow down every promise. */
-const watchers = new WeakMap<TransactionContext, PromiseWatcher>();
+const watchers = new WeakMap<TransactionContext, PromiseWatcher<Owner>>();
 /** The hooks stay installed during a run and for `AFTERMATH_MS` after it. While `isMuted` is set, new promises are not observed. */
 const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0, microtasks: 0 };
 
@@ -100,9 +103,13 @@ function guard(promise: Promise<unknown>): void {
   }
 }
 
-export class PromiseWatcher {
-  readonly graph: PromiseGraph;
-  readonly outside: OutsideWork;
+export function watchPromises<Arm extends Owner>(code: object, rules: Rules): Promises<Arm> {
+  return new PromiseWatcher(code, rules);
+}
+
+class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
+  private readonly graph: PromiseGraph;
+  private readonly outside: OutsideWork;
   private unguarded: Promise<unknown>[] = [];
   /** The transaction contexts of the saga function and of the arms of its races. Those of its callbacks are not listed. */
   private readonly arms = new Map<TransactionContext, Arm>();
@@ -111,27 +118,50 @@ export class PromiseWatcher {
   private guardsUntilMs = Number.POSITIVE_INFINITY;
   /** Cleared when the run ends, to release the run: a connection that the saga function opened can keep this watcher alive. */
   private onTurnEnd: (() => void) | undefined;
-
+  /** The entry whose outcome started the current turn. */
+  private cause: Request | undefined;
   private microtask = 0;
 
-  constructor(code: object, rules: number | undefined) {
+  constructor(code: object, rules: Rules) {
     this.graph = new PromiseGraph(rules);
     this.outside = new OutsideWork(code, () => !hooks.isMuted && this.currentArm !== undefined);
   }
 
-  /** True if the calling code was started by the `callback` method, as opposed to being the saga function itself. */
   get isInCallback(): boolean {
     const context = currentContext();
     return context !== undefined && !this.arms.has(context) && watchers.get(context) === this;
   }
 
-  /** The arm that has started the calling code. */
   get currentArm(): Arm | undefined {
     const context = currentContext();
     return context && this.arms.get(context);
   }
 
-  /** Runs `work` and watches the promises of everything that it starts, until `close` is called. */
+  get unhandled(): Promises['unhandled'] {
+    return this.graph.unhandled;
+  }
+
+  get hasBackgroundWork(): boolean {
+    return this.graph.hasBackgroundWork;
+  }
+
+  get pendingIo(): Promises['pendingIo'] {
+    if (this.graph.waitsOutside) return 'likely';
+    return this.graph.mayWaitOutside ? 'possible' : 'none';
+  }
+
+  get abandonedSteps(): readonly string[] {
+    return this.graph.abandonedSteps;
+  }
+
+  startedIo(): ReturnType<Promises['startedIo']> {
+    return this.outside.suspect();
+  }
+
+  straysAmong<Step extends { readonly usage: Usage | undefined }>(steps: readonly Step[]): Step[] {
+    return startedByLosers(this.graph, steps, ({ usage }) => usage as PromiseNode | undefined);
+  }
+
   start(root: Arm, work: () => void, onTurnEnd: () => void): void {
     installHooks();
     hooks.activeRuns += 1;
@@ -147,7 +177,6 @@ export class PromiseWatcher {
     });
   }
 
-  /** Runs `work` in a separate context. Its promises get a rejection handler, but are not added to the graph. */
   callback<T>(work: () => T): T {
     return runInContext(currentContext() ?? {}, () => {
       watchers.set(currentContext()!, this);
@@ -155,8 +184,26 @@ export class PromiseWatcher {
     });
   }
 
-  nodeOf(promise: Promise<unknown>): PromiseNode | undefined {
-    return Watched.nodeOf(promise);
+  track(request: Request, promise: Promise<unknown>): Usage | undefined {
+    const node = Watched.nodeOf(promise);
+    if (node !== undefined) node.request = request;
+    this.endTurnSoon();
+    return node;
+  }
+
+  delivering(request: Request, usage: Usage | undefined): void {
+    this.cause = request;
+    this.graph.cause = usage as PromiseNode | undefined;
+  }
+
+  trackArm(handler: Promise<unknown>): () => void {
+    const node = Watched.nodeOf(handler);
+    this.graph.addArm(node);
+    return () => this.graph.loseArm(node);
+  }
+
+  markLosers(): void {
+    this.graph.markLosers();
   }
 
   add(promise: Promise<unknown>, parent: Promise<unknown> | undefined, context: TransactionContext): void {
@@ -180,13 +227,15 @@ export class PromiseWatcher {
     muted(() => void Promise.resolve().then(() => this.guardAll()));
   }
 
-  /** Schedules `onTurnEnd` to be called once the microtask queue is empty. */
   endTurnSoon(): void {
     if (this.isTurnEndQueued) return;
     this.isTurnEndQueued = true;
     const endTurn = () => {
       this.isTurnEndQueued = false;
-      this.onTurnEnd?.();
+      if (this.onTurnEnd === undefined) return;
+      this.graph.endTurn(this.cause);
+      this.cause = undefined;
+      this.onTurnEnd();
     };
     muted(() => void Promise.resolve().then(() => muted(() => afterMicrotasks(endTurn))));
   }

@@ -1,0 +1,121 @@
+/** Assembles one run of a saga function from the parts that run it, decide and respond (docs/architecture.md#a-call-of-a-saga-function). */
+
+import { misuse } from '../api/answer.js';
+import type { SagaFunction } from '../api/context.js';
+import { Delays } from '../decide/delays.js';
+import { Holds } from '../decide/holds.js';
+import { Turns } from '../decide/turns.js';
+import { type Promises, watchPromises } from '../promises/index.js';
+import type { SagaHistory } from '../read/history.js';
+import type { Input } from '../read/input.js';
+import { type Rules, rulesOf } from '../read/rules.js';
+import { Conclusion } from '../respond/conclusion.js';
+import { Responses } from '../respond/responses.js';
+import { Arm } from '../run/arm.js';
+import { Ledger } from '../run/ledger.js';
+import { Methods } from '../run/methods.js';
+import type { Purpose, RunEnd, TimedCall } from '../run/purpose.js';
+import { Races } from '../run/races.js';
+import { type InlineStep, Requests } from '../run/requests.js';
+import { Values } from '../run/values.js';
+import { Waits } from '../run/waits.js';
+import { warnOnce } from '../run/warnings.js';
+
+export class Run {
+  readonly rules: Rules;
+  private readonly promises: Promises<Arm>;
+  private readonly ledger: Ledger;
+  private readonly values: Values;
+  private readonly methods: Methods;
+  private readonly turns: Turns;
+  private readonly responses: Responses;
+  private readonly conclusion: Conclusion;
+
+  constructor(
+    private readonly code: SagaFunction,
+    readonly history: SagaHistory,
+    readonly call: TimedCall,
+    private readonly purpose: Purpose,
+  ) {
+    const rules = rulesOf(history);
+    const promises = watchPromises<Arm>(code, rules);
+    const warn = (topic: string, message: string) => warnOnce(code, call, topic, message);
+    const attempt = <T>(work: () => T) => this.attempt(work);
+    const requests = new Requests(history, rules);
+    const ledger = new Ledger(history, rules, purpose.kind === 'find' || purpose.kind === 'markers' ? 'ids' : 'content', {
+      entered: (request, promise) => {
+        delays.restart();
+        return promises.track(request, promise);
+      },
+      succeeded: ({ id, kind }) => {
+        if (kind === 'pivot') requests.committedBy = id;
+      },
+    });
+    const delays: Delays = new Delays({ rules, call, ledger, promises });
+    const values = new Values({ history, rules, ledger, promises, warn: call.warn, fail: (error) => this.conclusion.fail(error) });
+    const waits = new Waits({ history, rules, ledger, promises });
+    const races = new Races({ requests, ledger, values, waits, promises, attempt });
+    const parts = { history, rules, call, purpose, promises, requests, ledger, values, waits, races, delays, attempt, warnOnce: warn };
+    // On Node 20, an object that begins with a spread and then adds fields gets a new hidden class each time, so the spreads come last.
+    const methods = new Methods({
+      hasEnded: () => this.conclusion.hasEnded,
+      mayRead: () => this.mayRead(),
+      stopsAt: (id, step) => this.stopsAt(id, step),
+      ...parts,
+    });
+    const responses = new Responses({ methods, ...parts });
+    const release = () => {
+      delays.cancel();
+      promises.close();
+      values.close();
+    };
+    const conclusion = new Conclusion({ responses, release, ...parts });
+    this.turns = new Turns({ methods, responses, conclusion, holds: new Holds(parts), ...parts });
+    this.rules = rules;
+    this.promises = promises;
+    this.ledger = ledger;
+    this.values = values;
+    this.methods = methods;
+    this.responses = responses;
+    this.conclusion = conclusion;
+  }
+
+  start(input: Input): Promise<RunEnd> {
+    const { code, turns } = this;
+    const root = new Arm();
+    this.responses.input = input.record;
+    const run = async () => code(input.value, this.methods.contextOf(root));
+    const work = () =>
+      void run().then(
+        (result) => turns.exited({ result }),
+        (error: unknown) => turns.exited({ error }),
+      );
+    return this.conclusion.of(() => this.promises.start(root, work, () => turns.ended()));
+  }
+
+  /** Notes that an inline step's callbacks are about to run. If they use the saga context, they now get an error instead of hanging. */
+  runsCallbacks(): void {
+    this.methods.areCallbacksRunning = true;
+  }
+
+  /** A continuation may be dropped, so it leaves the callback of a new value, which may be slow or costly, to the `next` call. */
+  private mayRead(): boolean {
+    const { purpose } = this;
+    if (purpose.kind !== 'respond' || !purpose.isContinuation) return !(purpose.kind === 'check' && this.ledger.isComplete);
+    this.conclusion.end({ kind: 'repeat' });
+    return false;
+  }
+
+  private stopsAt(id: string, step: InlineStep): boolean {
+    const isWanted = this.purpose.kind === 'find' && this.purpose.id === id;
+    if (isWanted) this.conclusion.end({ kind: 'found', step, knowsMarkers: this.values.markerError() === undefined });
+    return isWanted;
+  }
+
+  private attempt<T>(work: () => T): T | undefined {
+    return this.conclusion.check(() => {
+      if (this.promises.isInCallback) throw misuse('the callback of saga.value cannot use the saga. Move that call out of it');
+      return work();
+    });
+  }
+}

@@ -1,0 +1,3 @@
+/** Everything that the library observes about promises, or infers from them. */
+export type { Owner, Promises, Usage } from './promises.js';
+export { isInSagaFunction, watchPromises } from './watcher.js';

@@ -1,0 +1,35 @@
+/** Turns the body of a call into a history, without losing the digits of large numbers. */
+import { quoteUnsafeNumbers } from '@assent/protocol';
+import type { SagaOptions } from '../api/options.js';
+import type { SagaHistory } from './history.js';
+import { rulesOf, setRulesOfNewSaga } from './rules.js';
+
+/**
+ * Parses the body of a call, and throws if it is not a JSON object. Integers that a double cannot represent become strings, and so do such
+ * decimals under the earlier rules or on request. All remain numbers in the values and input that the function recorded itself, and in
+ * sagas in lockstep mode, whose earlier runs have already seen the rounded numbers.
+ */
+export function readHistory(text: string, options: SagaOptions = {}, parse: (text: string) => unknown = JSON.parse): SagaHistory {
+  const rounded = historyIn(parse(text));
+  setRulesOfNewSaga(rounded, options);
+  const { quotesUnsafeNumbers, roundsDecimals } = rulesOf(rounded);
+  const source = { bytes: Buffer.byteLength(text), isRounded: false, copy: () => readHistory(text, options, parse) };
+  const isToQuote = (literal: string) => {
+    const isKept = !roundsDecimals || options.decimals === 'strings' || /^-?\d+$/.test(literal) || !Number.isFinite(Number(literal));
+    source.isRounded ||= !isKept;
+    return isKept;
+  };
+  const quoted = quotesUnsafeNumbers ? quoteUnsafeNumbers(text, isToQuote) : text;
+  if (quoted === text) return Object.assign(rounded, { source });
+  const exact = historyIn(parse(quoted));
+  const values = Object.entries(rounded.steps).filter(([, entry]) => 'value' in entry);
+  const { rules, input } = rounded;
+  return { ...exact, source, steps: { ...exact.steps, ...Object.fromEntries(values) }, ...(rules && { rules }), ...(input && { input }) };
+}
+
+function historyIn(body: unknown): SagaHistory {
+  if (typeof body !== 'object' || body === null) throw new SyntaxError('The body must be a JSON object');
+  // The coordinator wraps the history of a saga that older libraries must not run.
+  if (!('history' in body)) return { payload: undefined, steps: {}, ...body };
+  return Object.assign(historyIn(body.history), 'nowMs' in body ? { nowMs: Number(body.nowMs) } : {});
+}

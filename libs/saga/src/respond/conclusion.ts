@@ -1,0 +1,81 @@
+/** Ends a run exactly once: with a response, with a rejection that the function has thrown, or with an error that fails the call. */
+import { errorOf } from '@assent/context';
+import { rejectionIn, type SagaAnswer } from '../api/answer.js';
+import { SagaChangedError } from '../api/errors.js';
+import type { Rules } from '../read/rules.js';
+import type { Ledger } from '../run/ledger.js';
+import type { Purpose, RunEnd } from '../run/purpose.js';
+import type { Values } from '../run/values.js';
+import type { Responses } from './responses.js';
+
+interface ConclusionParts {
+  readonly rules: Rules;
+  readonly purpose: Purpose;
+  readonly ledger: Ledger;
+  readonly values: Values;
+  readonly responses: Responses;
+  /** Releases the timers and hooks of the run. */
+  readonly release: () => void;
+}
+
+interface Settlers {
+  readonly resolve: (end: RunEnd) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class Conclusion {
+  private settlers: Settlers | undefined;
+
+  constructor(private readonly parts: ConclusionParts) {}
+
+  get hasEnded(): boolean {
+    return this.settlers === undefined;
+  }
+
+  /** Calls `start`, and returns the end of the run. */
+  of(start: () => void): Promise<RunEnd> {
+    return new Promise((resolve, reject) => {
+      this.settlers = { resolve, reject };
+      start();
+    });
+  }
+
+  /** Calls `work`, and ends the run if it throws. It does not rethrow, because the function could mistake that for a step's rejection. */
+  check<T>(work: () => T): T | undefined {
+    const { rules, ledger } = this.parts;
+    if (this.hasEnded) return undefined;
+    try {
+      return work();
+    } catch (error) {
+      // If an earlier run got further, a deployment caused the error. Retry instead of aborting, so that it can be rolled back.
+      const isNewMistake = rules.blamesDeployments && ledger.firstMissing !== undefined;
+      this.fail(isNewMistake ? new SagaChangedError(errorOf(error).message) : error);
+      return undefined;
+    }
+  }
+
+  /** Ends the run with a response, unless the code is older than one of the saga's markers. */
+  respond(answer: SagaAnswer): void {
+    const { purpose, values, responses } = this.parts;
+    const error = values.markerError();
+    if (error !== undefined) this.close()?.reject(error);
+    else this.end(purpose.kind === 'respond' ? responses.final(answer) : answer);
+  }
+
+  end(end: RunEnd): void {
+    this.close()?.resolve(end);
+  }
+
+  fail(error: unknown): void {
+    const rejection = rejectionIn(error);
+    if (rejection === undefined) this.close()?.reject(this.parts.values.explained(errorOf(error)));
+    else this.respond(rejection);
+  }
+
+  private close(): Settlers | undefined {
+    const { settlers } = this;
+    this.settlers = undefined;
+    if (settlers !== undefined) this.parts.release();
+    return settlers;
+  }
+}
