@@ -41,7 +41,7 @@ export class Continuations {
   }
 
   private isLocal(endpoint: Endpoint): boolean {
-    const { handover, invoker } = this.ports;
-    return handover.localParticipants.length > 0 && handover.localParticipants.includes(invoker.participantOf(endpoint));
+    const { placement, invoker } = this.ports;
+    return placement.localParticipants.length > 0 && placement.localParticipants.includes(invoker.participantOf(endpoint));
   }
 }

@@ -9,7 +9,7 @@ import type { Incarnation, TransactionStore } from '../transaction-store.js';
 import type { Waiters } from '../waiters.js';
 import type { Writer } from '../writer/writer.js';
 import type { ActiveTransaction } from './active-transaction.js';
-import type { Handover } from './handover.js';
+import type { Placement } from './placement.js';
 
 export interface DriverPorts {
   readonly self: Incarnation;
@@ -29,7 +29,7 @@ export interface DriverPorts {
   readonly events: 'written' | 'none';
   readonly store: Pick<TransactionStore, 'rowBytes' | 'locks'>;
   readonly relatives: Relatives;
-  readonly handover: Handover;
+  readonly placement: Placement;
   /** False while a node is alive that does not know storage format 5. */
   readonly allReadFormat5: () => boolean;
 }

@@ -6,6 +6,6 @@ export { type FlushOutcome, outcomeUnknown, storeUnavailable } from './acknowled
 export { ActiveTransaction } from './active-transaction.js';
 export { Driver } from './driver.js';
 export type { DriverPorts, Relatives } from './driver-ports.js';
-export { Handover } from './handover.js';
 export { attentionOfHeld, heldRestOf, stepWithinRowSize } from './images.js';
+export { Placement } from './placement.js';
 export { endOfTry, forwardOf, hasOutcome } from './registration.js';

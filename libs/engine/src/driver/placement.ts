@@ -10,7 +10,7 @@ interface Failures {
   readonly isLeft: boolean;
 }
 
-export class Handover {
+export class Placement {
   /** Oldest first. */
   private readonly failures = new Map<string, Failures>();
 
@@ -31,7 +31,7 @@ export class Handover {
 
   /**
    * A transaction is left after its 2nd, 4th, 8th ... failure in this process. The gaps grow because a handler may fail on every node, and
-   * each handover then only delays the retry.
+   * each move then only delays the retry.
    */
   learn({ gid, op, dialect }: BranchCall, participant: string, outcome: Outcome): void {
     const known = this.failures.get(gid);
