@@ -7,7 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const [program, dump] = process.argv.slice(2);
-const { findProgram, startPostgres } = await import(`${process.cwd()}/test/support/postgres.ts`);
+const { findProgram } = await import('../support/programs.ts');
+const { startPostgres } = await import(`${process.cwd()}/test/support/postgres.ts`);
 
 async function until(what, condition) {
   const deadline = Date.now() + 60_000;
