@@ -14,6 +14,12 @@ interface Entry<Item, Result> {
   readonly fail: (error: unknown) => void;
 }
 
+/** Limits the total size of a batch. An item that exceeds `maxBytes` by itself gets a batch of its own. */
+interface SizeLimit<Item> {
+  readonly maxBytes: number;
+  readonly bytesOf: (item: Item) => number;
+}
+
 export class Batcher<Item, Result> {
   private waiting: Entry<Item, Result>[] = [];
   private isRunning = false;
@@ -24,6 +30,7 @@ export class Batcher<Item, Result> {
   constructor(
     private readonly run: (items: readonly Item[]) => Promise<readonly Result[]>,
     private readonly maxItems = MAX_ITEMS,
+    private readonly sizeLimit?: SizeLimit<Item>,
   ) {}
 
   /** Adds an item and resolves with its result. If a batch fails, its items are retried individually, so each gets only its own error. */
@@ -41,7 +48,7 @@ export class Batcher<Item, Result> {
   }
 
   private runBatch(): void {
-    const entries = this.waiting.splice(0, this.maxItems);
+    const entries = this.waiting.splice(0, this.countFitting());
     let isNextStarted = false;
     const startNext = () => {
       clearTimeout(patience);
@@ -50,6 +57,17 @@ export class Batcher<Item, Result> {
     };
     const patience = setTimeout(startNext, PATIENCE_MS);
     void this.settle(entries).finally(startNext);
+  }
+
+  private countFitting(): number {
+    const { maxItems, sizeLimit } = this;
+    if (sizeLimit === undefined) return maxItems;
+    let bytes = 0;
+    for (const [at, { item }] of this.waiting.slice(0, maxItems).entries()) {
+      bytes += sizeLimit.bytesOf(item);
+      if (bytes > sizeLimit.maxBytes) return Math.max(1, at);
+    }
+    return maxItems;
   }
 
   private async settle(entries: readonly Entry<Item, Result>[]): Promise<void> {

@@ -4,10 +4,10 @@
  * sent its last events.
  */
 
-import { OptionError } from '@assent/protocol';
+import { checkOptions, OptionError } from '@assent/protocol';
 import type { OutgoingEvent, Publish } from '../../features/outbox/index.js';
 import { type KafkaClient, publishToKafka } from './kafka.js';
-import { type ConfirmChannel, publishToRabbitMq, type RabbitMqConnection } from './rabbitmq.js';
+import { type ConfirmChannel, isMandatory, mandatoryRule, type RabbitMqConnection, type RoutingOptions, senderOn } from './rabbitmq.js';
 
 type Settings = Readonly<Record<string, unknown>>;
 
@@ -38,18 +38,19 @@ interface ConnectionManager {
 
 /**
  * Returns a `publish` function for a `ClientProxy` whose transport is Kafka or RabbitMQ. Throws `OptionError` for any other transport, and
- * for settings that can lose events.
+ * for settings that can lose events. The option `mandatory` concerns only RabbitMQ, because Kafka stores events without subscribers.
  *
  * @example
  * ```ts
  * const imports = [OutboxModule.forRootAsync({ inject: ['EVENTS'], useFactory: (proxy: ClientProxy) => ({ publish: publishToClientProxy(proxy) }) })];
  * ```
  */
-export function publishToClientProxy(client: { emit(pattern: string, data: unknown): unknown }): Publish {
+export function publishToClientProxy(client: { emit(pattern: string, data: unknown): unknown }, routing: RoutingOptions = {}): Publish {
+  checkOptions('publishToClientProxy', { ...routing }, { mandatory: mandatoryRule });
   // The fields identify the transport even in a subclass or a minified bundle.
   const fields = Object(client) as object;
   if ('producerOnlyMode' in fields) return throughKafka(client as unknown as KafkaProxy);
-  if ('replyQueue' in fields) return throughRabbitMq(client as unknown as RmqClient);
+  if ('replyQueue' in fields) return throughRabbitMq(client as unknown as RmqClient, { ...routing });
   throw new OptionError(
     `publishToClientProxy: ${client?.constructor?.name} does not confirm that a broker has stored an event. ` +
       'Use Transport.KAFKA or Transport.RMQ, or the option "nats" of the outbox.',
@@ -80,12 +81,27 @@ function throughKafka(client: KafkaProxy): Publish {
     };
     return publishToKafka({ producer }, settings);
   };
-  let opening: Promise<Publish> | null = null;
-  const publish = async (event: OutgoingEvent) => {
-    opening ??= open();
-    await (await opening)(event);
+  const { get, close } = onDemand(open);
+  return Object.assign(async (event: OutgoingEvent) => (await get())(event), { close });
+}
+
+/** Opens a connection when it is first needed, and again after a failed attempt or after `close`. */
+function onDemand<Opened extends Pick<Publish, 'close'>>(open: () => Promise<Opened>) {
+  let opening: Promise<Opened> | null = null;
+  return {
+    get: (): Promise<Opened> => {
+      opening ??= open().catch((error: unknown) => {
+        opening = null;
+        throw error;
+      });
+      return opening;
+    },
+    close: async (): Promise<void> => {
+      const closing = opening;
+      opening = null;
+      await (await closing)?.close?.();
+    },
   };
-  return Object.assign(publish, { close: async () => (await opening)?.close?.() });
 }
 
 function checkRabbitMq({ options = {}, queue, queueOptions = {} }: RmqClient, destination: string): void {
@@ -105,14 +121,13 @@ function checkRabbitMq({ options = {}, queue, queueOptions = {} }: RmqClient, de
 }
 
 /** Routes and wraps events as `emit` does, so that `@EventPattern` receives them. */
-function throughRabbitMq(client: RmqClient): Publish {
+function throughRabbitMq(client: RmqClient, routing: RoutingOptions): Publish {
   const { options = {}, queue } = client;
   const exchange = options.wildcards === true || options.exchangeType === 'fanout' ? (options.exchange ?? queue) : '';
   checkRabbitMq(client, exchange);
-  let opening: ReturnType<typeof openManager> | null = null;
+  const manager = onDemand(() => openManager(client));
   const createConfirmChannel = async () => {
-    opening ??= openManager(client);
-    const channel = await (await opening).createConfirmChannel();
+    const channel = await (await manager.get()).createConfirmChannel();
     // A failed declaration also rejects its promise.
     channel.on('error', () => undefined);
     if (exchange !== '')
@@ -120,15 +135,17 @@ function throughRabbitMq(client: RmqClient): Publish {
     else if (!client.noAssert) await channel.assertQueue(queue, client.queueOptions);
     return channel;
   };
-  const send = publishToRabbitMq({ createConfirmChannel }, { exchange });
-  const publish = (event: OutgoingEvent) =>
-    send({
+  const send = senderOn({ createConfirmChannel }, exchange);
+  const publish = async (event: OutgoingEvent) => {
+    const packet = {
       ...event,
       topic: exchange === '' ? queue : event.topic,
       body: `{"pattern":${JSON.stringify(event.topic)},"data":${event.body}}`,
       headers: { ...options.headers, ...event.headers },
-    });
-  return Object.assign(publish, { close: async () => (await opening)?.close() });
+    };
+    await send(packet, { mandatory: isMandatory(routing, event) });
+  };
+  return Object.assign(publish, { close: manager.close });
 }
 
 async function openManager(client: RmqClient) {

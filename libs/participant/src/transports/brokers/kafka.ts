@@ -1,5 +1,6 @@
 /** Publishes the outbox's events through KafkaJS (docs/brokers.md#kafka). */
 
+import { isDeepStrictEqual } from 'node:util';
 import { errorOf } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import { Batcher } from '@assent/runtime/tasks';
@@ -22,6 +23,8 @@ interface KafkaProducer {
 const ALL_REPLICAS = -1;
 /** One round of the relay. */
 const BATCH_EVENTS = 256;
+/** Kafka's default `message.max.bytes` is 1 MiB for a whole batch. It closes the connection if a request exceeds 100 MiB. */
+const BATCH_BYTES = 1_000_000;
 /** A service may put ids into its topics, so the least recently used producer is closed when there are this many. */
 const MAX_TOPICS = 2 * BATCH_EVENTS;
 
@@ -44,6 +47,7 @@ const NO_RETRIES = { retry: { retries: 0 }, idempotent: false };
 /**
  * Returns a `publish` function that sends each event to the Kafka topic of the same name, and waits for all in-sync replicas. It creates
  * its producers from the `Kafka` object of KafkaJS with the given options, and disconnects them when the outbox stops.
+ * Throws `OptionError` for any other client.
  *
  * @example
  * ```ts
@@ -51,29 +55,62 @@ const NO_RETRIES = { retry: { retries: 0 }, idempotent: false };
  * ```
  */
 export function publishToKafka(kafka: KafkaClient, producerOptions: object = {}): Publish {
-  if (typeof kafka?.producer !== 'function') throw new OptionError('publishToKafka: pass the Kafka object of KafkaJS, and not a producer');
   const options = { allowAutoTopicCreation: false, ...producerOptions, ...NO_RETRIES };
+  let unused = firstProducerOf(kafka, options);
   const senders = new Map<string, TopicSender>();
+  const open = (topic: string) => {
+    const producer = unused ?? kafka.producer(options);
+    unused = null;
+    return new TopicSender(topic, producer);
+  };
   const publish = (event: OutgoingEvent) => {
     const { topic } = event;
-    const sender = senders.get(topic) ?? new TopicSender(topic, kafka.producer(options));
+    const sender = senders.get(topic) ?? open(topic);
     senders.delete(topic);
     senders.set(topic, sender);
     const [oldest = sender] = senders.values();
     if (senders.size > MAX_TOPICS && senders.delete(oldest.topic)) void oldest.close();
     return sender.send(event);
   };
+  // The function may outlive an outbox, as in tests that start an application several times. Later events get new producers.
   const close = async () => {
-    await Promise.all([...senders.values()].map((sender) => sender.close()));
+    const closing = [...senders.values()].map((sender) => sender.close());
+    senders.clear();
+    await Promise.all(closing);
   };
   return Object.assign(publish, { close });
 }
 
+const NEEDS_KAFKAJS = 'publishToKafka: pass the Kafka object of KafkaJS';
+
+/** Tests the client by creating a producer, which does not connect yet. Returns `null` if the client may still be starting. */
+function firstProducerOf(kafka: KafkaClient, options: object): KafkaProducer | null {
+  if (typeof kafka?.producer !== 'function') throw new OptionError(`${NEEDS_KAFKAJS}, and not a producer`);
+  try {
+    return kafka.producer(options);
+  } catch (cause) {
+    // Confluent's client has the same methods, but wants the options of KafkaJS in a block "kafkaJS".
+    if (!/kafkajs/i.test(String(cause))) return null;
+    const advice = "For another client, such as Confluent's, write a publish function that awaits its producer.send";
+    throw new OptionError(`${NEEDS_KAFKAJS}. This client rejects the options of KafkaJS. ${advice}.`, { cause });
+  }
+}
+
+function bytesOf({ key, body, headers }: OutgoingEvent): number {
+  return [key ?? '', body, ...Object.entries(headers).flat()].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+}
+
 /** Each topic has its own producer, because one missing topic makes every metadata request of a producer fail. */
 class TopicSender {
-  private readonly batcher = new Batcher((events: readonly OutgoingEvent[]) => this.sendBatch(events), BATCH_EVENTS);
+  private readonly batcher = new Batcher((events: readonly OutgoingEvent[]) => this.sendBatch(events), BATCH_EVENTS, {
+    maxBytes: BATCH_BYTES,
+    bytesOf,
+  });
+  /** The events that are queued or in flight, by message id. */
+  private readonly pending = new Map<string, { readonly event: OutgoingEvent; readonly failure: Promise<Error | undefined> }>();
   private connecting: Promise<void> | null = null;
   private hasSent = false;
+  private isClosed = false;
 
   constructor(
     readonly topic: string,
@@ -81,15 +118,27 @@ class TopicSender {
   ) {}
 
   async send(event: OutgoingEvent): Promise<void> {
-    const failure = await this.batcher.add(event);
+    const failure = await this.enqueue(event);
     if (failure !== undefined) throw failure;
   }
 
   async close(): Promise<void> {
+    this.isClosed = true;
     await this.connecting?.then(() => this.producer.disconnect()).catch(() => undefined);
   }
 
+  /** The outbox repeats an event after its timeout. On a slow network, copies would make the queue grow faster than it drains. */
+  private enqueue(event: OutgoingEvent): Promise<Error | undefined> {
+    const earlier = this.pending.get(event.messageId);
+    if (earlier !== undefined && isDeepStrictEqual(earlier.event, event)) return earlier.failure;
+    const failure = this.batcher.add(event).finally(() => this.pending.delete(event.messageId));
+    this.pending.set(event.messageId, { event, failure });
+    return failure;
+  }
+
   private async sendBatch(events: readonly OutgoingEvent[]): Promise<readonly (Error | undefined)[]> {
+    // A connection that is opened now would never be closed.
+    if (this.isClosed) return events.map(() => new Error('The Kafka producer was closed before it sent the event'));
     const { topic, producer } = this;
     this.connecting ??= producer.connect().catch((error: unknown) => {
       this.connecting = null;
