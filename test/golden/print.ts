@@ -6,9 +6,17 @@ export function seconds(ms: number): string {
   return `${ms / 1_000}s`;
 }
 
-export function describeCall({ kind, branch, op, attempt }: Invoke): string {
+export function describeCall({ kind, branch, op, attempt, payload }: Invoke): string {
   const name = branch === '_initiator' ? 'initiator' : branch;
-  return `${name} ${op} ${attempt}${kind === 'ask' ? ' (asks)' : ''}`;
+  return `${name} ${op} ${attempt}${kind === 'ask' ? ' (asks)' : ''}${op === 'next' ? describeEarlier(payload) : ''}`;
+}
+
+/** `, item before closed`: the signals that arrived before an entry that the function has not seen. */
+function describeEarlier(body: string): string {
+  const { history } = JSON.parse(body) as { history?: { earlier?: Record<string, string[]> } };
+  return Object.entries(history?.earlier ?? {})
+    .map(([id, names]) => `, ${names.join(' ')} before ${id}`)
+    .join('');
 }
 
 /** `aborting v2, because payment INSUFFICIENT_FUNDS`: the status, and what has changed. */

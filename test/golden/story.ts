@@ -59,7 +59,7 @@ function parseEvent(verb: string, tail: string, atMs: number): ProtocolEvent {
     case 'expedite':
       return { kind: 'expedited', branch: words[0]!, atMs };
     case 'signal':
-      return { kind: 'signalled', signal: { id: tail, name: tail, payload: '{}', by }, atMs };
+      return { kind: 'signalled', signal: { id: tail, name: words[0]!, payload: '{}', by }, atMs };
     case 'lower-version':
       return { kind: 'versionLowered', version: Number(tail), atMs };
     case 'wake':

@@ -1,26 +1,19 @@
 /** Helpers that `Engine` applies around a request: adapting it to older nodes, finding who may send it, and converting errors. */
-import {
-  type Definition,
-  FORMAT_5_VERSION,
-  JOURNAL_VERSION,
-  MAX_BRANCHES,
-  stateMachineVersionFor,
-  type Transaction,
-} from '@assent/protocol';
+import { type Definition, JOURNAL_VERSION, offersOf, stateMachineVersionFor, type Transaction } from '@assent/protocol';
 import { type BeginRequest, EngineError, olderNodeAlive, type SignalSenders } from './api.js';
 import { storeUnavailable } from './driver/index.js';
 import { StoreUnavailableError, type TransactionStore } from './transaction-store.js';
 
 /**
  * The request in a form that every live node can drive, because any of them may take it over: a saga as code gets a journal only if all of
- * them keep one, and likewise the offer of rules 2. Throws `older_node_alive` if there is no such form.
+ * them keep one, and likewise its offers. Throws `older_node_alive` if there is no such form.
  */
 export function drivableByAll(request: BeginRequest, oldestVersion: number, maxSteps: number): BeginRequest {
   const { gid, definition } = request;
   if (stateMachineVersionFor(definition) > oldestVersion) throw olderNodeAlive(gid);
   if (definition.code === undefined || oldestVersion < JOURNAL_VERSION) return request;
-  const offer = oldestVersion >= FORMAT_5_VERSION && { maxEntries: Math.min(MAX_BRANCHES, maxSteps) };
-  return { ...request, definition: { ...definition, code: { ...definition.code, journal: true, ...offer } } };
+  const offers = offersOf(oldestVersion, maxSteps);
+  return { ...request, definition: { ...definition, code: { ...definition.code, journal: true, ...offers } } };
 }
 
 /** Finds who may send a signal. It skips the store only if `expected` may, because a fast response would reveal that the gid is in use. */

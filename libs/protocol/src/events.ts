@@ -91,8 +91,8 @@ export type ProtocolEvent =
   | { readonly kind: 'wakeRequested'; readonly sleep: BranchId | null; readonly atMs: EpochMs }
   /** A parent saga passes its decision to this child. `never` means that none will come, because an operator resolved the child's step. */
   | { readonly kind: 'parentDecided'; readonly decision: 'commit' | 'abort' | 'never'; readonly atMs: EpochMs }
-  /** All nodes now support rules 2, which is offered to a saga that started before. */
-  | { readonly kind: 'upgraded'; readonly maxEntries: number; readonly atMs: EpochMs }
+  /** All nodes now support rules 2, and perhaps abandoned steps, which are offered to a saga that started before. */
+  | { readonly kind: 'upgraded'; readonly maxEntries: number; readonly canAbandon?: true; readonly atMs: EpochMs }
   /** An operator lets code of this version, or with 0 code without a version, continue a saga that newer code has run. */
   | { readonly kind: 'versionLowered'; readonly version: number; readonly atMs: EpochMs }
   /** Tells the first saga of a chain about a successor that has been stored. */

@@ -30,8 +30,8 @@ export interface DriverPorts {
   readonly store: Pick<TransactionStore, 'rowBytes' | 'locks'>;
   readonly relatives: Relatives;
   readonly placement: Placement;
-  /** False while a node is alive that does not know storage format 5. */
-  readonly allReadFormat5: () => boolean;
+  /** The oldest version of the state machine among the live nodes. */
+  readonly oldestVersion: () => number;
 }
 
 /** The operations through which parent and child sagas communicate. They throw `EngineError` or `StoreUnavailableError`. */

@@ -8,6 +8,7 @@ import {
   attentionOf,
   type Endpoint,
   eventOf,
+  FORMAT_5_VERSION,
   fitIntoRow,
   hasRoom,
   type Image,
@@ -45,7 +46,8 @@ interface ImageContext {
   readonly dispatch: Pick<Dispatch<ActiveTransaction>, 'isHolding' | 'longHoldsOf' | 'keepAsProbe' | 'noteResting'>;
   readonly events: 'written' | 'none';
   readonly rowBytes: number;
-  readonly allReadFormat5: () => boolean;
+  /** The oldest version of the state machine among the live nodes. */
+  readonly oldestVersion: () => number;
 }
 
 /** Who drives a transaction after a write: this node, or no node until `dueAtMs`. */
@@ -176,10 +178,11 @@ function storableImage(active: ActiveTransaction, batch: Batch, { nowMs, machine
 }
 
 /** Moves the earlier entries of a growing transaction out of its row. A final row is complete again, so history has only one form. */
-function inSegments(image: Image, { current, durable, storedTexts }: ActiveTransaction, { allReadFormat5 }: ImageContext): Image {
+function inSegments(image: Image, { current, durable, storedTexts }: ActiveTransaction, { oldestVersion }: ImageContext): Image {
   if (durable === null || isFinal(image.status) || !isWorthSegments(current.definition, image.definition)) return image;
   const write = current.definition === durable.definition ? 'same' : 'grown';
-  return (write === 'grown' || storedTexts?.some(isSegment)) && allReadFormat5() ? segmented(image, storedTexts ?? [], write) : image;
+  const isWanted = write === 'grown' || storedTexts?.some(isSegment);
+  return isWanted && oldestVersion() >= FORMAT_5_VERSION ? segmented(image, storedTexts ?? [], write) : image;
 }
 
 function writeBegin(active: ActiveTransaction, image: Image, batch: Batch, owner: Incarnation | null, dueAtMs: number | null): void {

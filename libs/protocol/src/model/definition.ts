@@ -68,6 +68,8 @@ export interface Code {
   readonly parent?: Parent;
   /** The limit of entries that the function is told. It is set once all nodes support rules 2 (docs/design.md#rules-and-versions). */
   readonly maxEntries?: number;
+  /** Set once all nodes can stop calling a step that has lost a race and has no compensation (docs/design.md#races). */
+  readonly canAbandon?: true;
   readonly rules?: 2;
   /** The highest version of the function that has run this saga. */
   readonly version?: number;

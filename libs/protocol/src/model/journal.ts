@@ -2,7 +2,7 @@
  * Queries on the journal of a saga as code (docs/design.md#journal). The journal records the order in which the saga's steps, sleeps and
  * waits have finished. `step/journal.ts` appends the entries.
  */
-import type { CodeNote, Definition, EpochMs, Signal } from './definition.js';
+import type { BranchId, CodeNote, Definition, EpochMs, Signal } from './definition.js';
 import { continuedAs, hasEnded, hasReturned } from './facts.js';
 import { lacksLock } from './lock.js';
 import type { JournalEntry, Transaction } from './transaction.js';
@@ -58,6 +58,12 @@ export function hasStepEnded(tx: Transaction, index: number): boolean {
   return forward.inFlight === null && (forward.state.kind === 'succeeded' || forward.state.kind === 'rejected');
 }
 
+/** True if the step that the function has undone is compensated, or needs no compensation, and none of its calls is in flight. */
+export function hasUndoEnded({ branches, graph }: Transaction, step: BranchId): boolean {
+  const { forward, end } = branches[graph.indexOf.get(step)!]!;
+  return forward.inFlight === null && hasEnded(end);
+}
+
 /** True if the saga function's wait condition is met. A saga without a journal must additionally wait until `asleepUntilMs`. */
 export function isFunctionDue(tx: Transaction): boolean {
   if (lacksLock(tx)) return false;
@@ -73,7 +79,10 @@ export function nextTimerMs(tx: Transaction): EpochMs | null {
   if (!isRecording(tx) || isPivotOpen(tx)) return null;
   const { steps, notes } = openOf(tx);
   let earliestMs = Number.POSITIVE_INFINITY;
-  for (const { untilMs = earliestMs } of notes) earliestMs = Math.min(earliestMs, untilMs);
+  for (const { untilMs = earliestMs, undo, atMs = 0 } of notes) {
+    // The call that an abandoned step was waiting for is lost with its node, and then no reply would end the undo.
+    earliestMs = Math.min(earliestMs, undo !== undefined && hasUndoEnded(tx, undo) ? atMs : untilMs);
+  }
   for (const index of steps) {
     const { untilMs } = tx.definition.branches[index]!;
     if (untilMs !== undefined && !hasStepEnded(tx, index)) earliestMs = Math.min(earliestMs, untilMs);

@@ -44,7 +44,7 @@ export function withHandOver(tx: Transaction, payload: string, atMs: EpochMs): T
 
 /** Builds the origin and definition with which the successor of this saga is started. */
 export function successorBeginOf(tx: Transaction): Omit<Origin, 'createdAtMs'> & { readonly definition: Definition } {
-  const { endpoint, signals = [], signalsFrom, parent, maxEntries, version, chain, handedPause } = tx.definition.code!;
+  const { endpoint, signals = [], signalsFrom, parent, maxEntries, canAbandon, version, chain, handedPause } = tx.definition.code!;
   const { payload, successor } = tx.definition.branches.at(-1)!;
   const { progress } = tx.journal!;
   const unread = signalsNotRead(tx);
@@ -60,6 +60,7 @@ export function successorBeginOf(tx: Transaction): Omit<Origin, 'createdAtMs'> &
     signalsFrom,
     parent,
     maxEntries,
+    canAbandon,
     version,
     chain: { first: chain?.first ?? tx.gid, previous: tx.gid, number: (chain?.number ?? 1) + 1, known, progress, paused: handedPause },
   };

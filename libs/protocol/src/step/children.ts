@@ -34,13 +34,14 @@ export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 
   const isHeld = endOpOf(parent, index, 'abort') !== null;
   const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1, ...(isDetached && { isDetached }) };
   const senders = (code?.signalsFrom ?? signalsFrom) && { signalsFrom: { ...code?.signalsFrom, ...signalsFrom } };
+  const offers = { maxEntries: code?.maxEntries, canAbandon: code?.canAbandon };
   const definition: Definition = {
     pattern: 'saga',
     driver: 'coordinator',
     policy,
     stepwise: false,
     deadlineMs: null,
-    code: { endpoint, payload, notes: [], journal: true, parent: origin, ...senders, maxEntries: code?.maxEntries },
+    code: { endpoint, payload, notes: [], journal: true, parent: origin, ...senders, ...offers },
     ...(trace !== undefined && { trace }),
     ...(lock && { lock }),
     branches: [],

@@ -18,6 +18,7 @@ import { exceedsBytes, isHistoryTooLarge, stepWithoutResult } from './history.js
 import { undone, withoutDelayEnd } from './journal.js';
 import { atLimit, excessIn } from './limits.js';
 import { codeAfter, stepOf } from './naming.js';
+import { inOrderOfArrival, withShorterCall } from './overtaking.js';
 import { type FunctionResponse, isStep, type Named, readResponse } from './response.js';
 import { withRevisions } from './revisions.js';
 import { persistLater, persistNow, withCode } from './step-result.js';
@@ -151,6 +152,8 @@ function withResponse(tx: Transaction, response: FunctionResponse, atMs: EpochMs
     named.filter(({ id }) => !response.close.includes(id)),
   );
   if (misuse !== null) return refusal('handler_invalid', misuse);
+  const answered = withShorterCall(revised, response);
+  if (typeof answered === 'string') return badSteps(answered);
   if (named.length === 0) {
     if (!isWaiting(tx) && response.wait !== 'none' && revised === versioned) return { kind: 'pending' };
     // Without a running step, the saga is now suspended, which a request may be waiting to read.
@@ -159,7 +162,8 @@ function withResponse(tx: Transaction, response: FunctionResponse, atMs: EpochMs
   }
   // Something finished during the call, such as a wait for a cancellation. Drop the pivot, so that the function sees that first.
   if (named.some(isPivot) && tx.journal !== null && tx.journal.ended.length > tx.journal.asked) return versioned;
-  return withEntries(revised, response, atMs);
+  const next = withEntries(answered, response, atMs);
+  return 'kind' in next ? next : inOrderOfArrival(next, response, atMs);
 }
 
 /** True if the response asks for another call at once although it adds nothing, so that the next response would be the same. */
@@ -235,11 +239,18 @@ function withUndos(tx: Transaction, named: readonly Named[]): Transaction | Outc
   for (const { json } of named) {
     if (json.undo === undefined) continue;
     const index = tx.graph.indexOf.get(json.undo);
-    if (index === undefined || tx.decision !== null || endOpOf(tx, index, 'abort') === null)
+    if (index === undefined || tx.decision !== null || !mayUndo(tx, index, json))
       return refusal('handler_invalid', `"${json.undo}" cannot be undone: only a step with a compensation can, and only before the pivot`);
     next = undone(next, index);
   }
   return next;
+}
+
+/** True if the step has a compensation, or may be abandoned without one because it has lost a race (docs/design.md#races). */
+function mayUndo(tx: Transaction, index: number, { loser }: Named['json']): boolean {
+  if (endOpOf(tx, index, 'abort') !== null) return true;
+  const { pivot, child } = tx.definition.branches[index]!;
+  return loser === true && tx.definition.code?.canAbandon === true && !pivot && child === undefined;
 }
 
 /**
@@ -277,9 +288,9 @@ function problemIn(tx: Transaction, response: FunctionResponse): string | null {
   return tx.decision === null ? null : `the saga has passed its pivot, so "${pivot.id}" cannot be another`;
 }
 
-function needsOffer({ named, rules, version, close, free, extend, end }: FunctionResponse): boolean {
+function needsOffer({ named, rules, version, close, free, extend, before, end }: FunctionResponse): boolean {
   const isNew = ({ json }: Named) => (json.callTimeoutMs ?? json.key ?? json.signalsFrom ?? json.detached ?? json.loser) !== undefined;
-  return rules === 2 || (version ?? end) !== undefined || close.length + free.length + extend.size > 0 || named.some(isNew);
+  return rules === 2 || (version ?? before ?? end) !== undefined || close.length + free.length + extend.size > 0 || named.some(isNew);
 }
 
 function needsJournal({ json }: Named): boolean {

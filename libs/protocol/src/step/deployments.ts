@@ -2,11 +2,13 @@
  * Protects a saga as code from the deployments of its function (docs/design.md#rules-and-versions). A call that only other code can answer
  * uses no attempt and stops the deadline, because otherwise rolling back a deployment would compensate every saga that it had touched.
  */
+import { MAX_BRANCHES } from '../check.js';
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import { deadlineAtMs, isFinal, isGoingForward, isGuarded } from '../model/facts.js';
 import { renewed } from '../model/op-states.js';
 import { OUTDATED_CODE, type Outcome, RESULT_INVALID } from '../model/outcome.js';
 import { type OpState, type OpStatus, type Transaction, withChanges } from '../model/transaction.js';
+import { ABANDON_VERSION, FORMAT_5_VERSION } from '../state-machine-versions.js';
 import { done, type EventOf, persistNow, refused, repeated, type StepResult, withCode } from './step-result.js';
 
 const OUTDATED = 'outdated_code';
@@ -60,10 +62,20 @@ function failsWith({ state }: OpState, code: string): boolean {
   return (state.kind === 'retrying' || state.kind === 'parked') && state.problem.code === code;
 }
 
-/** Offers rules 2 to the function of a saga that started while an older node was running. */
-export function offerRules(tx: Transaction, { maxEntries }: EventOf<'upgraded'>): StepResult {
+/** What a saga function may use if the oldest live node has this version of the state machine. */
+export function offersOf(oldestVersion: number, maxSteps: number): { readonly maxEntries: number; readonly canAbandon?: true } | null {
+  if (oldestVersion < FORMAT_5_VERSION) return null;
+  const maxEntries = Math.min(MAX_BRANCHES, maxSteps);
+  return oldestVersion < ABANDON_VERSION ? { maxEntries } : { maxEntries, canAbandon: true };
+}
+
+/** Offers what all nodes now support to the function of a saga that started while an older node was running. */
+export function offerRules(tx: Transaction, { maxEntries, canAbandon }: EventOf<'upgraded'>): StepResult {
   const { code } = tx.definition;
-  return code?.journal && code.maxEntries === undefined ? done(withCode(tx, { ...code, maxEntries })) : repeated(tx);
+  if (!code?.journal) return repeated(tx);
+  const offers = { maxEntries: code.maxEntries ?? maxEntries, canAbandon: code.canAbandon ?? canAbandon };
+  const isNew = offers.maxEntries !== code.maxEntries || offers.canAbandon !== code.canAbandon;
+  return isNew ? done(withCode(tx, { ...code, ...offers })) : repeated(tx);
 }
 
 /** Lowers the version that a saga requires, and retries the calls that were refused for it. */

@@ -3,6 +3,7 @@
  * has requested, and the values that it has recorded.
  */
 import { type CodeNote, type Signal } from '../model/definition.js';
+import { unseenEntriesOf } from '../model/earlier-signals.js';
 import { isGuarded } from '../model/facts.js';
 import { openOf } from '../model/journal.js';
 import { RESOLVED_BY_HAND } from '../model/outcome.js';
@@ -25,8 +26,18 @@ export function historyOf(tx: Transaction): string {
     ...notes.map((note) => member(note.id, note.check, detailsOf(tx, note))),
     ...steps.map((at) => member(branches[at]!.id, branches[at]!.hash, detailsOf(tx, { namedAfter: branches[at]!.namedAfter }))),
   ];
-  const seen = isGuarded(tx) ? `,"seen":${tx.journal.seen}` : '';
-  return bodyOf(tx, `${journalOf(tx, tx.journal.ended)},"open":{${open.join(',')}}${seen}`);
+  const seen = isGuarded(tx) ? `,"seen":${tx.journal.seen}${earlierOf(tx)}` : '';
+  const offers = code.canAbandon ? ',"offers":["abandon"]' : '';
+  return bodyOf(tx, `${journalOf(tx, tx.journal.ended)},"open":{${open.join(',')}}${seen}${offers}`);
+}
+
+/** The member that lists, for each sleep or wait whose end the function has not seen, the names of the signals that arrived earlier. */
+function earlierOf(tx: Transaction): string {
+  if (tx.definition.code!.signals === undefined) return '';
+  const members = unseenEntriesOf(tx)
+    .filter(({ earlier }) => earlier.length > 0)
+    .map(({ entry, earlier }) => `"${entry.id}":${JSON.stringify([...new Set(earlier.map(({ name }) => name))])}`);
+  return members.length === 0 ? '' : `,"earlier":{${members.join(',')}}`;
 }
 
 /** Completes a body. In its guarded form, `"steps": null` makes older libraries fail before they run the function. */

@@ -3,8 +3,8 @@
  * every replay takes the same path. This file also marks the steps that are compensated while the saga continues.
  */
 import type { CodeNote, EpochMs } from '../model/definition.js';
-import { endOpOf, hasEnded } from '../model/facts.js';
-import { hasStepEnded, isPivotOpen, isRecording, openOf, signalsNotIn } from '../model/journal.js';
+import { endOpOf } from '../model/facts.js';
+import { hasStepEnded, hasUndoEnded, isPivotOpen, isRecording, openOf, signalsNotIn } from '../model/journal.js';
 import { rollbackStateOf, unparked } from '../model/op-states.js';
 import type { Refusal } from '../model/outcome.js';
 import type { JournalEntry, Timing, Transaction } from '../model/transaction.js';
@@ -77,8 +77,8 @@ function failure(tx: Transaction, index: number, { code, message }: Refusal, atM
 
 function noteEnd(tx: Transaction, { id, untilMs = Number.POSITIVE_INFINITY, signal, undo }: CodeNote, atMs: EpochMs): End | null {
   if (undo !== undefined) {
+    if (!hasUndoEnded(tx, undo)) return null;
     const { end } = tx.branches[tx.graph.indexOf.get(undo)!]!;
-    if (!hasEnded(end)) return null;
     return { sinceMs: atMs, entry: end.state.kind === 'failed' ? { id, atMs, failed: end.state.refusal } : { id, atMs } };
   }
   const kept = signal === undefined ? undefined : signalsNotIn(tx, tx.journal!.ended).find(({ name }) => name === signal);

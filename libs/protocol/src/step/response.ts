@@ -76,6 +76,8 @@ interface Extras {
   readonly free: readonly unknown[];
   readonly extend: ReadonlyMap<string, { readonly forMs?: number; readonly untilMs?: EpochMs }>;
   readonly held: Journal['held'];
+  /** The entry of the call in front of which the function has stopped, in order to request waits for earlier signals. */
+  readonly before: string | undefined;
   /** Set in a final response. `continueWith` is the payload of the successor, as JSON text. */
   readonly end?: { readonly outcome: Outcome & { kind: 'succeeded' | 'rejected' }; readonly continueWith?: string } | undefined;
 }
@@ -116,11 +118,12 @@ export function readResponse(text: string, atMs: EpochMs): FunctionResponse | st
 }
 
 function readExtras(body: Readonly<Record<string, unknown>>, endText: string | undefined, atMs: EpochMs): Extras | string {
-  const { rules, version, close = [], free = [], extend = {}, held = [] } = body;
+  const { rules, version, close = [], free = [], extend = {}, held = [], before } = body;
   if (rules !== undefined && rules !== 1 && rules !== 2) return '"rules" must be 1 or 2';
   if (!isWithin(version, 1, MAX_SAGA_VERSION) || !Number.isInteger(version ?? 1))
     return `"version" must be a whole number from 1 to ${MAX_SAGA_VERSION}`;
   if (!Array.isArray(close) || !Array.isArray(free) || !Array.isArray(held)) return '"close", "free" and "held" must be lists';
+  if (before !== undefined && typeof before !== 'string') return '"before" must be the id of an entry';
   const isTime = (time: unknown) =>
     isObject(time) && isWithin(time.forMs, 0, MAX_SLEEP_MS) && isWithin(time.untilMs, 0, atMs + MAX_SLEEP_MS);
   if (!isObject(extend) || !Object.values(extend).every(isTime)) return '"extend" must map ids to a "forMs" or "untilMs" within 366 days';
@@ -131,7 +134,8 @@ function readExtras(body: Readonly<Record<string, unknown>>, endText: string | u
     .filter(isObject)
     .map(({ id, reason }) => ({ id: cut(id, 64), reason: cut(reason, MAX_REASON_LENGTH) }));
   const times = new Map(Object.entries(extend)) as Extras['extend'];
-  return { rules, version: version as number | undefined, close, free, extend: times, held: shown.length > 0 ? shown : undefined, end };
+  const listed = shown.length > 0 ? shown : undefined;
+  return { rules, version: version as number | undefined, close, free, extend: times, held: listed, before, end };
 }
 
 function readEnd(end: unknown, text: string): NonNullable<Extras['end']> | string {
