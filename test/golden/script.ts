@@ -104,7 +104,7 @@ export function parseDuration(text: string): number {
 /**
  * `succeeded`, `succeeded with {"id":7}`, `rejected CODE`, `pending, again after 5s`, `timed out`, `failed http_500`, `failed http_503,
  * again after 5s`, `names inventory, payment pivot`. `races` is like `names`, but the function is called when anything has ended.
- * `responds` is followed by the JSON of a 202, and `outdated` is the refusal of code that is too old.
+ * `responds` is followed by the JSON of a 202, `outdated` is the refusal of code that is too old, and `doubts` that of strict code.
  */
 export function parseOutcome(text: string): Outcome {
   const [what = '', again] = text.split(', again after ');
@@ -128,6 +128,8 @@ export function parseOutcome(text: string): Outcome {
       return { kind: 'pending', named: JSON.stringify({ steps: {}, wait: 'any', ...(JSON.parse(tail) as object) }) };
     case 'outdated':
       return { kind: 'unknown', code: 'http_500', message: `${OUTDATED_CODE} version 1`, error: { code: 'saga_changed' } };
+    case 'doubts':
+      return { kind: 'unknown', code: 'http_500', message: `${OUTDATED_CODE} strict: ${tail}`, error: { code: 'saga_changed' } };
     case 'timed':
       return { kind: 'unknown', code: 'timeout', message: 'no answer in time' };
     case 'failed':

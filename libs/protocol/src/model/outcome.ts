@@ -72,6 +72,20 @@ export const RESOLVED_BY_HAND = 'resolved_by_hand';
 /** The words in a `saga_changed` error by which a function says that newer code has run the saga. */
 export const OUTDATED_CODE = 'outdated code:';
 
+/** The cause of a call that a saga function with the option `strict` has refused, because its response might have been wrong. */
+export const STRICT_REFUSAL = 'strict_refusal';
+
+/**
+ * Returns a failure as operators should see it. A strict function refuses a call in the form of outdated code, because every release of the
+ * coordinator then waits for a deployment instead of aborting the saga.
+ */
+export function withOwnCause(failure: Refusal): Refusal {
+  const { code, message, error } = failure;
+  const at = error?.code === 'saga_changed' ? message.indexOf(OUTDATED_CODE) : -1;
+  const reason = message.slice(at + OUTDATED_CODE.length).trimStart();
+  return at >= 0 && reason.startsWith('strict: ') ? { code, message: reason, error: { code: STRICT_REFUSAL } } : failure;
+}
+
 /** The code with which a function rejects the `run` of an inline step that has taken effect, but whose result cannot be stored. */
 export const RESULT_INVALID = 'assent.result_invalid';
 

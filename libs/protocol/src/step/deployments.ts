@@ -6,31 +6,39 @@ import { MAX_BRANCHES } from '../check.js';
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import { deadlineAtMs, isFinal, isGoingForward, isGuarded } from '../model/facts.js';
 import { renewed } from '../model/op-states.js';
-import { OUTDATED_CODE, type Outcome, RESULT_INVALID } from '../model/outcome.js';
+import { OUTDATED_CODE, RESULT_INVALID, type Refusal, STRICT_REFUSAL, withOwnCause } from '../model/outcome.js';
 import { type OpState, type OpStatus, type Transaction, withChanges } from '../model/transaction.js';
 import { ABANDON_VERSION, FORMAT_5_VERSION } from '../state-machine-versions.js';
 import { done, type EventOf, persistNow, refused, repeated, type StepResult, withCode } from './step-result.js';
 
 const OUTDATED = 'outdated_code';
+/** The problems of calls that the deployed code has refused. */
+const REFUSALS: readonly string[] = [OUTDATED, STRICT_REFUSAL];
 /** How long every instance may refuse a call before it is parked. A rolling deployment has a new instance long before that. */
 const MAX_OUTDATED_MS = 300_000;
 /** Refused calls are retried quickly at first, because the next one may reach another instance. */
 const [MIN_RETRY_MS, MAX_RETRY_MS] = [100, 10_000];
 
-/** Returns the state of an op whose call was refused by code that is too old for this saga, or `null` for any other reply. */
+/** Returns the state of an op whose call was refused by code that is too old for this saga or is strict, or `null` for any other reply. */
 export function afterOutdatedCode(tx: Transaction, { state }: OpState, reply: EventOf<'replied'>): OpStatus | null {
   const { op, outcome, atMs, random } = reply;
   if (outcome.kind !== 'unknown' || (op !== 'next' && op !== 'run' && op !== 'undo')) return null;
-  const message = whyOutdated(tx, outcome);
-  if (message === null) return null;
-  const problem = { code: OUTDATED, message, error: { code: 'saga_changed' } };
-  const sinceMs = state.kind === 'retrying' && state.problem.code === OUTDATED ? state.sinceMs : atMs;
+  const problem = refusalIn(tx, withOwnCause(outcome));
+  if (problem === null) return null;
+  const sinceMs = state.kind === 'retrying' && REFUSALS.includes(state.problem.code) ? state.sinceMs : atMs;
   if (atMs - sinceMs >= MAX_OUTDATED_MS) return { kind: 'parked', problem, sinceMs: atMs };
   const delayMs = MIN_RETRY_MS + Math.round(Math.min(MAX_RETRY_MS, (atMs - sinceMs) / 4) * (1 - random / 2));
   return { kind: 'retrying', problem, sinceMs, failedAtMs: atMs, notBeforeMs: momentAfter(atMs, delayMs) };
 }
 
-function whyOutdated(tx: Transaction, { message, error }: Outcome & { kind: 'unknown' }): string | null {
+function refusalIn(tx: Transaction, failure: Refusal): Refusal | null {
+  const { error } = failure;
+  if (error?.code === STRICT_REFUSAL) return { code: STRICT_REFUSAL, message: failure.message, error };
+  const message = whyOutdated(tx, failure);
+  return message === null ? null : { code: OUTDATED, message, error: { code: 'saga_changed' } };
+}
+
+function whyOutdated(tx: Transaction, { message, error }: Refusal): string | null {
   if (error?.code === 'saga_changed' && message.includes(OUTDATED_CODE)) return message;
   if (!isGuarded(tx) || error?.code !== 'body_not_json') return null;
   return 'the service runs an older version of the library than the one that has run this saga; deploy the newer one';
@@ -53,7 +61,8 @@ export function withStoppedDeadline(tx: Transaction, atMs: EpochMs): Transaction
 export function withRunningDeadline(tx: Transaction, answered: OpState, { op, outcome, atMs }: EventOf<'replied'>): Transaction {
   if (tx.timing?.stoppedAtMs === undefined || outcome.kind === 'unknown' || (op !== 'next' && op !== 'run')) return tx;
   const ops = [tx.next, ...tx.branches.map(({ forward, end }, index) => (isGoingForward(tx, index) ? forward : end))];
-  if (ops.some((one) => one !== null && one !== answered && (failsWith(one, OUTDATED) || failsWith(one, 'result_invalid')))) return tx;
+  if (ops.some((one) => one !== null && one !== answered && [...REFUSALS, 'result_invalid'].some((code) => failsWith(one, code))))
+    return tx;
   const { stoppedAtMs, deadlineFromMs = tx.createdAtMs, ...timing } = tx.timing;
   return withChanges(tx, { timing: { ...timing, deadlineFromMs: deadlineFromMs + Math.max(0, atMs - stoppedAtMs) } });
 }

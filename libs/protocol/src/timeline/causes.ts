@@ -1,5 +1,5 @@
 /** Says why transactions need attention, and what an operator can do about it (docs/design.md#causes). */
-import type { ThrownError } from '../model/outcome.js';
+import { STRICT_REFUSAL, type ThrownError } from '../model/outcome.js';
 import { type Attention, recoveryOf } from '../view/attention.js';
 
 /** An attention row, or a group of such rows. */
@@ -101,6 +101,11 @@ function sagaWords(subject: string, answer: string, group: Cause): Words {
     return {
       title: `The deployed code of ${saga ?? who} is older than the code that has run its sagas`,
       advice: `Deploy the newer code${then}. If it was rolled back for good, lower the version of the sagas.`,
+    };
+  if (code === STRICT_REFUSAL)
+    return {
+      title: `${subject} has stopped before a result that may be wrong: ${code}`,
+      advice: `The deadline is stopped. Open a transaction to see what the function must do instead, and deploy that change${then}.`,
     };
   if (step === undefined && LIMITS.has(code))
     return {

@@ -5,7 +5,7 @@
 import type { BranchDefinition, Endpoint, EpochMs } from '../model/definition.js';
 import { askOf, askStateOf, forwardOpOf, initiatorBranch, isGoingForward, presentEndOpOf } from '../model/facts.js';
 import { failureOf } from '../model/op-states.js';
-import { lastAnswerCodeIn, type Refusal } from '../model/outcome.js';
+import { lastAnswerCodeIn, type Refusal, STRICT_REFUSAL } from '../model/outcome.js';
 import type { OpState, Transaction } from '../model/transaction.js';
 import type { Op } from '../patterns.js';
 import { abortsAtMs } from '../step/index.js';
@@ -77,6 +77,7 @@ export function failedCallsOf(tx: Transaction, participantOf: ParticipantOf): re
 export const lastingFailures: Readonly<Record<'ofAnyOp' | 'ofFunction', readonly string[]>> = {
   ofAnyOp: [
     'result_not_kept',
+    STRICT_REFUSAL,
     'bad_steps',
     'bad_call',
     'body_too_large',

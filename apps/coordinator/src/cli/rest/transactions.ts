@@ -106,7 +106,8 @@ export async function databaseTimeMs(api: CoordinatorApi): Promise<number> {
 /** Summarizes why a transaction needs attention, as in `parked payment INSUFFICIENT_FUNDS, 2 more`. */
 function shortAttention([first, ...others]: Timeline['attention']): string {
   if (first === undefined) return '';
-  const words = [first.kind, first.function ?? first.participant, first.step, first.code, first.errorCode].filter(Boolean).join(' ');
+  const codes = new Set([first.code, first.errorCode]);
+  const words = [first.kind, first.function ?? first.participant, first.step, ...codes].filter(Boolean).join(' ');
   return others.length === 0 ? words : `${words}, ${others.length} more`;
 }
 
