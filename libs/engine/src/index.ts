@@ -43,5 +43,6 @@ export type { LockState, LockStore } from './lock-store.js';
 export { defaultEngineOptions, type EngineOptions } from './options.js';
 export * from './ports.js';
 export * from './reconciliation/index.js';
+export { loadWith } from './rows.js';
 export * from './transaction-search.js';
 export * from './transaction-store.js';

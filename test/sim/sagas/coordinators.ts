@@ -14,10 +14,10 @@ import {
 } from '@assent/protocol';
 import { TestCoordinator } from '../../../libs/testing/src/kit/index.js';
 import { contractOf } from '../../../libs/testing/src/play/played-services.js';
-import { VirtualCoordinator } from '../../../libs/testing/src/play/virtual-coordinator.js';
 import type { Generator } from './programs.js';
 import type { Ending } from './reference.js';
 import { type Shop, TICK_MS } from './shop.js';
+import { VirtualCoordinator } from './virtual-coordinator.js';
 
 const GID = 'generated';
 const LONG_MS = 2_000 * TICK_MS;

@@ -34,8 +34,8 @@ export type FakeWork<Payload extends object = object, Result = unknown> = {
 type Answer<Result> = Result | (() => never);
 
 /**
- * A stand-in for a participant's branch: either a single function for the forward operation, or one function per operation. Operations
- * without a function succeed.
+ * A stand-in for a participant's branch: either a single function for the forward operation, or one function per operation. `action` also
+ * handles `deliver`, as in a real participant. Operations without a function succeed.
  */
 export type FakeBranch<Payload extends object = object, Result = unknown> =
   | FakeWork<Payload, Result>
@@ -93,9 +93,19 @@ export function fakeCallOf({ gid, branch, contract, op, attempt, text }: LocalCa
   return { gid, branch, contract, op: op as Op, attempt, payload: withHistory.has(op) ? body.payload : body };
 }
 
+/** The operations that a stub's `action` handles unless they have their own function: a step after the pivot, and a whole child saga. */
+const likeAction: ReadonlySet<Op> = new Set(['deliver', 'next']);
+
+/** Returns the stub's function for this operation, if it has one. A stub may be an instance of a class, or a function with methods. */
+export function workOf(branch: FakeBranch, op: Op): FakeWork | undefined {
+  const methods = branch as Partial<Record<Op, FakeWork>>;
+  const method = methods[op] ?? (likeAction.has(op) ? methods.action : undefined);
+  return method?.bind(branch) ?? (typeof branch === 'function' && working.has(op) ? branch : undefined);
+}
+
 /** Calls the stub's function for this operation, and builds the response that a participant would send. The promise never rejects. */
 export async function responseOf(branch: FakeBranch, call: FakeCall): Promise<LocalResponse> {
-  const work = typeof branch === 'function' ? (working.has(call.op) ? branch : undefined) : branch[call.op];
+  const work = workOf(branch, call.op);
   try {
     const answer = await work?.(call.payload, call);
     // A fake may return `refuses(...)` for some payloads only: `({ sku }) => (sku === 'tea' ? refuses('SOLD_OUT') : undefined)`.

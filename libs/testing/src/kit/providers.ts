@@ -12,7 +12,8 @@ const asynchronous = new WeakSet<object>();
 
 /**
  * Wraps the fake of a provider, so that `underEveryFault` also makes each request to it fail, both before and after it has taken effect.
- * The fake is a function, or an object whose methods may be nested, as in `stripe.refunds.create`.
+ * The fake is a function, a class or an object. Its methods may be nested, as in `stripe.refunds.create`, or chained, as in
+ * `axios.create().post`.
  *
  * @example
  * ```ts
@@ -27,19 +28,52 @@ export function unreliable<Fake extends object>(fake: Fake): Fake {
 
 /** Methods run on the fake itself, so that its private fields work and its own calls are not counted as requests. */
 function wrap<Part extends object>(part: Part, owner: object | undefined): Part {
-  return new Proxy(part, {
-    get(target, key) {
-      const value: unknown = Reflect.get(target, key);
-      const isFixed = Object.getOwnPropertyDescriptor(target, key)?.writable === false;
-      return isFixed || key === 'constructor' || typeof target === 'function' || !isApi(value) ? value : wrap(value, target);
+  return new Proxy(targetFor(part), {
+    get(_target, key) {
+      const value: unknown = Reflect.get(part, key);
+      return isApiMember(part, key, value) ? wrap(value, part) : value;
     },
-    apply: (target, _this, given) => request(target, () => Reflect.apply(target as () => unknown, owner, given) as unknown),
+    set: (_target, key, value) => Reflect.set(part, key, value),
+    apply: (_target, _this, given) => request(part, () => withClient(Reflect.apply(part as () => unknown, owner, given))),
+    construct: (_target, given, derived) => withClient(Reflect.construct(part as new () => object, given, derived)) as object,
   });
+}
+
+/** A proxy must return the read-only members of its target unchanged, so a fake with such methods is represented by a copy. */
+function targetFor<Part extends object>(part: Part): Part {
+  const members = Reflect.ownKeys(part).map((key) => ({ key, descriptor: Object.getOwnPropertyDescriptor(part, key)! }));
+  if (!members.some(({ key, descriptor }) => descriptor.writable === false && isApiMember(part, key, descriptor.value))) return part;
+  const copy = (typeof part === 'function' ? Function.prototype.bind.call(part, undefined) : {}) as Part;
+  for (const { key, descriptor } of members) Object.defineProperty(copy, key, { ...descriptor, configurable: true });
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(part) as object | null) as Part;
+}
+
+/** The members that every function or object has, such as `bind`, send no request themselves. */
+function isApiMember(part: object, key: string | symbol, value: unknown): value is object {
+  if (key === 'constructor' || key === 'prototype' || key === 'toJSON' || !isApi(value)) return false;
+  return Object.hasOwn(part, key) || !(key in (typeof part === 'function' ? Function.prototype : Object.prototype));
 }
 
 /** Arrays, maps and other built-in objects are the fake's records, which the test reads. */
 function isApi(value: unknown): value is object {
-  return typeof value === 'function' || Object.prototype.toString.call(value) === '[object Object]';
+  if (typeof value !== 'object' || value === null) return typeof value === 'function';
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  return tag === 'Object' || !(tag in globalThis);
+}
+
+/** Wraps a result through which further requests can be sent, and leaves data as it is. */
+function withClient(result: unknown): unknown {
+  if (!isApi(result) || Symbol.iterator in result || Symbol.asyncIterator in result) return result;
+  return typeof result === 'function' || hasMethods(result, new Set()) ? wrap(result, undefined) : result;
+}
+
+function hasMethods(part: object, seen: Set<object>): boolean {
+  // A test runner may have several copies of `Object.prototype`.
+  if (seen.has(part) || Object.hasOwn(part, 'hasOwnProperty')) return false;
+  seen.add(part);
+  const members = Object.entries(Object.getOwnPropertyDescriptors(part)).filter(([key, { value }]) => isApiMember(part, key, value));
+  const inner = [...members.map(([, { value }]) => value as object), Object.getPrototypeOf(part) as object | null];
+  return inner.some((one) => typeof one === 'function' || (one !== null && hasMethods(one, seen)));
 }
 
 function request(method: object, send: () => unknown): unknown {

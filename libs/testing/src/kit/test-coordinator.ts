@@ -5,7 +5,7 @@ import { type StoredTransaction } from '@assent/engine';
 import { checkOptions, MAX_BRANCHES, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
 import type { FakeBranch, FakeBranches, FakeCall } from '../fake/fake-branch.js';
 import { MemoryDatabase } from '../memory/index.js';
-import { TestNode } from '../node/index.js';
+import { FATAL_ALARMS, TestNode } from '../node/index.js';
 import type { LoggedCall } from './call-log.js';
 import { runUnderEveryFault } from './every-fault.js';
 import { type Fault, InjectedFault } from './faults.js';
@@ -33,8 +33,6 @@ const DAY_MS = 86_400_000;
 const DEFAULT_PAYLOAD_BYTES = 65_536;
 /** The default signing key for applications without one. Test calls are not signed, but the library requires a key. */
 const KEY = `whsec_${Buffer.from('the signing key of all test runs').toString('base64')}`;
-/** The engine alarms that make a test's result untrustworthy. */
-const FATAL: ReadonlySet<string> = new Set(['protocol_bug', 'poison_row', 'cannot_enter']);
 
 /**
  * A coordinator for tests that runs the real transaction engine on a simulated clock (virtual time). It calls the real branch handlers of
@@ -304,7 +302,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
             if (!node.isAlive) throw new Error('The coordinator has crashed.');
           }),
       keyOf: (name) => this.services.named(name)?.key ?? KEY,
-      alarm: (code, detail) => void (FATAL.has(code) && this.alarms.push(`The engine has reported ${code}: ${detail}`)),
+      alarm: (code, detail) => void (FATAL_ALARMS.has(code) && this.alarms.push(`The engine has reported ${code}: ${detail}`)),
     });
     return node;
   }

@@ -1,2 +1,2 @@
 /** The real engine with an in-memory store and the REST API for initiators. `TestCoordinator` and `FakeCoordinator` are built on it. */
-export { type NodeParts, TestNode } from './test-node.js';
+export { FATAL_ALARMS, type NodeParts, TestNode } from './test-node.js';

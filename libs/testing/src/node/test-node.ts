@@ -17,6 +17,9 @@ export interface NodeParts extends Omit<RouteParts, 'engine'>, Pick<EnginePorts,
 /** The retention is practically unlimited, so that no gid counts as too old. Gids contain the real time, and tests may use fixed ones. */
 const RETENTION_MS = 1_000 * 365 * 86_400_000;
 
+/** The engine alarms that make a test's result untrustworthy. */
+export const FATAL_ALARMS: ReadonlySet<string> = new Set(['protocol_bug', 'poison_row', 'cannot_enter']);
+
 /** A counter for incarnation and flush ids, which only have to be unique. */
 let lastId = 0;
 

@@ -1,6 +1,6 @@
 /**
- * Runs a saga that is written as code (docs/code-sagas.md#test-it) with functions in place of participants. The coordinator's real state
- * machine drives it on a virtual clock, so races, limits, signals and compensation behave as they do in production.
+ * Runs a saga that is written as code (docs/code-sagas.md#test-it) with functions in place of participants. The coordinator's real engine
+ * drives it on a virtual clock, so races, limits, locks, signals and compensation behave as they do in production.
  */
 import {
   type ContractMap,
@@ -23,10 +23,10 @@ import {
 } from '@assent/protocol';
 import { type PayloadSchema, type SagaFunction, type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import type { FakeBranch, FakeBranches } from '../fake/fake-branch.js';
+import { PlayedCoordinator, type PlayedSignal } from './played-coordinator.js';
 import { contractOf, type PlayedFunction, PlayedServices, playedFunctionOf } from './played-services.js';
 import { replaySaga } from './replay-saga.js';
 import { withShiftedClock } from './shifted-clock.js';
-import { VirtualCoordinator } from './virtual-coordinator.js';
 
 export interface PlayedStep {
   /** The id of the step. The ids of a child saga's steps are prefixed with the id of the child, as in `batch-1/stock.take`. */
@@ -69,7 +69,7 @@ export interface PlayOptions<Signal extends string = string> extends SagaOptions
   /** Simulated step durations in milliseconds, keyed by step id or by contract. `Infinity` means that the participant is down. */
   readonly takesMs?: Readonly<Record<string, number>>;
   /** The signals to send, each `afterMs` milliseconds after the start. With `key`, a signal goes to the child with that key. */
-  readonly signals?: readonly { readonly name: Signal; readonly payload?: object; readonly afterMs?: number; readonly key?: string }[];
+  readonly signals?: readonly PlayedSignal<Signal>[];
   /** The functions of child sagas, keyed by contract. A child that is not listed here is replaced by a stub, like any other step. */
   readonly children?: Readonly<Record<string, ((payload: never, saga: never) => unknown) | TypedHandle<'saga'>>>;
 }
@@ -123,44 +123,40 @@ export async function playSaga(code: unknown, payload: unknown, branches: object
   );
   functions.set(GID, playedFunctionOf(code, { schema, ...sagaOptionsIn('playSaga', options) }));
   const hasPolicy = options.policy !== undefined || deadlineMs !== undefined;
-  const services = new PlayedServices({ functions, fakes: branches as Readonly<Record<string, FakeBranch>>, takesMs, hasPolicy });
-  const begunAtMs = Date.now();
-  const coordinator: VirtualCoordinator = new VirtualCoordinator(begunAtMs, (tx, call) =>
-    withShiftedClock(coordinator.nowMs - begunAtMs, () => services.answer(tx, call)),
-  );
-  start(coordinator, payload, options);
-  const tx = await coordinator.run(GID);
-  requireEnd(tx, coordinator.all, services.lastError);
-  const tookMs = coordinator.nowMs - begunAtMs;
+  const coordinator: PlayedCoordinator = new PlayedCoordinator({
+    answer: (call) => withShiftedClock(coordinator.elapsedMs, () => services.answer(call)),
+    hasFunction: (contract) => functions.has(contract),
+  });
+  const cast = { functions, fakes: branches as Readonly<Record<string, FakeBranch>>, takesMs, hasPolicy };
+  const services = new PlayedServices(cast, (gid) => coordinator.sagas.get(gid));
+  const tx = await coordinator.play(GID, definitionOf(payload, options), options.signals ?? []);
+  const { all } = coordinator.sagas;
+  requireEnd(tx, all, services.lastError);
+  const tookMs = coordinator.elapsedMs;
   if (!hasPolicy && tookMs > STANDARD_DEADLINE_MS) {
     const advice = 'Start it with a longer "deadlineMs" or the policy "patient", and pass the same option to playSaga.';
     process.emitWarning(`The saga takes ${tookMs} ms, but the policy "standard" allows only ${STANDARD_DEADLINE_MS} ms. ${advice}`);
   }
   // Replay with a much later clock, because a function that reads the time outside `saga.value` fails only once the time has changed.
-  for (const played of coordinator.all.filter(isWorthReplaying)) {
+  for (const played of all.filter(isWorthReplaying)) {
     const { code: again, ...rest } = functions.get(contractOf(played.definition.code!))!;
     await withShiftedClock(tookMs + MUCH_LATER_MS, () => replaySaga(again, exportOf(played), rest));
   }
-  return reportOf(tx, coordinator.all, services);
+  return reportOf(tx, all, coordinator.undone);
 }
 
-function start(coordinator: VirtualCoordinator, payload: unknown, options: PlayOptions): void {
-  const { deadlineMs, signals = [] } = options;
+function definitionOf(payload: unknown, options: PlayOptions): Definition {
+  const { deadlineMs } = options;
   const policy = policyNamed(options.policy ?? (deadlineMs === undefined ? 'patient' : 'standard'));
-  const definition: Definition = {
+  return {
     pattern: 'saga',
     driver: 'coordinator',
     stepwise: false,
     policy: { name: policy.name, version: policy.version },
     ...(deadlineMs !== undefined && { deadlineMs }),
-    code: { endpoint: { contract: GID }, payload: JSON.stringify(payload) ?? '{}', notes: [], journal: true, maxEntries: MAX_BRANCHES },
+    code: { endpoint: { contract: GID }, payload: JSON.stringify(payload) ?? '{}', notes: [] },
     branches: [],
   };
-  coordinator.begin({ gid: GID, name: GID, businessKey: null, createdBy: GID }, definition, policy);
-  for (const [index, { name, payload: content = {}, afterMs = 0, key }] of signals.entries()) {
-    const signal = { id: `signal-${index + 1}`, name, payload: JSON.stringify(content), by: GID };
-    coordinator.schedule(key === undefined ? GID : { key }, { kind: 'signalled', signal, atMs: coordinator.nowMs + afterMs });
-  }
 }
 
 function policyNamed(name: string): Policy {
@@ -198,7 +194,7 @@ function exportOf(tx: Transaction): string {
   return `${JSON.stringify(about).slice(0, -1)},"history":${historyOf(tx)}}`;
 }
 
-function reportOf(tx: Transaction, all: readonly Transaction[], services: PlayedServices): PlayedSaga<unknown> {
+function reportOf(tx: Transaction, all: readonly Transaction[], undone: PlayedCoordinator['undone']): PlayedSaga<unknown> {
   const pathOf = (gid: string, id: string): string => {
     const parent = all.find((one) => one.gid === gid)?.definition.code?.parent;
     return parent === undefined ? id : `${pathOf(parent.gid, parent.step)}/${id}`;
@@ -221,7 +217,7 @@ function reportOf(tx: Transaction, all: readonly Transaction[], services: Played
     ...(result !== undefined && { result: JSON.parse(result) as unknown }),
     ...(decision?.reason !== undefined && { rejection: { code: decision.reason.code, message: decision.reason.message } }),
     steps,
-    undone: services.undone.map(({ gid, id }) => pathOf(gid, id)),
+    undone: undone.map(({ gid, id }) => pathOf(gid, id)),
     sleptMs: chain.reduce((sum, one) => sum + sleptMsOf(one), 0),
     ...(chain.length > 1 && { continued: chain.length - 1 }),
     ...(journal?.progress !== undefined && { progress: JSON.parse(journal.progress) as unknown }),

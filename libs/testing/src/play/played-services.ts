@@ -1,8 +1,9 @@
 /** Handles the calls that `playSaga` makes, by running the saga functions themselves and the test's fakes in place of participants. */
 import { BusinessRejection, declaredSagaOf, errorOf, isErrorOf, RepeatableWorkError, ResultError, resultText } from '@assent/context';
+import type { BranchCall } from '@assent/engine';
 import {
-  childBeginOf,
-  type Invoke,
+  type Endpoint,
+  type Op,
   type Outcome,
   parentDecisionOf,
   RESULT_INVALID,
@@ -23,8 +24,8 @@ import {
   type SagaFunction,
   type SagaOptions,
 } from '@assent/saga';
-import type { FakeBranch } from '../fake/fake-branch.js';
-import type { Reply } from './virtual-coordinator.js';
+import { type FakeBranch, workOf } from '../fake/fake-branch.js';
+import type { Reply } from './played-calls.js';
 
 /**
  * How long one run of a saga function may await promises that do not come from the saga context, in milliseconds. It is below the
@@ -54,57 +55,64 @@ interface Cast {
   readonly hasPolicy: boolean;
 }
 
-export function contractOf({ endpoint }: Pick<Invoke, 'endpoint'>): string {
+export function contractOf({ endpoint }: { readonly endpoint: Endpoint }): string {
   return 'contract' in endpoint ? endpoint.contract : '';
 }
 
-export function callOf({ gid, createdAtMs }: Transaction, { schema, version }: PlayedFunction): SagaCall {
-  return { gid, begunAtMs: createdAtMs, remainingMs: RUN_MS, schema, version, warn: (message) => process.emitWarning(message) };
+function callOf({ gid, begunAtMs }: BranchCall, { code: _code, ...options }: PlayedFunction): SagaCall {
+  return { gid, begunAtMs, remainingMs: RUN_MS, ...options, warn: (message) => process.emitWarning(message) };
 }
 
 export class PlayedServices {
-  /** The steps that were compensated, in order. */
-  readonly undone: { readonly gid: string; readonly id: string }[] = [];
   /** The latest error that was treated as an unknown outcome. */
   lastError: Error | undefined;
 
-  constructor(private readonly cast: Cast) {}
+  /** `stored` returns the stored state of a transaction. */
+  constructor(
+    private readonly cast: Cast,
+    private readonly stored: (gid: string) => Transaction,
+  ) {}
 
   /** Handles one call. Throws for errors that a real coordinator would retry in vain, so that the test fails immediately with the cause. */
-  async answer(tx: Transaction, call: Invoke): Promise<Reply> {
-    if (call.op === 'next') return { outcome: this.permitted(tx, 'the function refuses', await this.next(tx, call)), afterMs: 0 };
-    const { takesMs, functions } = this.cast;
-    const isUndo = call.op === 'compensate' || call.op === 'undo';
-    const isRejected = tx.branches[tx.graph.indexOf.get(call.branch)!]!.forward.state.kind === 'rejected';
+  async answer(call: BranchCall): Promise<Reply> {
+    const op = call.op as Op;
+    if (op === 'next') return { outcome: this.permitted(call, 'the function refuses', await this.next(call)), afterMs: 0 };
+    const { takesMs } = this.cast;
+    const { definition, state } = this.stepOf(call);
+    const isUndo = op === 'compensate' || op === 'undo';
     // A real participant's barrier would respond to this call without running its handler.
-    if (isUndo && isRejected) return { outcome: { kind: 'succeeded' }, afterMs: 0 };
-    if (isUndo && call.attempt === 1) this.undone.push({ gid: tx.gid, id: call.branch });
-    if (call.child !== undefined && functions.has(contractOf(call))) return 'child';
-    if (call.child !== undefined && childBeginOf(tx, call.branch).definition.code?.parent?.isDetached) {
-      await this.fake(tx, call);
-      return { outcome: { kind: 'succeeded', result: JSON.stringify({ gid: call.child }) }, afterMs: 0 };
+    if (isUndo && state.kind === 'rejected') return { outcome: { kind: 'succeeded' }, afterMs: 0 };
+    if (definition.isDetached) {
+      await this.fake(call);
+      return { outcome: { kind: 'succeeded', result: JSON.stringify({ gid: definition.child }) }, afterMs: 0 };
     }
     const name = [call.branch, contractOf(call)].find((one) => Object.hasOwn(takesMs, one));
-    const afterMs = isUndo || parentDecisionOf(call.op) !== null || name === undefined ? 0 : takesMs[name]!;
+    const afterMs = isUndo || parentDecisionOf(op) !== null || name === undefined ? 0 : takesMs[name]!;
     if (afterMs === Number.POSITIVE_INFINITY)
       return { outcome: { kind: 'unknown', code: 'timeout', message: 'the test has taken it down' }, afterMs: call.timeoutMs };
-    const outcome = isInlineOp(call.op) ? await this.inline(tx, call, call.op) : await this.fake(tx, call);
-    return { outcome: this.permitted(tx, `"${call.branch}" is refused`, outcome), afterMs };
+    const outcome = isInlineOp(op) ? await this.inline(call, op) : await this.fake(call);
+    return { outcome: this.permitted(call, `"${call.branch}" is refused`, outcome), afterMs };
   }
 
-  private async next(tx: Transaction, call: Invoke): Promise<Outcome> {
+  private stepOf({ gid, branch }: BranchCall) {
+    const { graph, definition, branches } = this.stored(gid);
+    const index = graph.indexOf.get(branch)!;
+    return { definition: definition.branches[index]!, state: branches[index]!.forward.state };
+  }
+
+  private async next(call: BranchCall): Promise<Outcome> {
     const played = this.cast.functions.get(contractOf(call))!;
     try {
-      return outcomeOf(await replay(played.code, readHistory(call.payload, played), callOf(tx, played)));
+      return outcomeOf(await replay(played.code, readHistory(call.payload, played), callOf(call, played)));
     } catch (error) {
       if (isErrorOf(RepeatableWorkError, error)) return outcomeOf(forbiddenIn(error));
       throw error;
     }
   }
 
-  private async inline(tx: Transaction, call: Invoke, op: 'run' | 'undo'): Promise<Outcome> {
+  private async inline(call: BranchCall, op: 'run' | 'undo'): Promise<Outcome> {
     const played = this.cast.functions.get(contractOf(call))!;
-    const perform = await findInlineStep(played.code, readHistory(call.payload, played), callOf(tx, played), call.branch);
+    const perform = await findInlineStep(played.code, readHistory(call.payload, played), callOf(call, played), call.branch);
     try {
       return outcomeOf(await perform(op));
     } catch (error) {
@@ -113,22 +121,23 @@ export class PlayedServices {
     }
   }
 
-  private async fake(tx: Transaction, call: Invoke): Promise<Outcome> {
-    const { branch, op, attempt } = call;
+  private async fake(call: BranchCall): Promise<Outcome> {
+    const { gid, branch, attempt } = call;
+    const op = call.op as Op;
     const contract = contractOf(call);
     const fake = Object.hasOwn(this.cast.fakes, contract) ? this.cast.fakes[contract] : undefined;
     const isForward = op === 'action' || op === 'deliver';
     if (fake === undefined && isForward) throw new Error(`playSaga has no function for "${contract}". Add it to the third argument.`);
-    const work = typeof fake === 'function' ? (isForward ? fake : undefined) : fake?.[op];
+    const work = fake && workOf(fake, op);
     const payload = JSON.parse(call.payload) as object;
     try {
-      const returned: unknown = await work?.(payload, { gid: tx.gid, branch, contract, op, attempt, payload });
+      const returned: unknown = await work?.(payload, { gid, branch, contract, op, attempt, payload });
       // A fake may return `refuses(...)` to reject only this call.
       return outcomeOf({ kind: 'succeeded', result: resultText(typeof returned === 'function' ? (returned as () => never)() : returned) });
     } catch (error) {
       if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', refusal: { code: error.code, message: error.message } };
       if (error instanceof ResultError) return { kind: 'rejected', refusal: { code: 'result_invalid', message: error.message } };
-      const { attempts, untilMs } = tx.definition.branches[tx.graph.indexOf.get(branch)!]!;
+      const { attempts, untilMs } = this.stepOf(call).definition;
       if (this.cast.hasPolicy || attempts !== undefined || untilMs !== undefined) return this.unknown(error);
       throw new Error(`"${branch}": the function of the test threw ${String(error)}`, { cause: error });
     }
@@ -139,11 +148,14 @@ export class PlayedServices {
     return { kind: 'unknown', code: 'http_500', message: this.lastError.message };
   }
 
-  private permitted(tx: Transaction, what: string, outcome: Outcome): Outcome {
-    const refusal = tx.decision?.kind === 'commit' ? refusalIn(outcome) : undefined;
+  private permitted({ gid }: BranchCall, what: string, outcome: Outcome): Outcome {
+    const refusal = refusalIn(outcome);
     if (refusal === undefined || refusal.code === RESULT_INVALID) return outcome;
-    const { code, message } = refusal;
-    throw new Error(`The pivot "${tx.branches[tx.graph.pivot]?.id}" has committed the saga, but ${what} with ${code}: ${message}`);
+    const { decision, branches, graph } = this.stored(gid);
+    if (decision?.kind !== 'commit') return outcome;
+    throw new Error(
+      `The pivot "${branches[graph.pivot]?.id}" has committed the saga, but ${what} with ${refusal.code}: ${refusal.message}`,
+    );
   }
 }
 
