@@ -22,6 +22,6 @@ export { type SagaOptions, sagaOptionsIn } from './api/options.js';
 export { type ContinuedAnswer, continuedBody, invitationIn, withContinuation } from './calls/continuation.js';
 export { findInlineStep, type InlineOp, isInlineOp } from './calls/inline.js';
 export { checkHistory, replay } from './calls/next.js';
-export { isInSagaFunction } from './promises/index.js';
+export { isInSagaFunction, missingHooksWarning } from './promises/index.js';
 export type { PayloadSchema, SagaCall, SagaHistory } from './read/history.js';
 export { readHistory } from './read/parse.js';

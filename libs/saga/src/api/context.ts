@@ -12,6 +12,7 @@ import type {
   SignalsOf,
 } from '@assent/context';
 import type { LockOption } from '@assent/protocol';
+import type { IfJsonChanges } from './json-types.js';
 
 /**
  * Limits for a single step. A step that exceeds a limit throws `StepFailedError` and is compensated. You cannot set limits on a pivot (the
@@ -52,13 +53,23 @@ export interface ChildOptions extends CodeStepOptions {
 export type ErrorClass = abstract new (...parameters: never[]) => Error;
 
 export interface ValueOptions {
-  /** The classes of the errors that the callback may throw. Replays recreate these from their name, code and message alone. */
+  /** The classes of the errors that the callback may throw. Replays recreate these from their name, code, message and status. */
   readonly errors?: readonly ErrorClass[];
 }
 
 export interface RaceOptions {
   /** With `'keep'`, the steps of the losing arms stay in effect, and the race waits for those in flight. */
   readonly losers?: 'compensate' | 'keep';
+  /**
+   * What happens to the signals that a losing arm has received. With `'consume'` they are used up, and with `'return'` they go to the next
+   * wait or to the successor. If you omit it, they are returned with a warning, unless the losers' steps are kept.
+   */
+  readonly signals?: 'consume' | 'return';
+  /**
+   * Whether the race waits for a loser's running step that cannot be compensated, which it does by default. With `'abandon'`, the result
+   * lists such steps in `unfinished`. They may have taken effect, and are retried further only if they follow the pivot.
+   */
+  readonly unfinished?: 'wait' | 'abandon';
 }
 
 /** The key of the arm that has won a `saga.race`, and the value that it returned. Checking `key` narrows the type of `value`. */
@@ -104,13 +115,21 @@ export type InlineOptions<Result> =
       })
   | (CallLimit & { readonly pivot: true; readonly undo?: undefined });
 
+type SuccessorOf<C extends ContractMap<C>, Self extends ContractName<C>> = [Self] extends [never] ? object : PayloadOf<C, Self>;
+
 /**
  * The second argument of a saga function, through which it runs steps, sleeps and waits for signals.
  *
  * The type parameter `C` lists the contracts (typed interfaces of participants) that the function calls, as it does for `AssentClient`. To
  * type-check signals, pass the name of the saga's own contract as `Self`; the type parameter `Signals` is then inferred from that contract.
+ * `Payload` is what `continueWith` should be given.
  */
-export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self extends ContractName<C> = never, Signals = SignalsOf<C, Self>> {
+export interface SagaContext<
+  C extends ContractMap<C> = AnyContracts,
+  Self extends ContractName<C> = never,
+  Signals = SignalsOf<C, Self>,
+  Payload = SuccessorOf<C, Self>,
+> {
   /** Exists only for the compiler, which infers the signals of a handle from it. */
   readonly '~signals'?: Signals;
   readonly gid: string;
@@ -135,6 +154,8 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * ```
    */
   step<Name extends ContractName<C>>(contract: Name, payload: PayloadOf<C, Name>, options?: CodeStepOptions): Promise<ResultOf<C, Name>>;
+  /** @deprecated The function receives this value as JSON, in which a `Date` is a string and `undefined` is `null`. Return it in that form. */
+  value<T>(id: IfJsonChanges<T, string>, read: () => T | Promise<T>, options?: ValueOptions): Promise<T>;
   /**
    * Calls `read` and records its result as JSON. When the saga function is replayed (run again from the start), it gets the recorded value
    * instead. Use this method for anything that is not deterministic, such as the time or a database query.
@@ -178,8 +199,8 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * The action may run more than once, so make it idempotent with the idempotency `key` that it receives. Throw `BusinessRejection` only if
    * no attempt with this key has had an effect.
    *
-   * The action and its compensation callbacks see the saga function's variables as they were when it called `run`. A replay
-   * recognizes the step by its `id` alone, so in a loop the id must name the item, and not its position.
+   * The callbacks run later, like those given to a queue, so they should capture constants and not variables that the function changes. A
+   * replay recognizes the step by its `id` alone, so in a loop the id must name the item, and not its position.
    *
    * @example
    * ```ts
@@ -216,6 +237,11 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
     payload: PayloadOf<C, Name>,
     options?: ChildOptions & { readonly detached?: false },
   ): Promise<ResultOf<C, Name>>;
+  /** Runs a race that does not wait for the losers' steps without a compensation, and lists the ids of those that it has abandoned. */
+  race<Results>(
+    arms: { readonly [Key in keyof Results]: (scope: SagaContext<C, Self, Signals, Payload>) => Results[Key] },
+    options: RaceOptions & { readonly unfinished: 'abandon' },
+  ): Promise<RaceResult<Results> & { readonly unfinished: readonly string[] }>;
   /**
    * Runs the arms concurrently, and returns the key and the value of the first one to finish. The other arms are stopped, and their steps
    * are compensated before the race resolves. Each arm must use the context that is passed to it.
@@ -229,7 +255,7 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * ```
    */
   race<Results>(
-    arms: { readonly [Key in keyof Results]: (scope: SagaContext<C, Self, Signals>) => Results[Key] },
+    arms: { readonly [Key in keyof Results]: (scope: SagaContext<C, Self, Signals, Payload>) => Results[Key] },
     options?: RaceOptions,
   ): Promise<RaceResult<Results>>;
   /**
@@ -245,7 +271,9 @@ export interface SagaContext<C extends ContractMap<C> = AnyContracts, Self exten
    * }
    * ```
    */
-  continueWith(payload: [Self] extends [never] ? object : PayloadOf<C, Self>): Promise<never>;
+  continueWith(payload: Payload): Promise<never>;
+  /** @deprecated This payload does not fit the saga's own. Check the names and the types of its members. */
+  continueWith(payload: SuccessorOf<C, Self>): Promise<never>;
   /**
    * Compensates one step without aborting the saga, and resolves when the compensation has succeeded. If the step is still in flight, it is
    * cancelled. Pass the promise that `step`, `run` or `child` returned.

@@ -1,5 +1,5 @@
 /** The options with which a saga function is declared, and the check of its version (docs/saga-rules.md#versions). */
-import { checkOptions, OUTDATED_CODE, oneOf, wholeNumberFrom } from '@assent/protocol';
+import { checkOptions, OUTDATED_CODE, oneOf, trueOrFalse, wholeNumberFrom } from '@assent/protocol';
 import { SagaChangedError } from './errors.js';
 
 const MAX_VERSION = 2 ** 31 - 1;
@@ -12,17 +12,23 @@ export interface SagaOptions {
   readonly version?: number | undefined;
   /** Set this to 1 to start new sagas under the earlier rules of execution (docs/saga-rules.md#earlier-rules). */
   readonly rules?: 1 | 2 | undefined;
-  /** With `'strings'`, a decimal that a JavaScript number cannot hold exactly arrives as a string instead of being rounded. */
+  /** A decimal that a JavaScript number cannot hold exactly is rounded with `'numbers'`, and arrives as a string with `'strings'`. */
   readonly decimals?: 'numbers' | 'strings' | undefined;
+  /**
+   * Where the library would warn that a saga may be about to do the wrong thing, it stops that saga before the effect instead. Nothing is
+   * compensated, and the saga continues once you have deployed a correction (docs/saga-rules.md#warnings).
+   */
+  readonly strict?: boolean | undefined;
 }
 
 /** Picks the options of a saga function from a larger object. Throws `OptionError`, prefixed with `owner`, if one is invalid. */
-export function sagaOptionsIn(owner: string, { version, rules, decimals }: SagaOptions): SagaOptions {
-  const options = { version, rules, decimals };
+export function sagaOptionsIn(owner: string, { version, rules, decimals, strict }: SagaOptions): SagaOptions {
+  const options = { version, rules, decimals, strict };
   checkOptions(owner, options, {
     version: wholeNumberFrom(1, MAX_VERSION),
     rules: wholeNumberFrom(1, 2),
     decimals: oneOf('numbers', 'strings'),
+    strict: trueOrFalse,
   });
   return options;
 }

@@ -10,7 +10,6 @@ import type { SagaFunction } from '../api/context.js';
 import type { SagaCall, SagaHistory } from '../read/history.js';
 import { readHistory } from '../read/parse.js';
 import type { RunEnd } from '../run/purpose.js';
-import { warnAboutHistory } from '../run/warnings.js';
 import { perform, withEnd } from './perform.js';
 import { Run } from './run.js';
 
@@ -55,7 +54,6 @@ export async function withContinuation(
   if (history === undefined || waiting.has(code) || (result !== null && !isPlain(result))) return success;
   const run = async () => {
     const read = readHistory(history, call, (text) => withResult(text, step, result));
-    warnAboutHistory(code, read, call);
     return perform(new Run(code, read, withEnd(call), { kind: 'respond', askedMs: new Map(), isContinuation: true }));
   };
   const end = await withinTurn(withoutWrites(run));

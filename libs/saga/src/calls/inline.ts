@@ -46,7 +46,7 @@ export async function findInlineStep(
   if (!end.knowsMarkers) await perform(new Run(code, history.source?.copy() ?? history, timed, { kind: 'markers' }));
   const { gid, traceparent, endsAtMs } = timed;
   return async (op) => {
-    run.runsCallbacks();
+    run.runsCallbacks(op);
     const work = (signal: AbortSignal) => {
       const callbacks = new Callbacks(end.step, call, id, signal);
       return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run(run.rules) : callbacks.undo(history)));

@@ -5,7 +5,6 @@ import type { SagaAnswer } from '../api/answer.js';
 import type { SagaFunction } from '../api/context.js';
 import type { SagaCall, SagaHistory } from '../read/history.js';
 import type { Purpose } from '../run/purpose.js';
-import { warnAboutHistory } from '../run/warnings.js';
 import { perform, withEnd } from './perform.js';
 import { Run } from './run.js';
 
@@ -17,7 +16,6 @@ const CLOCK_TICK_MS = 3;
  * errors from the function are thrown.
  */
 export function replay(code: SagaFunction, history: SagaHistory, call: SagaCall): Promise<SagaAnswer> {
-  warnAboutHistory(code, history, call);
   return answer(code, history, call, { kind: 'respond', askedMs: new Map() });
 }
 

@@ -2,7 +2,8 @@
 import { performance } from 'node:perf_hooks';
 import { BusinessRejection, isErrorOf, runInContext, runRepeatable } from '@assent/context';
 import { requireVersion } from '../api/options.js';
-import type { SagaCall } from '../read/history.js';
+import { doubtAboutSuccessor } from '../decide/successor.js';
+import type { PayloadSchema, SagaCall } from '../read/history.js';
 import { type Input, inputOf } from '../read/input.js';
 import type { RunEnd, TimedCall } from '../run/purpose.js';
 import type { Run } from './run.js';
@@ -37,5 +38,14 @@ export async function perform(run: Run): Promise<RunEnd> {
     throw error;
   }
   const { gid, traceparent } = call;
-  return runInContext({ gid, traceparent, role: 'branch' }, () => runRepeatable(() => run.start(input)));
+  const end = runInContext({ gid, traceparent, role: 'branch' }, () => runRepeatable(() => run.start(input)));
+  return call.schema === undefined ? end : withCheckedSuccessor(await end, run, call.schema);
+}
+
+/** A successor applies the schema again, which must not change the state that the function passes on. */
+async function withCheckedSuccessor(end: RunEnd, { successor, warnings }: Run, schema: PayloadSchema): Promise<RunEnd> {
+  const doubt = successor === undefined ? undefined : await doubtAboutSuccessor(successor, schema);
+  const refusal = doubt === undefined ? undefined : warnings.raise('successor', doubt);
+  if (refusal !== undefined) throw refusal;
+  return end;
 }

@@ -4,8 +4,10 @@ import { misuse } from '../api/answer.js';
 import type { SagaFunction } from '../api/context.js';
 import { Delays } from '../decide/delays.js';
 import { Holds } from '../decide/holds.js';
+import { Overtaking } from '../decide/overtaking.js';
+import { Returns } from '../decide/returns.js';
 import { Turns } from '../decide/turns.js';
-import { type Promises, watchPromises } from '../promises/index.js';
+import { missingHooksWarning, type Promises, watchPromises } from '../promises/index.js';
 import type { SagaHistory } from '../read/history.js';
 import type { Input } from '../read/input.js';
 import { type Rules, rulesOf } from '../read/rules.js';
@@ -13,16 +15,18 @@ import { Conclusion } from '../respond/conclusion.js';
 import { Responses } from '../respond/responses.js';
 import { Arm } from '../run/arm.js';
 import { Ledger } from '../run/ledger.js';
+import { LostSteps } from '../run/lost-steps.js';
 import { Methods } from '../run/methods.js';
 import type { Purpose, RunEnd, TimedCall } from '../run/purpose.js';
 import { Races } from '../run/races.js';
 import { type InlineStep, Requests } from '../run/requests.js';
 import { Values } from '../run/values.js';
 import { Waits } from '../run/waits.js';
-import { warnOnce } from '../run/warnings.js';
+import { Warnings } from '../run/warnings.js';
 
 export class Run {
   readonly rules: Rules;
+  readonly warnings: Warnings;
   private readonly promises: Promises<Arm>;
   private readonly ledger: Ledger;
   private readonly values: Values;
@@ -39,7 +43,7 @@ export class Run {
   ) {
     const rules = rulesOf(history);
     const promises = watchPromises<Arm>(code, rules);
-    const warn = (topic: string, message: string) => warnOnce(code, call, topic, message);
+    const warnings = new Warnings(code, call, purpose.kind !== 'respond');
     const attempt = <T>(work: () => T) => this.attempt(work);
     const requests = new Requests(history, rules);
     const ledger = new Ledger(history, rules, purpose.kind === 'find' || purpose.kind === 'markers' ? 'ids' : 'content', {
@@ -52,10 +56,11 @@ export class Run {
       },
     });
     const delays: Delays = new Delays({ rules, call, ledger, promises });
-    const values = new Values({ history, rules, ledger, promises, warn: call.warn, fail: (error) => this.conclusion.fail(error) });
-    const waits = new Waits({ history, rules, ledger, promises });
-    const races = new Races({ requests, ledger, values, waits, promises, attempt });
-    const parts = { history, rules, call, purpose, promises, requests, ledger, values, waits, races, delays, attempt, warnOnce: warn };
+    const values = new Values({ history, rules, ledger, promises, warnings, fail: (error) => this.conclusion.fail(error) });
+    const waits = new Waits({ history, rules, ledger, promises, warnings });
+    const lostSteps = new LostSteps({ history, rules, requests, ledger, values, warnings });
+    const races = new Races({ requests, ledger, lostSteps, waits, promises, attempt });
+    const parts = { history, rules, call, purpose, promises, requests, ledger, values, waits, races, delays, attempt, warnings };
     // On Node 20, an object that begins with a spread and then adds fields gets a new hidden class each time, so the spreads come last.
     const methods = new Methods({
       hasEnded: () => this.conclusion.hasEnded,
@@ -70,7 +75,10 @@ export class Run {
       values.close();
     };
     const conclusion = new Conclusion({ responses, release, ...parts });
-    this.turns = new Turns({ methods, responses, conclusion, holds: new Holds(parts), ...parts });
+    const holds = new Holds(parts);
+    const returns = new Returns({ methods, holds, responses, ...parts });
+    this.turns = new Turns({ responses, conclusion, holds, returns, overtaking: new Overtaking(parts), ...parts });
+    this.warnings = warnings;
     this.rules = rules;
     this.promises = promises;
     this.ledger = ledger;
@@ -80,10 +88,18 @@ export class Run {
     this.conclusion = conclusion;
   }
 
+  /** The payload of the successor as JSON text, if the response of this run starts one. */
+  get successor(): string | undefined {
+    return this.purpose.kind === 'respond' ? this.responses.successor : undefined;
+  }
+
   start(input: Input): Promise<RunEnd> {
     const { code, turns } = this;
     const root = new Arm();
     this.responses.input = input.record;
+    if (this.purpose.kind === 'respond') this.warnings.aboutHistory(this.history);
+    const missingHooks = missingHooksWarning();
+    if (missingHooks !== undefined) this.warnings.doubt('hooks', missingHooks);
     const run = async () => code(input.value, this.methods.contextOf(root));
     const work = () =>
       void run().then(
@@ -94,13 +110,14 @@ export class Run {
   }
 
   /** Notes that an inline step's callbacks are about to run. If they use the saga context, they now get an error instead of hanging. */
-  runsCallbacks(): void {
-    this.methods.areCallbacksRunning = true;
+  runsCallbacks(op: 'run' | 'undo'): void {
+    this.methods.runningCallback = op;
   }
 
   /** A continuation may be dropped, so it leaves the callback of a new value, which may be slow or costly, to the `next` call. */
   private mayRead(): boolean {
     const { purpose } = this;
+    if (this.conclusion.isHolding) return false;
     if (purpose.kind !== 'respond' || !purpose.isContinuation) return !(purpose.kind === 'check' && this.ledger.isComplete);
     this.conclusion.end({ kind: 'repeat' });
     return false;

@@ -10,13 +10,14 @@ import type { Rules } from '../read/rules.js';
 import type { Selection } from '../respond/responses.js';
 import type { Entry, Ledger } from '../run/ledger.js';
 import type { Races } from '../run/races.js';
+import type { Warnings } from '../run/warnings.js';
 
 interface HoldParts {
   readonly rules: Rules;
   readonly ledger: Ledger;
   readonly promises: Promises;
   readonly races: Races;
-  readonly warnOnce: (topic: string, message: string) => void;
+  readonly warnings: Warnings;
 }
 
 const isFinal = ({ request: { kind } }: Entry) => kind === 'pivot' || kind === 'irreversible';
@@ -27,7 +28,7 @@ export class Holds {
 
   /** Throws if the saga must abort instead of starting the entries. */
   select(): Selection {
-    const { rules, ledger, promises, warnOnce } = this.parts;
+    const { rules, ledger, promises, warnings } = this.parts;
     const open = [...ledger.open.values()];
     const pivots = open.filter(({ request }) => request.kind === 'pivot');
     if (pivots.length > 0 && (rules.holdsPivot ? pivots : open).length > 1)
@@ -45,7 +46,7 @@ export class Holds {
     const unhandled = final.length > 0 ? promises.unhandled : undefined;
     if (unhandled !== undefined) throw unhandled.error;
     for (const { request } of final.filter((entry) => strays.includes(entry)))
-      warnOnce('loser', `"${request.id}" cannot be undone, and starts for code that has lost a race. Use saga.race to stop a loser`);
+      warnings.doubt('loser', `"${request.id}" cannot be undone, and starts for code that has lost a race. Use saga.race to stop a loser`);
     return { ready, held };
   }
 
@@ -76,13 +77,10 @@ export class Holds {
   }
 
   private reasonToHold(step: Entry, work: readonly Entry[], strays: readonly Entry[]): string | undefined {
-    const { rules, races } = this.parts;
+    const { rules } = this.parts;
     const { kind } = step.request;
     const others = work.filter((other) => other !== step);
-    if (kind === 'pivot') {
-      const race = races.openBeside(step.arm);
-      return waitFor(others[0], 'because a pivot runs alone') ?? (race && `waits for "${race.id}", whose losers may need compensation`);
-    }
+    if (kind === 'pivot') return waitFor(others[0], 'because a pivot runs alone') ?? this.raceBefore(step);
     const running = others.filter(({ isNew, request, arm }) => !isNew && isStep(request) && !arm.competesWith(step.arm));
     const holdsIt = ({ request }: Entry) => !rules.holdsOnlyIrreversibleSteps || (kind === 'irreversible' && !request.isChild);
     const forgotten = running.find((other) => other.usage?.isAwaited === false && holdsIt(other));
@@ -91,6 +89,18 @@ export class Holds {
     const isStray = kind === 'irreversible' && strays.includes(step);
     const last = isStray ? running.find((other) => !strays.includes(other) && !other.request.isChild) : undefined;
     return waitFor(last, 'because its own code has lost a race') ?? this.reasonAfterRejection(step, running);
+  }
+
+  private raceBefore({ request, arm }: Entry): string | undefined {
+    const { races, warnings } = this.parts;
+    const race = races.openBeside(arm);
+    if (race === undefined) return undefined;
+    if (!races.hasSteps(race.arms))
+      warnings.hint(
+        'pivot',
+        `the pivot "${request.id}" waits until "${race.id}" has ended. If that race only listens, end it before the pivot`,
+      );
+    return `waits for "${race.id}", whose losers may need compensation`;
   }
 
   /** A step that follows a rejection may be a cleanup, which must not overtake the steps that started together with the rejected one. */

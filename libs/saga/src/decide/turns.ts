@@ -4,23 +4,25 @@
  * function is abandoned.
  */
 
-import { answerWith, rejectionIn, type SagaAnswer } from '../api/answer.js';
+import { rejectionIn, type SagaAnswer } from '../api/answer.js';
 import { SagaChangedError } from '../api/errors.js';
 import type { Promises } from '../promises/index.js';
-import { isStep, isTimer } from '../read/entries.js';
-import type { SagaCall, SagaHistory } from '../read/history.js';
+import { isStep } from '../read/entries.js';
+import type { SagaHistory } from '../read/history.js';
 import type { Rules } from '../read/rules.js';
 import type { Conclusion } from '../respond/conclusion.js';
 import type { Responses, Selection } from '../respond/responses.js';
 import type { Entry, Ledger } from '../run/ledger.js';
-import type { Methods } from '../run/methods.js';
 import type { Purpose } from '../run/purpose.js';
 import type { Races } from '../run/races.js';
 import type { Values } from '../run/values.js';
 import type { Waits } from '../run/waits.js';
+import type { Warnings } from '../run/warnings.js';
 import type { Delays } from './delays.js';
 import { clockStepMs, extensionOf, movedDateWarning } from './extensions.js';
 import type { Holds } from './holds.js';
+import type { Overtaking } from './overtaking.js';
+import type { Returns } from './returns.js';
 
 /** How many unexpected requests an error message lists. */
 const MAX_NAMED = 3;
@@ -30,19 +32,19 @@ type Exit = { readonly result: unknown } | { readonly error: unknown };
 interface TurnParts {
   readonly history: SagaHistory;
   readonly rules: Rules;
-  readonly call: SagaCall;
   readonly purpose: Purpose;
   readonly promises: Promises;
   readonly ledger: Ledger;
   readonly values: Values;
   readonly waits: Waits;
   readonly races: Races;
-  readonly methods: Methods;
+  readonly returns: Returns;
+  readonly overtaking: Overtaking;
   readonly holds: Holds;
   readonly delays: Delays;
   readonly responses: Responses;
   readonly conclusion: Conclusion;
-  readonly warnOnce: (topic: string, message: string) => void;
+  readonly warnings: Warnings;
 }
 
 const hasStep = (entries: readonly Entry[]) => entries.some(({ request }) => isStep(request));
@@ -55,11 +57,16 @@ export class Turns {
   /** Notes that the function has returned or thrown. */
   exited(exit: Exit): void {
     this.exit = exit;
+    if ('result' in exit) this.parts.overtaking.returned();
     this.parts.promises.endTurnSoon();
   }
 
   ended(): void {
     const { purpose, values, waits, races, conclusion } = this.parts;
+    if (conclusion.isHolding) {
+      conclusion.decideHeld(this.exit !== undefined && 'error' in this.exit ? this.exit : undefined);
+      return;
+    }
     conclusion.check(() => {
       waits.refuseSecondReaders();
       races.clearWayForPivots();
@@ -73,12 +80,12 @@ export class Turns {
   }
 
   private advance(): void {
-    const { ledger, values, delays } = this.parts;
+    const { ledger, values, returns, delays } = this.parts;
     const { exit } = this;
     const { isComplete } = ledger;
     if (exit !== undefined && 'error' in exit && (isComplete || rejectionIn(exit.error) === undefined)) throw exit.error;
-    if (exit !== undefined && 'result' in exit) this.dropTimers(exit.result);
-    if (exit !== undefined && 'result' in exit && isComplete && this.isFinished()) this.finish(exit.result);
+    if (exit !== undefined && 'result' in exit) returns.dropTimers(exit.result);
+    if (exit !== undefined && 'result' in exit && isComplete && returns.mayFinish()) this.finish(exit.result);
     else if (ledger.next !== undefined) this.deliver(ledger.next);
     else if (values.reading > 0) this.awaitValues();
     else if (ledger.reordered !== undefined) delays.after(delays.forIoMs, () => this.deliver(ledger.reordered!));
@@ -87,16 +94,27 @@ export class Turns {
   }
 
   private deliver(entry: Entry): void {
-    const { history, rules, promises, ledger, races, warnOnce } = this.parts;
+    const { history, rules, promises, ledger, races, overtaking, warnings } = this.parts;
     promises.endTurnSoon();
-    if (rules.extendsSleeps) {
-      if (this.postpones(entry)) return;
-      const warning = movedDateWarning(entry, history);
-      if (warning !== undefined) warnOnce('date', warning);
-    }
+    if ((rules.extendsSleeps && this.postpones(entry)) || this.sendsWaitsBefore(entry)) return;
+    const warning = rules.extendsSleeps ? movedDateWarning(entry, history) : undefined;
+    if (warning !== undefined) warnings.notice('date', warning);
+    overtaking.delivering(entry);
     promises.delivering(entry.request, entry.usage);
     ledger.deliver(entry);
     races.delivered(entry);
+  }
+
+  /** Returns true if it has ended the run, because the signal of a wait that has not been sent yet arrived before this entry ended. */
+  private sendsWaitsBefore({ recordedAs }: Entry): boolean {
+    const { history, purpose, ledger, responses, conclusion } = this.parts;
+    const { earlier } = history;
+    if (earlier === undefined || !Object.hasOwn(earlier, recordedAs)) return false;
+    if (purpose.kind !== 'respond' || !ledger.isComplete || this.exit !== undefined) return false;
+    const waits = [...ledger.open.values()].filter(({ isNew, request }) => isNew && request.kind === 'signal');
+    if (!waits.some(({ request }) => earlier[recordedAs]!.includes(request.subject!))) return false;
+    conclusion.respond(responses.before(recordedAs, waits));
+    return true;
   }
 
   /** Returns true if the entry is a sleep or a wait that must not end yet, because the function now asks for more time. */
@@ -115,47 +133,16 @@ export class Turns {
     return isStable;
   }
 
-  /** Drops the sleeps of a function that has returned. If it continues, so are its waits, whose signals now belong to the successor. */
-  private dropTimers(result: unknown): void {
-    const { rules, ledger, methods, warnOnce } = this.parts;
-    const continues = methods.successorIn(result) !== undefined;
-    for (const entry of ledger.open.values()) {
-      const { request, usage } = entry;
-      if (!(continues ? isTimer(request) : request.kind === 'sleep' && rules.dropsSleepsAtReturn)) continue;
-      ledger.drop(entry);
-      if (request.kind === 'sleep' && usage?.isAwaited === true && !usage.isOutrun)
-        warnOnce('sleep', `the sleep "${request.id}" was dropped at the return, so the code after it never runs`);
-    }
-  }
-
-  /**
-   * True if the saga can finish now that its function has returned. Open steps must finish first. A wait that has already received its
-   * signal is still delivered, because a callback may act on it. Under the earlier rules, the sleeps of background helpers are kept.
-   */
-  private isFinished(): boolean {
-    const { rules, ledger, promises, holds } = this.parts;
-    holds.refuseAbandonedSteps();
-    const isDropped = ({ request: { id, kind }, usage }: Entry) =>
-      (kind === 'signal' && ledger.find(id)?.result === undefined) ||
-      (kind === 'sleep' && rules.ignoresIdleSleeps && (usage?.isOutrun === true || !promises.hasBackgroundWork));
-    return [...ledger.open.values()].every(isDropped);
-  }
-
   private finish(result: unknown): void {
-    const { call, promises, ledger, methods, delays, responses, conclusion } = this.parts;
-    this.afterOwnIo(promises.hasBackgroundWork ? delays.forIoMs : 0, () => {
-      if (promises.unhandled !== undefined) throw promises.unhandled.error;
-      ledger.requireSameDrops();
-      const successor = methods.successorIn(result);
-      conclusion.respond(successor === undefined ? answerWith(result, call.warn) : responses.continueWith(successor));
-    });
+    const { promises, returns, delays, conclusion } = this.parts;
+    this.afterOwnIo(promises.hasBackgroundWork ? delays.forIoMs : 0, () => conclusion.respond(returns.answerTo(result)));
   }
 
   /** Waits for the running `saga.value` callbacks. If the call is about to time out, responds with the values that are ready so far. */
   private awaitValues(): void {
     const { rules, ledger, values, delays, responses, conclusion } = this.parts;
     delays.after(Number.POSITIVE_INFINITY, () => {
-      if (!ledger.isComplete || !rules.sendsReadyValues || values.members.length === 0)
+      if (!ledger.isComplete || !rules.sendsReadyValues || values.toRecord.length === 0)
         throw new SagaChangedError('a function of saga.value has not returned in time');
       conclusion.respond(responses.next({ ready: [], held: [] }, 'none'));
     });
@@ -172,7 +159,7 @@ export class Turns {
   }
 
   private respond(open: readonly Entry[]): void {
-    const { rules, promises, ledger, holds, delays, conclusion } = this.parts;
+    const { rules, promises, ledger, holds, overtaking, delays } = this.parts;
     if (open.length === 0) {
       delays.after(Number.POSITIVE_INFINITY, () => {
         throw new SagaChangedError('the function has neither named a step nor returned in time');
@@ -182,9 +169,25 @@ export class Turns {
     ledger.requireSameDrops();
     if (this.exit !== undefined) holds.refuseStrays();
     const selection = holds.select();
+    overtaking.doubtRetries(selection.ready);
     // A step triggers another call when it finishes. Without a step, code that awaits I/O would be delayed until a sleep or wait ends.
     const needsNoWait = hasStep(selection.ready) || !rules.waitsForOwnIo || (hasStep(open) && promises.pendingIo !== 'likely');
-    this.afterOwnIo(needsNoWait ? 0 : delays.forIoMs, () => conclusion.respond(this.responseTo(selection)));
+    this.afterOwnIo(needsNoWait ? 0 : delays.forIoMs, () => this.lookAhead(this.responseTo(selection)));
+  }
+
+  /**
+   * An ordinary error is retried, but not once a race has recorded it and compensated its losers. So the function first gets one more turn
+   * in which that race throws at once, to show whether it handles the error.
+   */
+  private lookAhead(answer: SagaAnswer): void {
+    const { purpose, promises, races, conclusion } = this.parts;
+    if (purpose.kind !== 'respond' || !races.hasNewError) {
+      conclusion.respond(answer);
+      return;
+    }
+    conclusion.hold(answer);
+    races.throwErrorsEarly();
+    promises.endTurnSoon();
   }
 
   /** No wait ends while a pivot runs. So the waits of a race go first, which lets a cancellation that has already arrived win. */

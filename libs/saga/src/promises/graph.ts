@@ -59,6 +59,10 @@ export class PromiseNode implements Usage {
     return this.derived.length > 0 && this.derived.every(({ handlers, hasLost }) => handlers > 0 || hasLost);
   }
 
+  get hasCallback(): boolean {
+    return this.derived.some(({ handlers }) => handlers > 0);
+  }
+
   settle(): void {
     if (this.isSettled) return;
     this.isSettled = true;
@@ -80,6 +84,8 @@ interface Loser {
   readonly lostAt: number;
   isRunning: boolean;
   step: string | undefined;
+  /** The id of the wait whose signal has let the arm finish. */
+  wait: string | undefined;
 }
 
 const isPending = ({ isSettled }: PromiseNode) => !isSettled;
@@ -180,6 +186,10 @@ export class PromiseGraph {
     return this.losers.flatMap(({ arm, step }) => (step !== undefined && isForgotten(arm) ? [step] : []));
   }
 
+  get abandonedWaits(): string[] {
+    return this.losers.flatMap(({ arm, wait }) => (wait !== undefined && isForgotten(arm) ? [wait] : []));
+  }
+
   /** The losers of races against a sleep or a signal that have not finished, and that nothing has awaited since. */
   get runningLosers(): readonly Loser[] {
     return this.losers.filter(({ arm, isRunning }) => isRunning && isForgotten(arm));
@@ -206,7 +216,7 @@ export class PromiseGraph {
   private addLoser(arm: PromiseNode, race: PromiseNode): void {
     const { request, isSettled } = arm.root;
     const step = request !== undefined && isStep(request) && !isSettled ? request.id : undefined;
-    this.losers.push({ arm, race, winner: this.cause, lostAt: this.turnStart, isRunning: true, step });
+    this.losers.push({ arm, race, winner: this.cause, lostAt: this.turnStart, isRunning: true, step, wait: undefined });
   }
 
   /**
@@ -226,6 +236,7 @@ export class PromiseGraph {
       if (!loser.isRunning || !loser.arm.isSettled) continue;
       loser.isRunning = false;
       if (cause !== undefined && isStep(cause)) loser.step ??= cause.id;
+      if (cause?.kind === 'signal') loser.wait = cause.id;
     }
     this.markLosers();
     for (const race of this.races.filter(({ isSettled }) => isSettled)) {

@@ -18,6 +18,8 @@ export interface Usage {
   readonly uses: number;
   /** Inferred: the only code that awaited it was in races that have settled without it. */
   readonly isOutrun: boolean;
+  /** Inferred: it reached a race or an `await` only through a callback, as in `signal.then(handle)`. */
+  readonly hasCallback: boolean;
 }
 
 export interface Promises<Arm extends Owner = Owner> {
@@ -53,6 +55,10 @@ export interface Promises<Arm extends Owner = Owner> {
   startedIo(): 'some' | 'none' | 'unknown';
   /** Inferred: the ids of the steps that have lost a plain race against a sleep or a signal, and that nothing has awaited since. */
   readonly abandonedSteps: readonly string[];
+  /** Inferred: the same for the waits whose signals have let such a loser finish. */
+  readonly abandonedWaits: readonly string[];
+  /** Inferred: such a loser has not finished yet. */
+  readonly hasRunningLoser: boolean;
   /** Inferred: those of the steps with which the loser of such a race has gone on. */
   straysAmong<Step extends { readonly usage: Usage | undefined }>(steps: readonly Step[]): Step[];
 }

@@ -6,7 +6,7 @@
 import { performance } from 'node:perf_hooks';
 // These are imported because tests of sagas may replace the global timers.
 import { setImmediate, setTimeout } from 'node:timers';
-import { promiseHooks } from 'node:v8';
+import * as v8 from 'node:v8';
 import { currentContext, runInContext, shared, type TransactionContext } from '@assent/context';
 import type { Request } from '../read/entries.js';
 import type { Rules } from '../read/rules.js';
@@ -14,6 +14,7 @@ import { PromiseGraph, type PromiseNode } from './graph.js';
 import { startedByLosers } from './losers.js';
 import { OutsideWork } from './outside-work.js';
 import type { Owner, Promises, Usage } from './promises.js';
+import { hasPromiseHooks } from './runtime.js';
 
 /** How long new promises still get a rejection handler after a run has ended, because code that was awaiting I/O may resume later. */
 const AFTERMATH_MS = 10_000;
@@ -72,9 +73,9 @@ function onBefore(): void {
 }
 
 function installHooks(): void {
-  if (hooks.isInstalled) return;
+  if (hooks.isInstalled || !hasPromiseHooks()) return;
   hooks.isInstalled = true;
-  const remove = promiseHooks.createHook({ init: onInit, before: onBefore, settled: onSettled }) as () => void;
+  const remove = v8.promiseHooks.createHook({ init: onInit, before: onBefore, settled: onSettled }) as () => void;
   const timer = setTimeout(() => {
     hooks.isInstalled = hooks.activeRuns > 0 || performance.now() < hooks.neededUntilMs;
     if (hooks.isInstalled) timer.refresh();
@@ -152,6 +153,14 @@ class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
 
   get abandonedSteps(): readonly string[] {
     return this.graph.abandonedSteps;
+  }
+
+  get abandonedWaits(): readonly string[] {
+    return this.graph.abandonedWaits;
+  }
+
+  get hasRunningLoser(): boolean {
+    return this.graph.runningLosers.length > 0;
   }
 
   startedIo(): ReturnType<Promises['startedIo']> {

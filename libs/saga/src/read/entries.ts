@@ -23,6 +23,7 @@ export interface Request {
   /** The name of the signal to wait for, or the id of the step to compensate. */
   readonly subject?: string;
   readonly isChild?: boolean;
+  readonly isInline?: boolean;
   readonly span?: Span | undefined;
 }
 

@@ -60,10 +60,22 @@ export interface SagaHistory {
   readonly version?: number;
   /** How many entries of the journal the function has already responded to. */
   readonly seen?: number;
+  /** For a sleep or a wait after `seen`, the names of the signals that arrived before it ended and that no wait has taken. */
+  readonly earlier?: Readonly<Record<string, readonly string[]>>;
+  /** The optional requests that the coordinator accepts, such as `abandon`. */
+  readonly offers?: readonly string[];
   /** The virtual time of a `TestCoordinator`, which may be years ahead of `Date.now()`. A real coordinator does not send it. */
   readonly nowMs?: number;
-  /** Added by `readHistory`. A second run needs a `copy`, because the function may have modified its payload and results. */
-  readonly source?: { readonly bytes: number; readonly isRounded: boolean; readonly copy: () => SagaHistory };
+  /** Added by `readHistory`. */
+  readonly source?: Source;
+}
+
+export interface Source {
+  readonly bytes: number;
+  /** Whether a decimal was rounded in data that the function has already responded to, or in data that is new to it. */
+  readonly rounded: 'nothing' | 'seen' | 'new';
+  /** A second run needs a copy, because the function may have modified its payload and results. */
+  readonly copy: () => SagaHistory;
 }
 
 export interface SagaCall extends SagaOptions {
@@ -74,6 +86,8 @@ export interface SagaCall extends SagaOptions {
   readonly traceparent?: string | undefined;
   /** Receives warnings, for example about a result that JSON cannot fully represent. */
   readonly warn?: (message: string) => void;
+  /** Receives the warnings about what the function may have meant (see `Warnings`). Defaults to `warn`. */
+  readonly advise?: (message: string) => void;
   readonly schema?: PayloadSchema | undefined;
   /** The function's contract as it is declared and as it was called. They differ if the participant has been renamed since the start. */
   readonly contract?: { readonly declared: string; readonly called: string };

@@ -47,7 +47,7 @@ async function validated(history: SagaHistory, { schema, warn }: SagaCall): Prom
   }
 }
 
-async function outputOf(schema: PayloadSchema, payload: unknown): Promise<unknown> {
+export async function outputOf(schema: PayloadSchema, payload: unknown): Promise<unknown> {
   const { value, issues } = await schema['~standard'].validate(payload);
   if (issues !== undefined) throw invalidPayload(issues);
   return value;

@@ -1,7 +1,7 @@
 /** Turns the body of a call into a history, without losing the digits of large numbers. */
 import { quoteUnsafeNumbers } from '@assent/protocol';
 import type { SagaOptions } from '../api/options.js';
-import type { SagaHistory } from './history.js';
+import type { SagaHistory, Source } from './history.js';
 import { rulesOf, setRulesOfNewSaga } from './rules.js';
 
 /**
@@ -13,18 +13,32 @@ export function readHistory(text: string, options: SagaOptions = {}, parse: (tex
   const rounded = historyIn(parse(text));
   setRulesOfNewSaga(rounded, options);
   const { quotesUnsafeNumbers, roundsDecimals } = rulesOf(rounded);
-  const source = { bytes: Buffer.byteLength(text), isRounded: false, copy: () => readHistory(text, options, parse) };
+  let isRounded = false;
   const isToQuote = (literal: string) => {
     const isKept = !roundsDecimals || options.decimals === 'strings' || /^-?\d+$/.test(literal) || !Number.isFinite(Number(literal));
-    source.isRounded ||= !isKept;
+    isRounded ||= !isKept;
     return isKept;
   };
   const quoted = quotesUnsafeNumbers ? quoteUnsafeNumbers(text, isToQuote) : text;
+  const source: Source = {
+    bytes: Buffer.byteLength(text),
+    rounded: isRounded ? placeOfRounding(text, quoted) : 'nothing',
+    copy: () => readHistory(text, options, parse),
+  };
   if (quoted === text) return Object.assign(rounded, { source });
   const exact = historyIn(parse(quoted));
   const values = Object.entries(rounded.steps).filter(([, entry]) => 'value' in entry);
   const { rules, input } = rounded;
   return { ...exact, source, steps: { ...exact.steps, ...Object.fromEntries(values) }, ...(rules && { rules }), ...(input && { input }) };
+}
+
+/** Compares the data that is new to the function with a reading that keeps all digits. */
+function placeOfRounding(text: string, quoted: string): Source['rounded'] {
+  const newDataIn = (json: string) => {
+    const { payload, input, steps, journal = [], seen = 0 } = historyIn(JSON.parse(json));
+    return JSON.stringify([input === undefined && payload, journal.slice(seen).map((id) => steps[id]?.result)]);
+  };
+  return newDataIn(quoted) === newDataIn(quoteUnsafeNumbers(text, () => true)) ? 'seen' : 'new';
 }
 
 function historyIn(body: unknown): SagaHistory {

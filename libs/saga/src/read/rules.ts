@@ -74,6 +74,8 @@ interface Capabilities {
   readonly allowsRacesAndVersions: boolean;
   /** An inline step can report that it has run, although its result cannot be stored. */
   readonly allowsInvalidResults: boolean;
+  /** A race can tell the coordinator to stop calling a loser's step that has no compensation. */
+  readonly allowsAbandoning: boolean;
 }
 
 export type Rules = OrderedRules & CurrentRules & Capabilities;
@@ -112,6 +114,7 @@ export function rulesOf(history: SagaHistory): Rules {
     allowsProgress: hasJournal,
     allowsRacesAndVersions: isUpgraded,
     allowsInvalidResults: isUpgraded,
+    allowsAbandoning: history.offers?.includes('abandon') === true,
   };
 }
 

@@ -6,6 +6,7 @@ import type { Rules } from '../read/rules.js';
 import type { Ledger } from '../run/ledger.js';
 import type { Purpose, RunEnd } from '../run/purpose.js';
 import type { Values } from '../run/values.js';
+import type { Warnings } from '../run/warnings.js';
 import type { Responses } from './responses.js';
 
 interface ConclusionParts {
@@ -13,6 +14,7 @@ interface ConclusionParts {
   readonly purpose: Purpose;
   readonly ledger: Ledger;
   readonly values: Values;
+  readonly warnings: Warnings;
   readonly responses: Responses;
   /** Releases the timers and hooks of the run. */
   readonly release: () => void;
@@ -25,11 +27,16 @@ interface Settlers {
 
 export class Conclusion {
   private settlers: Settlers | undefined;
+  private held: SagaAnswer | undefined;
 
   constructor(private readonly parts: ConclusionParts) {}
 
   get hasEnded(): boolean {
     return this.settlers === undefined;
+  }
+
+  get isHolding(): boolean {
+    return this.held !== undefined;
   }
 
   /** Calls `start`, and returns the end of the run. */
@@ -54,12 +61,26 @@ export class Conclusion {
     }
   }
 
-  /** Ends the run with a response, unless the code is older than one of the saga's markers. */
+  /** Ends the run with a response, unless the code is older than one of the saga's markers, or `strict` refuses it. */
   respond(answer: SagaAnswer): void {
-    const { purpose, values, responses } = this.parts;
-    const error = values.markerError();
+    const { purpose, values, warnings, responses } = this.parts;
+    const error = values.markerError() ?? (answer.kind === 'rejected' ? undefined : warnings.report());
     if (error !== undefined) this.close()?.reject(error);
     else this.end(purpose.kind === 'respond' ? responses.final(answer) : answer);
+  }
+
+  /** Keeps a response while the function runs on. Until `decideHeld`, nothing that the function does has any consequence. */
+  hold(answer: SagaAnswer): void {
+    this.held = answer;
+    this.parts.warnings.mute();
+  }
+
+  /** Sends the response that was held back, unless the function has since failed with an error that is no rejection. */
+  decideHeld(failure: { readonly error: unknown } | undefined): void {
+    const answer = this.held!;
+    this.held = undefined;
+    if (failure !== undefined && rejectionIn(failure.error) === undefined) this.fail(failure.error);
+    else this.respond(answer);
   }
 
   end(end: RunEnd): void {
@@ -67,6 +88,7 @@ export class Conclusion {
   }
 
   fail(error: unknown): void {
+    if (this.isHolding) return;
     const rejection = rejectionIn(error);
     if (rejection === undefined) this.close()?.reject(this.parts.values.explained(errorOf(error)));
     else this.respond(rejection);

@@ -31,16 +31,23 @@ const listOf = (items: readonly unknown[]) => (items.length === 0 ? undefined : 
 export class Responses {
   /** The input to record, in the first run. */
   input: string | undefined;
+  /** The payload of the successor as JSON text, once the function has handed over. */
+  successor: string | undefined;
 
   constructor(private readonly parts: ResponseParts) {}
 
   /** Requests new entries. With `none`, the coordinator calls again at once. */
   next({ ready, held }: Selection, wait: 'any' | 'none'): SagaAnswer {
-    const steps = [...this.parts.values.members, ...ready.map(({ request }) => `"${request.id}":${request.text}`)];
-    return this.answer(steps, wait, { held: listOf(held) });
+    return this.answer(this.stepsOf(ready), wait, { held: listOf(held) });
+  }
+
+  /** Requests waits whose signals may have arrived before the entry `id` ended. The next call delivers those first. */
+  before(id: string, waits: readonly Entry[]): SagaAnswer {
+    return this.answer(this.stepsOf(waits), 'any', { before: JSON.stringify(id) });
   }
 
   continueWith(payload: string): SagaAnswer {
+    this.successor = payload;
     return this.answer([], 'any', { end: `{"continueWith":${payload}}` });
   }
 
@@ -52,6 +59,10 @@ export class Responses {
     // An older coordinator learns of unread signals only from a response that precedes the final one.
     const reported = Object.keys(history.steps).filter((id) => history.steps[id]!.unread);
     return waits.unread.join() === reported.join() ? answer : this.answer([], 'none', {});
+  }
+
+  private stepsOf(entries: readonly Entry[]): string[] {
+    return [...this.parts.values.members(), ...entries.map(({ request }) => `"${request.id}":${request.text}`)];
   }
 
   private answer(steps: readonly string[], wait: 'any' | 'none', newer: Fields): SagaAnswer {

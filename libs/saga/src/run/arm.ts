@@ -1,4 +1,6 @@
 /** An arm of `saga.race`. Every entry belongs to one arm, or to the root that stands for the function itself. */
+import type { RaceOptions } from '../api/context.js';
+
 export class Arm {
   hasLost = false;
   /** This arm and the arms that contain it, innermost first. It does not include the root. */
@@ -29,6 +31,11 @@ export interface Race {
   readonly owner: Arm;
   readonly arms: Arm[];
   readonly keepsLosers: boolean;
+  readonly options: RaceOptions;
+  /** The ids of the losers' steps that it has abandoned. */
+  readonly unfinished: string[];
+  /** True if the winner has thrown an error that is no rejection. */
+  hasError: boolean;
   /** The ids of the losers' steps and compensations, which must end before the race does. */
   readonly awaited: string[];
   /** Settles the promise of the race. It is set once an arm has won. */

@@ -3,19 +3,25 @@ import { BusinessRejection, errorOf } from '@assent/context';
 import type { ErrorClass } from '../api/context.js';
 
 const MAX_MESSAGE_LENGTH = 1_024;
+const STATUSES = ['status', 'statusCode'] as const;
 
 export interface Failure {
   readonly name: string;
   readonly code?: string | number;
+  /** The HTTP status of a client's error, by which callers often decide. Other fields are not recorded, because they may hold secrets. */
+  readonly status?: number;
+  readonly statusCode?: number;
   readonly message: string;
   /** The names of the error's class and of its base classes below `Error`. Many classes do not set `name`. */
   readonly classes?: readonly string[];
 }
 
 export function failureOf(thrown: unknown): Failure {
-  const { name, code, message } = errorOf(thrown) as Error & { readonly code?: unknown };
+  const error = errorOf(thrown) as Error & Partial<Record<'code' | (typeof STATUSES)[number], unknown>>;
+  const { name, code, message } = error;
+  const statuses = Object.fromEntries(STATUSES.filter((key) => Number.isFinite(error[key])).map((key) => [key, error[key]]));
   const hasCode = typeof code === 'string' || Number.isFinite(code);
-  return { name, ...(hasCode && { code: code as string | number }), message: String(message).slice(0, MAX_MESSAGE_LENGTH) };
+  return { name, ...(hasCode && { code: code as string | number }), ...statuses, message: String(message).slice(0, MAX_MESSAGE_LENGTH) };
 }
 
 export function classesOf(thrown: unknown): string[] {
@@ -33,7 +39,8 @@ export function restored(failure: Failure, listed: readonly ErrorClass[]): Error
 
 /** True if a second run of the callback has thrown the recorded kind of error, which then gets the recorded message. */
 export function adopt(thrown: unknown, failure: Failure): boolean {
-  const { name, code, message } = failureOf(thrown);
+  const { name, code, message, ...statuses } = failureOf(thrown);
+  if (STATUSES.some((key) => key in failure && failure[key] !== statuses[key])) return false;
   if (name !== failure.name || code !== failure.code || classesOf(thrown)[0] !== failure.classes?.[0]) return false;
   return message === failure.message || (thrown === errorOf(thrown) && Reflect.set(errorOf(thrown), 'message', failure.message));
 }

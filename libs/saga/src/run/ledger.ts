@@ -50,7 +50,7 @@ export class Ledger {
   readonly toFree: string[] = [];
   readonly extensions = new Map<string, Span>();
   /** The entry that was delivered last. */
-  private cause: Entry | undefined;
+  cause: Entry | undefined;
   /** The requests whose outcomes have not been delivered yet, keyed by `recordedAs`. */
   readonly open = new Map<string, Entry>();
   private readonly recorded = new Map<string, Recorded>();

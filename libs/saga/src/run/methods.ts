@@ -15,6 +15,7 @@ import type { Arms, Races } from './races.js';
 import type { InlineStep, Requests } from './requests.js';
 import type { Values } from './values.js';
 import type { Waits } from './waits.js';
+import type { Warnings } from './warnings.js';
 
 interface MethodParts {
   readonly history: SagaHistory;
@@ -25,6 +26,7 @@ interface MethodParts {
   readonly values: Values;
   readonly waits: Waits;
   readonly races: Races;
+  readonly warnings: Warnings;
   readonly promises: Promises<Arm>;
   /** Calls `work` unless the run has ended, and ends the run if it throws. */
   readonly attempt: <T>(work: () => T) => T | undefined;
@@ -48,7 +50,7 @@ const ENTRIES_LEFT = {
 export class Methods {
   progress: string | undefined;
   /** While the callbacks of an inline step run, using the context is an error instead of a hang. */
-  areCallbacksRunning = false;
+  runningCallback: 'run' | 'undo' | undefined;
   private readonly requestsByPromise = new Map<object, Request>();
   /** The calls of `continueWith`, keyed by the token that the function must return. */
   private readonly successors = new Map<unknown, { readonly text: string; readonly arm: Arm }>();
@@ -80,6 +82,7 @@ export class Methods {
       race: (arms: Arms, options?: RaceOptions) => waitFor(() => races.start(arm, arms, options, (inner) => this.contextOf(inner))),
       continueWith: (payload: object) => waitFor(() => this.continueWith(payload, arm)),
       patched: (id: string) => {
+        this.doubtPatchInCallback(id);
         const patched = () => values.patched(id, () => !hasEnded() && ledger.isComplete);
         return hasEnded() ? patched() : attempt(patched);
       },
@@ -100,13 +103,24 @@ export class Methods {
   }
 
   private waitFor(arm: Arm, work: () => Promise<unknown> | undefined): Promise<unknown> {
-    if (this.areCallbacksRunning) throw new SagaChangedError('the callbacks of saga.run cannot use the saga. Move that call out of them');
+    if (this.runningCallback !== undefined)
+      throw new SagaChangedError('the callbacks of saga.run cannot use the saga. Move that call out of them');
     const promise = this.parts.attempt(() => {
       if (arm.isClosed) return undefined;
       this.refuseOuterContext(arm);
       return work();
     });
     return promise ?? new Promise(() => undefined);
+  }
+
+  /** A callback runs after the response that could have recorded the marker. A compensation must run nevertheless. */
+  private doubtPatchInCallback(id: string): void {
+    const { values, warnings } = this.parts;
+    if (this.runningCallback === undefined || values.knows(id)) return;
+    const message = `saga.patched('${id}') is false inside a callback of saga.run, even for a new saga. Call it before saga.run`;
+    if (this.runningCallback === 'undo') warnings.advise('patched', message);
+    const refusal = this.runningCallback === 'run' ? warnings.raise('patched', message) : undefined;
+    if (refusal !== undefined) throw refusal;
   }
 
   /** An entry of an outer context would survive the arm that requested it. */

@@ -3,22 +3,21 @@
  * same arms at the same point.
  */
 
-import { misuse } from '../api/answer.js';
+import { misuse, rejectionIn } from '../api/answer.js';
 import type { RaceOptions } from '../api/context.js';
-import { StepFailedError } from '../api/errors.js';
 import type { Promises } from '../promises/index.js';
 import { isStep, isTimer } from '../read/entries.js';
 import { requireLegal } from './arguments.js';
 import { Arm, type Race } from './arm.js';
 import type { Entry, Ledger } from './ledger.js';
-import { compensationOf, type Requests } from './requests.js';
-import type { Values } from './values.js';
+import type { LostSteps } from './lost-steps.js';
+import { type Requests } from './requests.js';
 import type { Waits } from './waits.js';
 
 interface RaceParts {
   readonly ledger: Ledger;
   readonly requests: Requests;
-  readonly values: Values;
+  readonly lostSteps: LostSteps;
   readonly waits: Waits;
   readonly promises: Promises<Arm>;
   /** Runs work that a promise has triggered, and ends the run if it throws. */
@@ -27,36 +26,45 @@ interface RaceParts {
 
 export type Arms = Readonly<Record<string, (scope: unknown) => unknown>>;
 
+const CHOICES: Record<keyof RaceOptions, readonly [string, string]> = {
+  losers: ['compensate', 'keep'],
+  signals: ['consume', 'return'],
+  unfinished: ['wait', 'abandon'],
+};
+
 export class Races {
   private readonly unresolved = new Set<Race>();
   private readonly counts = new Map<Arm, number>();
   /** For each arm, the function that reports its loss to `promises`. */
   private readonly onLoss = new Map<Arm, () => void>();
-  /** The losers' steps that were never sent, and those whose compensation has been requested. */
-  private readonly withdrawn = new Set<string>();
-  private readonly compensated = new Set<string>();
+  private throwsEarly = false;
 
   constructor(private readonly parts: RaceParts) {}
 
   start(owner: Arm, arms: Arms, options: RaceOptions | undefined, contextOf: (arm: Arm) => unknown): Promise<unknown> {
-    const { requests, promises, attempt } = this.parts;
+    const { requests, promises, lostSteps, attempt } = this.parts;
     const number = (this.counts.get(owner) ?? 0) + 1;
     this.counts.set(owner, number);
     requests.requireSupport('saga.race');
     checkArguments(arms, options);
     const keepsLosers = options?.losers === 'keep' || requests.committedBy !== null;
-    const race: Race = { id: `${owner.prefix}race${number}`, owner, arms: [], keepsLosers, awaited: [] };
+    const id = `${owner.prefix}race${number}`;
+    const race: Race = { id, owner, arms: [], keepsLosers, options: options ?? {}, unfinished: [], hasError: false, awaited: [] };
     this.unresolved.add(race);
     return new Promise((resolve, reject) => {
       const win = (arm: Arm, settle: () => void) => {
         if (arm.isClosed) return;
         race.settle = () => {
-          const failure = this.failedCompensationOf(race);
+          const failure = lostSteps.failedCompensationOf(race);
           if (failure === undefined) settle();
           else reject(failure);
         };
         this.closeRivals(arm, () => true);
         this.resolveFinished();
+      };
+      const fail = (arm: Arm, error: Error) => {
+        if (!arm.isClosed) race.hasError = rejectionIn(error) === undefined;
+        win(arm, () => reject(error));
       };
       for (const [key, code] of Object.entries(arms)) {
         const arm = new Arm(`${race.id}.${key}.`, race);
@@ -64,12 +72,28 @@ export class Races {
         const handler = promises
           .inArm(arm, () => promiseOf(() => code(contextOf(arm))))
           .then(
-            (value) => attempt(() => win(arm, () => resolve({ key, value }))),
-            (error: Error) => attempt(() => win(arm, () => reject(error))),
+            (value) => attempt(() => win(arm, () => resolve(resultOf(race, key, value)))),
+            (error: Error) => attempt(() => fail(arm, error)),
           );
         this.onLoss.set(arm, promises.trackArm(handler));
       }
     });
+  }
+
+  /** True if an error that is no rejection has decided a race, and none of that race's compensations is recorded yet. */
+  get hasNewError(): boolean {
+    const { lostSteps } = this.parts;
+    return [...this.unresolved].some((race) => race.hasError && !race.owner.isClosed && !lostSteps.hasBegunToCompensate(race));
+  }
+
+  /** Lets such races throw without waiting for their losers. Nothing that the function requests afterwards may be sent. */
+  throwErrorsEarly(): void {
+    this.throwsEarly = true;
+    this.resolveFinished();
+  }
+
+  hasSteps(arms: readonly Arm[]): boolean {
+    return this.entriesOf(arms).some(({ request }) => isStep(request));
   }
 
   /** Returns an unresolved race that does not contain this arm. It may still have to compensate steps, so a pivot must wait for it. */
@@ -82,7 +106,7 @@ export class Races {
     if (this.unresolved.size === 0) return;
     for (const { request, arm } of this.parts.ledger.open.values()) {
       if (request.kind !== 'pivot' || arm.isClosed) continue;
-      for (const own of arm.path) this.closeRivals(own, (rival) => this.entriesOf([rival]).some((entry) => isStep(entry.request)));
+      for (const own of arm.path) this.closeRivals(own, (rival) => this.hasSteps([rival]));
     }
   }
 
@@ -93,7 +117,9 @@ export class Races {
 
   private resolveFinished(): void {
     for (const race of this.unresolved) {
-      if (race.settle === undefined || race.awaited.some((id) => this.parts.ledger.open.has(id))) continue;
+      if (race.settle === undefined) continue;
+      const awaitsLosers = race.awaited.some((id) => this.parts.ledger.open.has(id));
+      if (awaitsLosers && !(this.throwsEarly && race.hasError)) continue;
       this.unresolved.delete(race);
       if (!race.owner.isClosed) race.settle();
     }
@@ -104,7 +130,7 @@ export class Races {
   }
 
   private closeRivals(winner: Arm, loses: (rival: Arm) => boolean): void {
-    const { ledger, waits } = this.parts;
+    const { waits, lostSteps } = this.parts;
     const race = winner.race!;
     const losers = race.arms.filter((arm) => arm !== winner && !arm.hasLost && loses(arm));
     for (const arm of losers) {
@@ -113,41 +139,11 @@ export class Races {
     }
     for (const entry of this.entriesOf(losers)) {
       const { request } = entry;
-      if (isStep(request)) this.stop(entry, race);
-      else if (!isTimer(request)) entry.isMuted = true;
-      else if (!race.keepsLosers || !waits.wasReceived(entry)) ledger.drop(entry);
-      if (request.kind !== 'undo') continue;
-      if (this.withdrawn.has(request.subject!)) ledger.drop(entry);
-      else race.awaited.push(request.id);
+      if (isStep(request)) lostSteps.stop(entry, race);
+      else if (isTimer(request)) waits.lose(entry, race);
+      else if (request.kind === 'undo') lostSteps.awaitCompensation(entry, race);
+      else entry.isMuted = true;
     }
-  }
-
-  /** Withdraws a loser's step if it has not been sent, and otherwise compensates it or lets it finish. */
-  private stop(step: Entry, race: Race): void {
-    const { ledger, values } = this.parts;
-    const { id, kind } = step.request;
-    if (values.isUnsent(step)) {
-      this.withdrawn.add(id);
-      ledger.drop(step);
-      return;
-    }
-    race.awaited.push(id);
-    if (race.keepsLosers || kind !== 'step' || this.compensated.has(id)) return;
-    this.compensated.add(id);
-    step.isMuted = true;
-    const compensation = compensationOf(id);
-    void ledger.enter(compensation, step.arm);
-    ledger.open.get(compensation.id)!.isMuted = true;
-    race.awaited.push(compensation.id);
-  }
-
-  /** Returns an error if an operator has given up a loser's compensation, because the function must not assume that it succeeded. */
-  private failedCompensationOf({ awaited }: Race): StepFailedError | undefined {
-    for (const id of awaited.filter((one) => this.compensated.has(one))) {
-      const refusal = this.parts.ledger.find(compensationOf(id).id)?.refused;
-      if (refusal !== undefined) return new StepFailedError(id, refusal.code, refusal.message);
-    }
-    return undefined;
   }
 }
 
@@ -156,8 +152,14 @@ function checkArguments(arms: Arms, options: RaceOptions | undefined): void {
   if (given.length === 0 || given.some(([, code]) => typeof code !== 'function'))
     throw misuse('saga.race needs an object with a function for each arm, such as { late: (scope) => scope.sleep(1000) }');
   for (const [key] of given) requireLegal(key, 'key of an arm');
-  if (![undefined, 'compensate', 'keep'].includes(options?.losers))
-    throw misuse(`the option "losers" of saga.race must be 'compensate' or 'keep'`);
+  for (const [option, [first, second]] of Object.entries(CHOICES)) {
+    if (![undefined, first, second].includes(options?.[option as keyof RaceOptions]))
+      throw misuse(`the option "${option}" of saga.race must be '${first}' or '${second}'`);
+  }
+}
+
+function resultOf({ options, unfinished }: Race, key: string, value: unknown): object {
+  return options.unfinished === 'abandon' ? { key, value, unfinished } : { key, value };
 }
 
 /** Unlike an `async` function, this returns the arm's own promise, so that the promise graph can tell what the arm was waiting for. */

@@ -7,7 +7,7 @@ import { initiatorBranch } from '@assent/protocol';
 import { misuse } from '../api/answer.js';
 import type { ChildOptions, InlineCall, StepLimits } from '../api/context.js';
 import { SagaChangedError } from '../api/errors.js';
-import { FAILED, hashOf, isBookkeeping, isStep, LOST, MAX_ID_LENGTH, prefixed, type Request, type Span, WAIT } from '../read/entries.js';
+import { FAILED, hashOf, isBookkeeping, isStep, MAX_ID_LENGTH, prefixed, type Request, type Span, WAIT } from '../read/entries.js';
 import type { SagaHistory } from '../read/history.js';
 import type { Rules } from '../read/rules.js';
 import { checkChild, durationMs, jsonOf, MAX_OLD_SLEEP_MS, MAX_WAIT_MS, requireLegal, timeoutOf, withinDepth } from './arguments.js';
@@ -83,7 +83,7 @@ export class Requests {
     if (pivot === true ? undo !== undefined : typeof undo !== 'function' && undo !== 'none')
       throw misuse(`"${id}" needs either the option "undo", which is a function or 'none', or "pivot: true"`);
     const options = { compensate: undo === 'none' ? undo : undefined, pivot, timeoutMs, attempts, callTimeoutMs };
-    return this.withOptions(id, '"inline":true', hashOf(['inline', undo === 'none', pivot === true]), options);
+    return { isInline: true, ...this.withOptions(id, '"inline":true', hashOf(['inline', undo === 'none', pivot === true]), options) };
   }
 
   value(given: string): Request {
@@ -111,7 +111,10 @@ export class Requests {
 
   signal(name: string, timeoutMs: number | undefined, prefix: string): Request {
     requireLegal(name, 'name of a signal');
-    const id = this.claim(this.numbered(`signal.${name}`, prefix));
+    // The second wait for "item" and the first for "item-2" would have the same id.
+    let id = this.numbered(`signal.${name}`, prefix);
+    while (this.ids.has(id)) id = this.numbered(`signal.${name}`, prefix);
+    this.claim(id);
     this.requireJournal(id);
     const check = WAIT + hashOf([name]);
     const forMs = timeoutOf(timeoutMs, id);
@@ -198,11 +201,6 @@ export class Requests {
         `"${id}" needs a journal, which this saga lacks because it started while an older coordinator was running`,
       );
   }
-}
-
-/** The request with which a race compensates a step of a loser. */
-export function compensationOf(step: string): Request {
-  return { id: prefixed(LOST, step), kind: 'undo', text: JSON.stringify({ undo: step, loser: true }), subject: step };
 }
 
 function spanOf(time: number | Date): Span | undefined {

@@ -1,6 +1,6 @@
 /** Runs the callbacks of `saga.value`, and collects the values, failures and patch markers that one run adds to the history. */
-import { types } from 'node:util';
 import { errorOf } from '@assent/context';
+import { rejectionIn } from '../api/answer.js';
 import type { ErrorClass } from '../api/context.js';
 import { SagaChangedError } from '../api/errors.js';
 import { outdated } from '../api/options.js';
@@ -11,22 +11,32 @@ import type { Rules } from '../read/rules.js';
 import { markerOf, valueText } from './arguments.js';
 import { adopt, classesOf, type Failure, failureOf, plainError, releaseStandIn, restored, standInFor } from './failures.js';
 import type { Entry, Ledger } from './ledger.js';
+import type { Warnings } from './warnings.js';
 
 interface ValueParts {
   readonly history: SagaHistory;
   readonly rules: Rules;
   readonly ledger: Ledger;
   readonly promises: Promises;
-  readonly warn: ((message: string) => void) | undefined;
+  readonly warnings: Warnings;
   /** Ends the run because a value cannot be recorded. */
   readonly fail: (error: unknown) => void;
+}
+
+interface Added {
+  readonly id: string;
+  readonly text: string;
+  /** The entry of a value whose callback has thrown. */
+  readonly failed?: Entry;
+  /** The class of that error, unless it is a rejection or the function has listed it as a possible answer. */
+  readonly unexpected?: string | undefined;
 }
 
 export class Values {
   /** How many callbacks are running. */
   reading = 0;
-  /** The new entries in the order in which the function receives them. `failed` is the entry of a value whose callback has thrown. */
-  private readonly added: { readonly id: string; readonly text: string; readonly failed?: Entry }[] = [];
+  /** The new entries in the order in which the function receives them. */
+  private readonly added: Added[] = [];
   private readonly patches = new Map<string, boolean>();
   /** The recorded markers that the function has not asked for in this run. */
   private readonly unknownMarkers: Set<string>;
@@ -61,9 +71,22 @@ export class Values {
     for (const error of this.standIns.keys()) releaseStandIn(error);
   }
 
-  /** The new entries as JSON fields of the response. A failure that the function never awaited is omitted, so the next run retries it. */
-  get members(): string[] {
-    return this.added.filter(({ failed }) => failed?.usage?.isAwaited !== false).map(({ id, text }) => `"${id}":${text}`);
+  /** The new entries. A failure that the function never awaited is omitted, so the next run retries it. */
+  get toRecord(): readonly Added[] {
+    return this.added.filter(({ failed }) => failed?.usage?.isAwaited !== false);
+  }
+
+  /** Returns the new entries as JSON fields of a response. */
+  members(): string[] {
+    const { toRecord } = this;
+    for (const { failed, unexpected } of toRecord) {
+      if (unexpected === undefined) continue;
+      this.parts.warnings.doubt(
+        'failure',
+        `the value "${failed!.request.id}" has failed with ${unexpected}, and every replay would throw that error. If it is an answer, give the value the option "errors: [${unexpected}]". If it may pass, do not catch it`,
+      );
+    }
+    return toRecord.map(({ id, text }) => `"${id}":${text}`);
   }
 
   read(id: string, read: () => unknown, errors: readonly ErrorClass[]): void {
@@ -72,9 +95,11 @@ export class Values {
     const succeeded = (value: unknown) => ledger.addReading(id, { result: this.record(id, value) });
     this.call(read, succeeded, (error) => {
       const failure = { ...failureOf(error), ...((rules.repeatsValueErrors || errors.length > 0) && { classes: classesOf(error) }) };
-      this.added.push({ id: prefixed(FAILED, id), text: valueText(id, failure), failed: entry });
       // This run must not see fields that the replays will lack.
       const same = restored(failure, errors);
+      const isExpected = same !== undefined || rejectionIn(error) !== undefined || errors.some(({ name }) => name === 'Error');
+      const unexpected = isExpected ? undefined : (classesOf(error)[0] ?? 'Error');
+      this.added.push({ id: prefixed(FAILED, id), text: valueText(id, failure), failed: entry, unexpected });
       ledger.addReading(id, { error: same === undefined ? error : Object.assign(same, { stack: errorOf(error).stack }) });
     });
   }
@@ -132,6 +157,12 @@ export class Values {
       this.added.push({ id, text: '{"value":true}' });
   }
 
+  /** True if the function has asked for this patch, or the history has its marker. */
+  knows(patch: string): boolean {
+    const id = markerOf(patch);
+    return this.patches.has(id) || this.parts.ledger.find(id) !== undefined;
+  }
+
   retire(patch: string): void {
     this.unknownMarkers.delete(markerOf(patch));
   }
@@ -152,7 +183,11 @@ export class Values {
   /** Adds a value to the new entries, and returns it after a JSON round trip, which is how replays will receive it. */
   private record(id: string, value: unknown): unknown {
     const text = valueText(id, value);
-    if (hasDate(value, text)) this.parts.warn?.(`the value "${id}" contains a Date, which the function receives as a string`);
+    const { warnings } = this.parts;
+    const change = changeByJson(value);
+    if (change !== undefined)
+      warnings.doubt('json', `the value "${id}" contains ${change}. Convert it in the callback, as with Date.now()`);
+    if (value === undefined) warnings.hint('undefined', `the value "${id}" is undefined, which the function receives as null. Return null`);
     this.added.push({ id, text });
     return (JSON.parse(text) as { readonly value: unknown }).value;
   }
@@ -172,13 +207,15 @@ export class Values {
   }
 }
 
-/** True if the value contains a `Date`. `text` is its JSON, which is used to skip the search if nothing in it looks like a date. */
-function hasDate(value: unknown, text: string): boolean {
-  if (!/\dZ"/.test(text)) return false;
-  let isFound = false;
+/** Describes the first object in a value that JSON turns into something else, such as a `Date`. Class instances keep their data. */
+function changeByJson(value: unknown): string | undefined {
+  let change: string | undefined;
   JSON.stringify(value, function (this: Record<string, unknown>, key, member: unknown) {
-    isFound ||= types.isDate(this[key]);
+    const given = this[key];
+    const isChanged = typeof given === 'object' && given !== null && (typeof member !== 'object' || ArrayBuffer.isView(given));
+    if (isChanged)
+      change ??= `a ${given.constructor.name}, which the function receives as a ${typeof member === 'object' ? 'plain object' : typeof member}`;
     return member;
   });
-  return isFound;
+  return change;
 }

@@ -1,22 +1,34 @@
-/** Tracks which signals the function has read, and lets a new wait replace one that lost a race (docs/saga-rules.md#signals). */
-
+/**
+ * Tracks which signals the function has read, and decides what happens to the signal of a wait that has lost a race
+ * (docs/saga-rules.md#signals).
+ */
 import { misuse } from '../api/answer.js';
 import type { Promises } from '../promises/index.js';
 import { hasSignal } from '../read/entries.js';
-import type { SagaHistory } from '../read/history.js';
+import type { Recorded, SagaHistory } from '../read/history.js';
 import type { Rules } from '../read/rules.js';
+import type { Race } from './arm.js';
 import type { Entry, Ledger } from './ledger.js';
+import type { Warnings } from './warnings.js';
 
 interface WaitParts {
   readonly history: SagaHistory;
   readonly rules: Rules;
   readonly ledger: Ledger;
   readonly promises: Promises;
+  readonly warnings: Warnings;
 }
+
+const RACE_THE_WAIT = 'Race the wait itself and act on the result, or use saga.race';
 
 export class Waits {
   /** The replaced waits, each with the number of promises that had been derived from it by then. */
   private readonly replaced = new Map<Entry, number>();
+  /**
+   * The waits whose signals a loser has received, in a race without the option `signals`. They count as unread until a second reader
+   * appears, because a later response can reverse that, whereas a signal that has been freed cannot be taken back.
+   */
+  private readonly undecided = new Map<Entry, Race>();
 
   constructor(private readonly parts: WaitParts) {}
 
@@ -25,24 +37,37 @@ export class Waits {
     const { steps } = this.parts.history;
     const isUnread = (id: string) => {
       const wait = this.parts.ledger.entries.find(({ request }) => request.id === id);
-      return wait === undefined || !(wait.isDropped || this.wasReceived(wait));
+      return wait === undefined || (!wait.isDropped && (this.undecided.has(wait) || !this.wasReceived(wait)));
     };
     return Object.keys(steps).filter((id) => hasSignal(steps[id]!) && isUnread(id));
   }
 
-  /** False if the wait is open, was never awaited, or was awaited only in races that had settled. */
-  wasReceived(wait: Entry): boolean {
-    return !this.parts.ledger.open.has(wait.recordedAs) && (wait.usage?.uses ?? 0) > 0 && !this.hasLost(wait);
+  /** Handles a sleep or a wait of an arm that has lost `race`. */
+  lose(wait: Entry, race: Race): void {
+    const { ledger } = this.parts;
+    if (wait.isDropped || this.undecided.has(wait)) return;
+    const recorded = this.recordOf(wait);
+    const choice = race.options.signals ?? (race.keepsLosers ? 'consume' : undefined);
+    const holdsSignal = hasSignal(recorded) && !recorded.freed && this.wasReceived(wait);
+    if (!holdsSignal || choice === 'return') {
+      ledger.drop(wait);
+    } else if (choice === undefined) {
+      this.undecided.set(wait, race);
+      const name = wait.request.subject!;
+      if ([...ledger.open.values()].some((other) => waitsFor(other, name) && !other.arm.isClosed)) this.passOn(name);
+    }
   }
 
   /** Prepares a new wait. Two live waits for one name are an error, because a signal has only one reader. */
   makeRoomFor(name: string): void {
     const { ledger, rules, promises } = this.parts;
+    this.passOn(name);
     if (rules.replacesLostWaits) promises.markLosers();
     for (const wait of ledger.entries) {
-      if (wait.request.kind !== 'signal' || wait.request.subject !== name || wait.isDropped) continue;
+      if (!waitsFor(wait, name) || wait.isDropped) continue;
       const isOpen = ledger.open.has(wait.recordedAs);
-      if (rules.replacesLostWaits && this.hasLost(wait) && (isOpen || hasSignal(ledger.find(wait.recordedAs) ?? {}))) {
+      if (rules.replacesLostWaits && this.hasLost(wait) && (isOpen || hasSignal(this.recordOf(wait)))) {
+        this.warnOfCallback(wait);
         this.replaced.set(wait, wait.usage!.uses);
         ledger.drop(wait);
       } else if (isOpen) {
@@ -58,11 +83,85 @@ export class Waits {
     }
   }
 
-  /** A wait whose callback has requested something has had a reader, even if it lost its race. */
-  private hasLost(wait: Entry): boolean {
-    return (
-      wait.usage?.isOutrun === true &&
-      !(this.parts.rules.replacesLostWaits && this.parts.ledger.entries.some(({ cause }) => cause === wait))
+  /** Gives up an open wait of a function that continues. Its signal belongs to the successor. */
+  leaveToSuccessor(wait: Entry): void {
+    const { ledger, promises, warnings } = this.parts;
+    if (wait.usage?.isOutrun === true) this.warnOfCallback(wait);
+    else if (wait.usage?.isAwaited === true && promises.hasRunningLoser)
+      warnings.hint(
+        'helper',
+        `a helper that has lost a Promise.race can still take the signal "${wait.request.subject}" from the successor. Use saga.race`,
+      );
+    ledger.drop(wait);
+  }
+
+  /** Reports the signals that the successor would receive a second time, or would miss. */
+  doubtHandOver(): void {
+    const { ledger, promises, warnings } = this.parts;
+    for (const [wait, race] of this.undecided) this.doubtSecondReading(wait, race);
+    const { abandonedWaits } = promises;
+    for (const wait of ledger.entries) {
+      if (wait.isDropped || wait.arm.isClosed || !hasSignal(this.recordOf(wait))) continue;
+      const { id, subject } = wait.request;
+      if (this.hasLost(wait)) this.warnOfCallback(wait);
+      else if (abandonedWaits.includes(id) && !this.hasLedToRequest(wait))
+        warnings.doubt(
+          'helper',
+          `the signal "${subject}" went to a helper that had lost a Promise.race, so the successor would not get it. ${RACE_THE_WAIT}`,
+        );
+    }
+  }
+
+  /** Frees the undecided signals of this name, because a second reader has appeared. */
+  private passOn(name: string): void {
+    for (const [wait, race] of this.undecided) {
+      if (!waitsFor(wait, name)) continue;
+      this.doubtSecondReading(wait, race);
+      this.undecided.delete(wait);
+      this.parts.ledger.drop(wait);
+    }
+  }
+
+  private doubtSecondReading({ request }: Entry, race: Race): void {
+    this.parts.warnings.doubt(
+      'signals',
+      `a loser of "${race.id}" has received the signal "${request.subject}", which would now be delivered again. Give that race the option signals: 'consume' if the loser has dealt with it, or signals: 'return'`,
     );
   }
+
+  /** Warns about a wait that has lost a plain race and is given up, because the library cannot tell what its callback does. */
+  private warnOfCallback(wait: Entry): void {
+    const { ledger, warnings } = this.parts;
+    const { id } = wait.request;
+    if (wait.usage?.hasCallback !== true) return;
+    if (ledger.open.has(wait.recordedAs))
+      warnings.hint('callback', `the wait "${id}" has lost a Promise.race, but a late signal can still run its callback. ${RACE_THE_WAIT}`);
+    else if (!this.recordOf(wait).freed)
+      warnings.doubt(
+        'callback',
+        `the callback of the wait "${id}" has run after it lost a Promise.race, and its signal would now be delivered again. ${RACE_THE_WAIT}`,
+      );
+  }
+
+  /** False if the wait is open, was never awaited, or was awaited only in races that had settled. */
+  private wasReceived(wait: Entry): boolean {
+    return !this.parts.ledger.open.has(wait.recordedAs) && (wait.usage?.uses ?? 0) > 0 && !this.hasLost(wait);
+  }
+
+  /** A wait whose callback has requested something has had a reader, even if it lost its race. */
+  private hasLost(wait: Entry): boolean {
+    return wait.usage?.isOutrun === true && !(this.parts.rules.replacesLostWaits && this.hasLedToRequest(wait));
+  }
+
+  private hasLedToRequest(wait: Entry): boolean {
+    return this.parts.ledger.entries.some(({ cause }) => cause === wait);
+  }
+
+  private recordOf({ recordedAs }: Entry): Recorded {
+    return this.parts.ledger.find(recordedAs) ?? {};
+  }
+}
+
+function waitsFor({ request }: Entry, name: string): boolean {
+  return request.kind === 'signal' && request.subject === name;
 }

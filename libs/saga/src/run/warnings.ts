@@ -1,27 +1,88 @@
-/** The warnings that concern a function and not one saga. Each is logged once per function and process. */
+/**
+ * Tells the programmer where the library cannot know what a saga function means (docs/saga-rules.md#warnings). Each topic is logged once
+ * per function and process.
+ *
+ * | kind | concerns | with `strict` |
+ * |---|---|---|
+ * | doubt | something that the current response would make permanent | The call is refused. |
+ * | hint | a pattern that has done no harm yet, or that parking would only make worse | It is logged. |
+ * | notice | a limit or a rule that has already applied | It is logged. |
+ */
 import { MAX_BRANCHES, MAX_HISTORY_BYTES } from '@assent/protocol';
+import type { SagaFunction } from '../api/context.js';
+import type { SagaChangedError } from '../api/errors.js';
+import { outdated } from '../api/options.js';
 import { isBookkeeping } from '../read/entries.js';
 import type { SagaCall, SagaHistory } from '../read/history.js';
 
 const WARNED_SHARE = 0.75;
 const logged = new WeakMap<object, Set<string>>();
 
-export function warnOnce(code: object, { warn }: SagaCall, topic: string, message: string): void {
-  const topics = logged.get(code) ?? new Set();
-  if (warn === undefined || topics.has(topic)) return;
-  logged.set(code, topics.add(topic));
-  warn(message);
-}
+export class Warnings {
+  private readonly doubts = new Map<string, string>();
 
-export function warnAboutHistory(code: object, history: SagaHistory, call: SagaCall): void {
-  const { steps, open = {}, maxEntries = MAX_BRANCHES, source } = history;
-  const entries = [...Object.keys(steps), ...Object.keys(open)].filter((id) => !isBookkeeping(id)).length;
-  const advice = 'Use saga.continueWith or child sagas before it reaches the limit';
-  if (entries >= maxEntries * WARNED_SHARE)
-    warnOnce(code, call, 'entries', `a saga has used ${entries} of its ${maxEntries} entries. ${advice}`);
-  if (source === undefined) return;
-  if (source.bytes >= MAX_HISTORY_BYTES * WARNED_SHARE)
-    warnOnce(code, call, 'bytes', `a saga has used three quarters of the 1 MiB for its history. ${advice}`);
-  if (source.isRounded)
-    warnOnce(code, call, 'decimals', `a decimal was rounded to a JavaScript number. The option decimals: 'strings' keeps all its digits`);
+  /** `isMuted` is set while the function runs without deciding anything, for example to find an inline step. */
+  constructor(
+    private readonly code: SagaFunction,
+    private readonly call: SagaCall,
+    private isMuted: boolean,
+  ) {}
+
+  mute(): void {
+    this.isMuted = true;
+  }
+
+  /** Keeps a doubt for `report`, because the run may still end without a response. */
+  doubt(topic: string, message: string): void {
+    if (!this.isMuted && !this.doubts.has(topic)) this.doubts.set(topic, message);
+  }
+
+  hint(topic: string, message: string): void {
+    if (!this.isMuted) this.advise(`hint ${topic}`, message);
+  }
+
+  notice(topic: string, message: string): void {
+    this.log(this.call.warn, topic, message);
+  }
+
+  /** Logs the doubts. With `strict`, it returns the error that must replace the response instead. */
+  report(): SagaChangedError | undefined {
+    for (const [topic, message] of this.doubts) {
+      const refusal = this.raise(topic, message);
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
+  }
+
+  /** Reports one doubt at once. As outdated code, a refusal uses no attempt and never aborts the saga, even on an older coordinator. */
+  raise(topic: string, message: string): SagaChangedError | undefined {
+    if (this.call.strict === true) return outdated(`strict: ${message}`);
+    this.advise(topic, message);
+    return undefined;
+  }
+
+  /** Logs a warning that `strict` leaves alone, even if the run is muted. */
+  advise(topic: string, message: string): void {
+    this.log(this.call.advise ?? this.call.warn, topic, message);
+  }
+
+  aboutHistory({ steps, open = {}, maxEntries = MAX_BRANCHES, source }: SagaHistory): void {
+    const entries = [...Object.keys(steps), ...Object.keys(open)].filter((id) => !isBookkeeping(id)).length;
+    const advice = 'Use saga.continueWith or child sagas before it reaches the limit';
+    if (entries >= maxEntries * WARNED_SHARE) this.notice('entries', `a saga has used ${entries} of its ${maxEntries} entries. ${advice}`);
+    if (source === undefined) return;
+    if (source.bytes >= MAX_HISTORY_BYTES * WARNED_SHARE)
+      this.notice('bytes', `a saga has used three quarters of the 1 MiB for its history. ${advice}`);
+    if (source.rounded === 'nothing' || this.call.decimals === 'numbers') return;
+    const rounding = `a decimal was rounded to a JavaScript number. The option decimals: 'strings' keeps all its digits, and decimals: 'numbers' accepts the rounding`;
+    if (source.rounded === 'new') this.doubt('decimals', rounding);
+    else this.advise('decimals', rounding);
+  }
+
+  private log(channel: SagaCall['warn'], topic: string, message: string): void {
+    const topics = logged.get(this.code) ?? new Set();
+    if (channel === undefined || topics.has(topic)) return;
+    logged.set(this.code, topics.add(topic));
+    channel(message);
+  }
 }

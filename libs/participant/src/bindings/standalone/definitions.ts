@@ -1,7 +1,16 @@
 /** The methods with which a standalone participant declares what it does. Each corresponds to a decorator of the Nest entry points. */
 
 import type { AssentClient, SagaHandle } from '@assent/client';
-import { type Jsonified, newHandle, type ObjectOr, type SignalsIn, type StepHandle, type TccHandle } from '@assent/context';
+import {
+  type AnyContracts,
+  type AnySignals,
+  type Jsonified,
+  newHandle,
+  type ObjectOr,
+  type SignalsIn,
+  type StepHandle,
+  type TccHandle,
+} from '@assent/context';
 import type { TransactionEvent } from '@assent/protocol';
 import { type SagaContext, type SagaFunction, type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -90,6 +99,7 @@ type Output<Returned> = unknown extends Awaited<Returned> ? Awaited<Returned> : 
 /** Without a schema, the type of the payload comes from the annotation of a handler. */
 type NoSchema = { readonly payload?: undefined };
 
+type ContextFor<Payload> = SagaContext<AnyContracts, never, AnySignals, Payload>;
 type SagaCode<Payload, Context, Returned> = (payload: Payload, saga: Context) => Returned;
 
 type Rows<Row> = PromiseLike<readonly Row[]>;
@@ -184,16 +194,16 @@ export abstract class Definitions<Tx> {
    * });
    * ```
    */
-  saga<Payload, Context = SagaContext, Returned = unknown>(
+  saga<Payload, Context = ContextFor<ObjectOr<Payload, object>>, Returned = unknown>(
     name: string,
     code: SagaCode<Payload, Context, Returned>,
   ): SagaHandle<ObjectOr<Payload, object>, Output<Returned>, SignalsIn<Context>>;
-  saga<Payload, Context = SagaContext, Returned = unknown>(
+  saga<Payload, Context = ContextFor<ObjectOr<Payload, object>>, Returned = unknown>(
     name: string,
     options: SagaOptions & NoSchema,
     code: SagaCode<Payload, Context, Returned>,
   ): SagaHandle<ObjectOr<Payload, object>, Output<Returned>, SignalsIn<Context>>;
-  saga<Schema extends StandardSchemaV1, Context = SagaContext, Returned = unknown>(
+  saga<Schema extends StandardSchemaV1, Context = ContextFor<Input<Schema> | StandardSchemaV1.InferOutput<Schema>>, Returned = unknown>(
     name: string,
     options: BranchOptions<Schema> & SagaOptions,
     code: SagaCode<StandardSchemaV1.InferOutput<Schema>, Context, Returned>,
