@@ -1,6 +1,6 @@
 /**
- * Runs `commands/jest.mjs` with a temporary folder of its own, then ends all processes that it has started and removes the folder. The same happens
- * when the pipe from `commands/test.mjs` closes, because that process has ended, even by SIGKILL.
+ * Runs a command with a temporary folder of its own, then ends all processes that it has started and removes the folder. The same happens
+ * when the pipe from `guarded.mjs` closes, because that process has ended, even by SIGKILL.
  */
 
 import { spawn } from 'node:child_process';
@@ -25,11 +25,11 @@ const code = await new Promise((resolve) => {
   const stop = () => resolve(1);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, stop);
   new Socket({ fd: 3 }).on('error', stop).on('close', stop).resume();
-  const jest = spawn(process.execPath, [...V8_OPTIONS, join(root, 'scripts/run.mjs'), 'jest', ...process.argv.slice(2)], {
+  const command = spawn(process.execPath, [...V8_OPTIONS, join(root, 'scripts/run.mjs'), ...process.argv.slice(2)], {
     env: { ...process.env, TMPDIR: folder },
     stdio: 'inherit',
   });
-  jest.once('exit', (exitCode) => resolve(exitCode ?? 1));
+  command.once('exit', (exitCode) => resolve(exitCode ?? 1));
 });
 await endProcesses();
 rmSync(folder, { recursive: true, force: true, maxRetries: 3 });

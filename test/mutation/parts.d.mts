@@ -1,0 +1,1 @@
+export const parts: Readonly<Record<string, { readonly suites: { readonly folders: readonly string[] } }>>;

@@ -1,0 +1,33 @@
+/** The parts that `npm run mutate` measures: their sources, the suites that must detect their mutants, and their floors. */
+
+const UNIT = '(?<!\\.db|\\.system)\\.spec\\.ts$';
+const UNIT_AND_DATABASE = '(?<!\\.system)\\.spec\\.ts$';
+const PARTICIPANT = 'libs/participant/src';
+
+/**
+ * `floor` is the lowest score that passes, in percent. The score of 100 mutants differs from that of all mutants by up to eight points, so
+ * keep the floor about twelve points below the measured score. `programs` are names in `scripts/programs/catalogue.mjs`.
+ */
+export const parts = {
+  saga: {
+    sources: ['libs/saga/src/**/*.ts'],
+    suites: { folders: ['libs/saga', 'libs/testing', 'libs/client'], pattern: UNIT },
+    programs: [],
+    floor: 60,
+  },
+  protocol: {
+    sources: ['libs/protocol/src/step/**/*.ts'],
+    suites: { folders: ['libs/protocol', 'test/golden', 'libs/engine', 'libs/testing/src/play'], pattern: UNIT },
+    programs: [],
+    floor: 65,
+  },
+  events: {
+    sources: [`${PARTICIPANT}/{features/outbox,features/outcomes,transports/brokers}/**/*.ts`],
+    suites: {
+      folders: ['features/outbox', 'features/outcomes', 'transports/brokers'].map((folder) => `${PARTICIPANT}/${folder}`),
+      pattern: UNIT_AND_DATABASE,
+    },
+    programs: ['nats'],
+    floor: 35,
+  },
+};
