@@ -1,5 +1,5 @@
 /** Databases on a private Galera cluster, for what may depend on the node that an instance uses. */
-import { type TestDatabase, testServer } from './databases.js';
+import { describeWith, type TestDatabase, testServer } from './databases.js';
 import { administer } from './mysql-client.js';
 
 const galera = testServer('Galera', 'mariadb', 'ASSENT_TEST_GALERA');
@@ -10,7 +10,7 @@ export interface ClusterDatabase extends Pick<TestDatabase, 'name' | 'drop'> {
 }
 
 /** `describe` where a Galera cluster can run, else a skipped one. */
-export const describeOnGalera = galera.url === null ? describe.skip : describe;
+export const describeOnGalera = describeWith(galera);
 
 /** Creates an empty database, and returns when all nodes have it. */
 export async function createClusterDatabase(): Promise<ClusterDatabase> {
