@@ -6,9 +6,9 @@ import { Body, Controller, Param, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
 import { Caller, openTo, type Principal } from '../../rest/access/index.js';
+import { maskedJson } from '../../rest/api/masking.js';
 import { type QueryText, readGid } from '../../rest/api/requests.js';
 import { transactionSchema } from '../../rest/api/response-schemas.js';
-import { maskedJson } from '../../rest/api/responses.js';
 import { engineErrors, type Feature, Route, type RouteDescription } from '../../rest/api/route.js';
 import { flag, text } from '../../rest/api/schemas.js';
 import {

@@ -4,6 +4,7 @@ import { Body, Controller, Param, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
 import { Caller, mayReadPayloads, openTo, type Principal, type Role, roles } from '../../rest/access/index.js';
+import { withMaskedTransaction } from '../../rest/api/masking.js';
 import {
   checked,
   idInPath,
@@ -16,7 +17,7 @@ import {
   reasonOnly,
 } from '../../rest/api/requests.js';
 import { transactionSchema } from '../../rest/api/response-schemas.js';
-import { isoTime, withMaskedTransaction } from '../../rest/api/responses.js';
+import { isoTime } from '../../rest/api/responses.js';
 import { engineErrors, type Feature, Route } from '../../rest/api/route.js';
 import {
   type BodyOf,
