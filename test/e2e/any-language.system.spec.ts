@@ -102,9 +102,10 @@ describeOnEachServer('the barrier', (server) => {
 
 (findProgram('postgres') === null ? describe.skip : describe)('the barrier on PostgreSQL', () => {
   let postgres: PostgresServer;
-  afterAll(() => postgres.stop());
   barrierOf('PostgreSQL', 'BEGIN', async () => {
     postgres = await startPostgres();
-    return [postgresSession(postgres.url), postgresSession(postgres.url)];
+    return [await postgresSession(postgres.url), await postgresSession(postgres.url)];
   });
+  // After the hook that closes the sessions.
+  afterAll(() => postgres.stop());
 });

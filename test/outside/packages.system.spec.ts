@@ -3,7 +3,7 @@ import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { betterSqlite3For } from '../../libs/database/src/sqlite/driver.js';
-import { createTestDatabase, itInMatrix, mariadb, postgres, runsAllDatabases, type TestDatabase } from '../support/databases.js';
+import { createTestDatabase, describeInMatrix, itInMatrix, mariadb, postgres, type TestDatabase } from '../support/databases.js';
 import { freePortsInARow } from '../support/ports.js';
 import { expectSagasToRun } from './support/any-stack.js';
 import { itRunsTheCinema } from './support/cinema.js';
@@ -25,6 +25,8 @@ beforeAll(() => runCommand(process.execPath, ['scripts/run.mjs', 'pack']), COMMA
 function tarballOf(name: string): string {
   return resolve('dist/packages', `${name.replace('@', '').replace('/', '-')}-${version}.tgz`);
 }
+
+const itOnPostgresInMatrix = postgres.url === null ? it.skip : itInMatrix;
 
 describe('the packages', () => {
   it('come with a bill of materials that lists what the coordinator bundles', () => {
@@ -117,7 +119,7 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
-  it(
+  (postgres.url === null ? it.skip : it)(
     'runs sagas in a project without Nest and TypeORM',
     async () => {
       await npm('install', tarball);
@@ -128,7 +130,7 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
-  itInMatrix(
+  itOnPostgresInMatrix(
     'runs sagas in a project with Nest but without TypeORM',
     async () => {
       await npm('install', tarball);
@@ -137,7 +139,7 @@ describe('the package assent', () => {
     COMMAND_WITHIN_MS,
   );
 
-  itInMatrix(
+  itOnPostgresInMatrix(
     'is built by an installation from git, of the last commit, and runs sagas',
     async () => {
       await npm('install', '--allow-git=all', `git+file://${repository}`);
@@ -210,7 +212,7 @@ describe('getting started with NestJS 12 and SQLite, installed from the folder',
   itRunsTheCinema(project);
 });
 
-const describeOnMariadbInMatrix = runsAllDatabases && mariadb.url !== null ? describe : describe.skip;
+const describeOnMariadbInMatrix = mariadb.url === null ? describe.skip : describeInMatrix;
 
 // This project has no better-sqlite3, so its coordinator uses libsql.
 describeOnMariadbInMatrix('getting started with NestJS 11, CommonJS and MariaDB, installed from the tarball', () => {

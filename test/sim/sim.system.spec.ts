@@ -1,4 +1,6 @@
 /** A small campaign for the test suite; `npm run sim` runs a large one. */
+
+import { defaultSqliteDriver } from '../support/sqlite-drivers.js';
 import { Backends } from './backends.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
@@ -9,6 +11,9 @@ import { Totals } from './totals.js';
 import { trafficOf } from './traffic.js';
 
 const SEEDS = 200;
+
+/** The simulator's SQLite backend needs this driver. */
+const itOnSqlite = defaultSqliteDriver === 'better-sqlite3' ? it : it.skip;
 
 let backends: Backends;
 
@@ -65,8 +70,8 @@ describe('a simulated installation', () => {
     expect(totals.reached.get('undecided transactions deleted')).toBeGreaterThan(0);
   });
 
-  it('runs every tenth seed on the SQL of the SQLite adapter, if its driver is available', () => {
-    expect(totals.sqliteSeeds).toBe(backends.sqlite === null ? 0 : SEEDS / 10);
+  itOnSqlite('runs every tenth seed on the SQL of the SQLite adapter', () => {
+    expect(totals.sqliteSeeds).toBe(SEEDS / 10);
   });
 
   it.each(knownSeeds)('violates no invariant with seed $seed, which once showed $showed', async ({ seed }) => {
@@ -80,11 +85,12 @@ describe('a simulated installation', () => {
     expect(first[0]).not.toBe(first[1]);
   });
 
-  it('has the same results on SQLite and in memory', async () => {
+  itOnSqlite('has the same results on SQLite and in memory', async () => {
     const { sqlite } = backends;
-    for (const seed of sqlite === null ? [] : [3, 4, 11]) {
+    if (sqlite === null) throw new Error('the SQLite backend could not be prepared');
+    for (const seed of [3, 4, 11]) {
       const onMaps = await runSeed(world(seed, { openBackend: openMemory }));
-      const onSqlite = await runSeed(world(seed, { openBackend: sqlite ?? openMemory }));
+      const onSqlite = await runSeed(world(seed, { openBackend: sqlite }));
       expect(onSqlite.digest).toBe(onMaps.digest);
     }
   });

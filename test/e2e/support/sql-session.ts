@@ -1,16 +1,14 @@
 /** One connection to each database for which docs/any-language.md has statements, with the page's named parameters. */
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { sqliteDriver } from '@assent/database/sqlite';
 import mysql from 'mysql2/promise';
-import { findProgram } from '../../support/programs.js';
+import pg from 'pg';
 
 export type Values = Readonly<Record<string, string | number>>;
 
 const PARAMETER = /:(\w+)/g;
 
 export interface SqlSession {
-  /** Rows that were selected, or the number of changed rows. */
+  /** Rows that were selected, or the number of changed rows. Throws if the statement fails. */
   run(statement: string, values?: Values): Promise<readonly (readonly string[])[] | number>;
   close(): Promise<void>;
 }
@@ -46,36 +44,20 @@ export async function mysqlSession(url: string): Promise<SqlSession> {
   };
 }
 
-/** Writes to `psql`, and reads until the line that it prints after each statement. Errors appear in the output of the test. */
-export function postgresSession(url: string): SqlSession {
-  const psql = spawn(findProgram('psql') ?? 'psql', [url, '-AXt', '-F', '\t'], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const lines = createInterface({ input: psql.stdout });
-  let statements = 0;
+export async function postgresSession(url: string): Promise<SqlSession> {
+  const client = new pg.Client(url);
+  await client.connect();
   return {
-    run(statement, values = {}) {
-      const end = `end ${++statements}`;
-      const text = statement.replace(PARAMETER, (_, name: string) => `'${String(values[name]).replaceAll("'", "''")}'`);
-      return new Promise((resolve) => {
-        const rows: string[][] = [];
-        const read = (line: string) => {
-          if (line !== end) return void rows.push(line.split('\t'));
-          lines.off('line', read);
-          const changed = /^(?:INSERT 0|UPDATE|DELETE) (\d+)$/.exec(rows[0]?.[0] ?? '');
-          resolve(changed === null ? rows : Number(changed[1]));
-        };
-        lines.on('line', read);
-        psql.stdin.write(`${text};\n\\echo ${end}\n`);
-      });
+    async run(statement, values = {}) {
+      const text = statement.replace(PARAMETER, (_, name: string) => client.escapeLiteral(String(values[name])));
+      const { command, rows, rowCount } = await client.query<unknown[]>({ text, rowMode: 'array' });
+      return command === 'SELECT' ? rows.map((row) => row.map(textOf)) : (rowCount ?? 0);
     },
-    close: () =>
-      new Promise((resolve) => {
-        psql.once('close', () => resolve());
-        psql.stdin.end();
-      }),
+    close: () => client.end(),
   };
 }
 
-/** As `psql` prints a value: NULL is an empty text. */
+/** The same text on every database. NULL is an empty one. */
 function textOf(value: unknown): string {
   if (value === null) return '';
   return Buffer.isBuffer(value) ? value.toString() : `${value as string | number}`;

@@ -35,7 +35,6 @@ async function compile(folder: string, service: keyof typeof PACKAGES): Promise<
 /** Expects that the service type-checks with `skipLibCheck: false`, and that one saga commits and one is compensated. */
 export async function expectSagasToRun(folder: string, service: keyof typeof PACKAGES): Promise<void> {
   await compile(folder, service);
-  if (postgres.url === null) return;
   const assent = join(folder, 'node_modules/.bin/assent');
   const { url, drop } = await postgres.createDatabase();
   await administer(url, `${await runCommand(assent, ['schema', 'postgres'])} CREATE TABLE stock AS SELECT 7 AS available`);

@@ -24,7 +24,6 @@ export function expectFirstSagaToRun(folder: string): Promise<void> {
 
 /** The folder must also have `pg` and its types. */
 export async function expectOwnStepsToRun(folder: string): Promise<void> {
-  if (postgres.url === null) return;
   const { url, drop } = await postgres.createDatabase();
   await follow(folder, 'shop.mts', { DATABASE_URL: url }).finally(drop);
 }
