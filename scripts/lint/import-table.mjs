@@ -85,7 +85,7 @@ export const modules = {
   'apps/inventory': { libraries: services },
   'apps/payment': { libraries: services },
   'apps/shipping': { libraries: services },
-  'apps/demo': { libraries: [...services, 'store'] },
+  'apps/demo': { libraries: [...services, 'store', 'runtime/processes'] },
 };
 
 /** What every room of the coordinator may import: configuration, and what each route needs. */

@@ -1,7 +1,8 @@
 /** The playground of `assent dev`: whatever fails, goods and money stay equal. */
 import type { Browser } from 'playwright-core';
+import { type LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { send, type TestFolder, testFolder, until } from '../e2e/support/coordinators.js';
-import { Development, STARTS_WITHIN_MS } from '../e2e/support/development.js';
+import { develop, STARTS_WITHIN_MS } from '../e2e/support/development.js';
 import { freePort } from '../support/ports.js';
 import { expectAccessible, WIDTHS, windowFor } from './support/axe.js';
 import { describeInBrowser, openBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
@@ -11,14 +12,14 @@ const ENDS_WITHIN_MS = 200_000;
 
 describeInBrowser('The playground', () => {
   let folder: TestFolder;
-  let assent: Development;
+  let assent: LaunchedProcess;
   let browser: Browser;
   let url: string;
   beforeAll(async () => {
     folder = testFolder();
     const port = String(await freePort());
     url = `http://localhost:${port}`;
-    assent = Development.run(folder, '--port', port, 'shop=http://localhost:1');
+    assent = develop(folder, ['--port', port, 'shop=http://localhost:1']);
     browser = await openBrowser();
     await until('it has started', () => assent.output.includes('curl'), STARTS_WITHIN_MS);
     // The page waits for the process of the participant, too, but only until the deadline of a transaction.
@@ -26,8 +27,7 @@ describeInBrowser('The playground', () => {
   }, START_WITHIN_MS);
   afterAll(async () => {
     await browser.close();
-    assent.stop();
-    await assent.ended;
+    await assent.stop('SIGINT');
     folder.remove();
   });
 

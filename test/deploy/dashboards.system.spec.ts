@@ -1,9 +1,9 @@
-/** The dashboards, held to their schema, and every query of them run on a real Prometheus that has scraped a running demo: over NATS where there is one, so that events are seen, too. */
-import { type ChildProcess, spawn } from 'node:child_process';
+/** The dashboards, held to their schema, and every query of them run on a real Prometheus that has scraped a running demo over NATS, so that events are seen, too. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { natsIsInstalled } from '../support/nats.js';
 import { freePortsInARow } from '../support/ports.js';
 import { type PrometheusServer, prometheusIsInstalled, queryRange, startPrometheus } from '../support/prometheus.js';
@@ -13,7 +13,6 @@ import { dashboards, filledIn, metricsIn, queries } from './support/dashboards.j
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const DEMO_WITHIN_MS = 240_000;
 const SERVING = 'Press Ctrl-C to stop';
-const demoArguments = natsIsInstalled() ? ['--nats'] : [];
 /** The coordinator, four services, the playground, NATS, and what watches that. */
 const DEMO_PORTS = 8;
 /** The demo's services, in the order of their ports. */
@@ -60,12 +59,12 @@ describe('the dashboards', () => {
   });
 });
 
-const describeOnPrometheus = prometheusIsInstalled() ? describe : describe.skip;
+const describeOnPrometheus = prometheusIsInstalled() && natsIsInstalled() ? describe : describe.skip;
 
 describeOnPrometheus('the dashboards, on a running demo', () => {
   let folder: string;
   let prometheus: PrometheusServer;
-  let demo: ChildProcess | undefined;
+  let demo: LaunchedProcess | undefined;
   let startedAt: number;
 
   beforeAll(async () => {
@@ -73,16 +72,12 @@ describeOnPrometheus('the dashboards, on a running demo', () => {
     const firstPort = await freePortsInARow(DEMO_PORTS);
     prometheus = await startPrometheus(scraping(firstPort));
     startedAt = Date.now() / 1_000;
-    demo = await runningDemo(firstPort, folder);
+    demo = startDemo(firstPort, folder);
+    await demo.until(() => demo?.output.includes(SERVING) === true, DEMO_WITHIN_MS);
   }, DEMO_WITHIN_MS);
 
   afterAll(async () => {
-    const ended = new Promise<void>((resolve) => {
-      if (demo === undefined) resolve();
-      else demo.once('exit', () => resolve());
-    });
-    demo?.kill('SIGTERM');
-    await ended;
+    await demo?.stop();
     await prometheus.stop();
     rmSync(folder, { recursive: true, force: true });
   });
@@ -93,30 +88,29 @@ describeOnPrometheus('the dashboards, on a running demo', () => {
     expect(answer).toMatchObject({ status: 'success' });
     expect(answer.data?.result.length).toBeGreaterThan(0);
     const numbers = (answer.data?.result ?? []).flatMap(({ values }) => values.map(([, value]) => Number(value)));
-    // A quantile of nothing is NaN: an empty panel. Without NATS nothing is published.
-    if (natsIsInstalled() || !expr.includes('assent_outbox_publish_lag')) expect(numbers.some(Number.isFinite)).toBe(true);
+    // A quantile of nothing is NaN: an empty panel.
+    expect(numbers.some(Number.isFinite)).toBe(true);
   });
 
   // A name or the value of a label that is misspelt never fires, and nobody hears of it.
   it.each(rules.flatMap(({ alert, expr }) => selectorsIn(expr).map((selector) => [alert, selector] as const)))(
     'use metrics that alert rules use too: %s, %s',
     async (_alert, selector) => {
-      if (!natsIsInstalled() && selector.startsWith('assent_consumer_')) return;
       const answer = await queryRange(prometheus.url, selector, { start: startedAt, end: Date.now() / 1_000, step: 1 });
       expect(answer.data?.result.length).toBeGreaterThan(0);
     },
   );
 
-  it.each(dashboards.flatMap(({ title, templating }) => templating.list.map(({ name, definition }) => [title, name, definition] as const)))(
-    'have values for their variables: %s, %s',
-    async (_title, _name, definition) => {
-      const [, metric = '', label = ''] = /^label_values\((\w+), (\w+)\)$/.exec(definition ?? '') ?? [];
-      if (definition === undefined) return;
-      const url = `${prometheus.url}/api/v1/label/${label}/values?match[]=${metric}`;
-      const { data } = (await (await fetch(url)).json()) as { data: string[] };
-      expect(data.length).toBeGreaterThan(0);
-    },
-  );
+  it.each(
+    dashboards.flatMap(({ title, templating }) =>
+      templating.list.flatMap(({ name, definition }) => (definition === undefined ? [] : [[title, name, definition] as const])),
+    ),
+  )('have values for their variables: %s, %s', async (_title, _name, definition) => {
+    const [, metric = '', label = ''] = /^label_values\((\w+), (\w+)\)$/.exec(definition) ?? [];
+    const url = `${prometheus.url}/api/v1/label/${label}/values?match[]=${metric}`;
+    const { data } = (await (await fetch(url)).json()) as { data: string[] };
+    expect(data.length).toBeGreaterThan(0);
+  });
 });
 
 function scraping(firstPort: number): string {
@@ -127,23 +121,8 @@ function scraping(firstPort: number): string {
   return `global: { scrape_interval: 1s, scrape_timeout: 1s }\nscrape_configs:\n${jobs.join('\n')}\n`;
 }
 
-/** Starts `npm start` on these ports; resolves once the shop serves, with 200 orders behind it. */
-function runningDemo(firstPort: number, folder: string): Promise<ChildProcess> {
+/** Starts `npm start` on these ports. It says that it serves when it has processed 200 orders. */
+function startDemo(firstPort: number, folder: string): LaunchedProcess {
   const env = { ...process.env, ASSENT_NATS_URL: '', ASSENT_DEMO_PORT: String(firstPort), ASSENT_DEMO_FOLDER: folder };
-  const child = spawn(process.execPath, [join(root, 'scripts/run.mjs'), 'start', ...demoArguments], {
-    cwd: root,
-    env,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  process.once('exit', () => child.kill('SIGKILL'));
-  return new Promise((resolve, reject) => {
-    let told = '';
-    const hear = (text: string) => {
-      told += text;
-      if (told.includes(SERVING)) resolve(child);
-    };
-    child.stdout?.setEncoding('utf8').on('data', hear);
-    child.stderr?.setEncoding('utf8').on('data', hear);
-    child.once('exit', (code) => reject(new Error(`The demo ended with ${code}:\n${told}`)));
-  });
+  return new LaunchedProcess(process.execPath, [join(root, 'scripts/run.mjs'), 'start', '--nats'], { name: 'the demo', cwd: root, env });
 }

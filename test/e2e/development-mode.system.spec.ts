@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../support/ports.js';
 import { send, type TestFolder, testFolder, until } from './support/coordinators.js';
-import { abandonPlayground, Development, STARTS_WITHIN_MS } from './support/development.js';
+import { abandonPlayground, develop, STARTS_WITHIN_MS } from './support/development.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 /** Crashes the playground after its commit. Its transaction commits when the process has been started again. */
@@ -35,7 +35,7 @@ describe('assent dev', () => {
 
   it('prints the key of the participant and a request that works when it is pasted, and restarts the playground after a crash', async () => {
     const port = String(await freePort());
-    const running = Development.run(folder, '--port', port, `shop=${shop.url}`);
+    const running = develop(folder, ['--port', port, `shop=${shop.url}`]);
     try {
       await until('it has started', () => running.output.includes('curl'), STARTS_WITHIN_MS);
       shop.key = /SHOP_KEY=(\S+)/.exec(running.output)?.[1] ?? '';
@@ -43,17 +43,17 @@ describe('assent dev', () => {
       const { stdout } = await promisify(execFile)('sh', ['-c', request]);
       expect(JSON.parse(stdout)).toMatchObject({ pattern: 'tcc', decision: { kind: 'commit' } });
       await survivesACrash(`http://127.0.0.1:${port}`);
-      const second = Development.run(folder, '--port', port, `shop=${shop.url}`);
+      const second = develop(folder, ['--port', port, `shop=${shop.url}`]);
       expect(await second.ended).toBe(1);
       expect(second.output).toBe(`assent: Port ${port} is in use. Stop the other process, or choose another port with --port.\n`);
     } finally {
-      running.stop();
+      running.signal('SIGINT');
     }
     expect(await running.ended).toBe(0);
   });
 
   it('serves other machines in the container image, with a key, and says what goes wrong', async () => {
-    const running = Development.runWith({ ASSENT_CONTAINER: 'yes' }, folder, '--port', '0', `shop=${shop.url}`);
+    const running = develop(folder, ['--port', '0', `shop=${shop.url}`], { ASSENT_CONTAINER: 'yes' });
     try {
       await until('it has started', () => running.output.includes('curl'), STARTS_WITHIN_MS);
       const [, url = ''] = /runs at (\S+)\./.exec(running.output) ?? [];
@@ -66,14 +66,14 @@ describe('assent dev', () => {
       expect(running.output).toContain('write shop=http://host.docker.internal:');
       expect(readFileSync(join(folder.path, '.assent/.gitignore'), 'utf8')).toMatch(/^\*$/m);
     } finally {
-      running.stop();
+      running.signal('SIGINT');
     }
     expect(await running.ended).toBe(0);
   });
 
   it('says in one line that it cannot write to its folder', async () => {
     writeFileSync(join(folder.path, '.assent'), 'a file');
-    const refused = Development.run(folder, `shop=${shop.url}`);
+    const refused = develop(folder, [`shop=${shop.url}`]);
     expect(await refused.ended).toBe(1);
     expect(refused.output).toMatch(/^assent: \S+\.assent is not a folder that you may write to .*\n$/);
   });

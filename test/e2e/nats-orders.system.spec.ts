@@ -2,7 +2,7 @@
  * Orders of the shop over NATS, with the broker killed and an instance lost on the way: totals are exact and every transaction ends.
  * `ASSENT_NATS_ORDERS=10000` makes it the long run; by default it is a short one.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { AnswerSignatures, requestSignature } from '@assent/nats';
@@ -11,6 +11,7 @@ import { connect } from '@nats-io/transport-node';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
 import { paymentWith } from '../../apps/payment/src/payment.module.js';
+import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { coordinatorServer, createTestDatabase, describeOnMariadb, type TestDatabase } from '../support/databases.js';
 import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
@@ -82,7 +83,7 @@ suite('Orders over NATS', () => {
   async function spawnSecond(name: 'inventory' | 'payment'): Promise<ChildProcess> {
     const prefix = name.toUpperCase();
     const port = await freePort();
-    const child = spawn(process.execPath, [fileURLToPath(new URL(`dist/apps/${name}/src/main.js`, root))], {
+    const second = new LaunchedProcess(process.execPath, [fileURLToPath(new URL(`dist/apps/${name}/src/main.js`, root))], {
       env: {
         PATH: process.env.PATH ?? '',
         [`${prefix}_HTTP_PORT`]: String(port),
@@ -92,16 +93,10 @@ suite('Orders over NATS', () => {
         ASSENT_BRANCHES_OVER: 'nats',
         ASSENT_SHUTDOWN_DELAY_MS: '0',
       },
-      stdio: 'ignore',
+      name: `the second ${name}`,
     });
-    process.once('exit', () => child.kill('SIGKILL'));
-    const isUp = () =>
-      fetch(`http://127.0.0.1:${port}/health`).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-    await until(`the second ${name} is up`, isUp);
-    return child;
+    await second.untilOk(`http://127.0.0.1:${port}/health`);
+    return second.child;
   }
 
   async function put(url: string, body: object): Promise<void> {

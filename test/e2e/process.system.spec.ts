@@ -118,15 +118,15 @@ describe('A coordinator process', () => {
   it('reports all problems of its configuration, and does not start', async () => {
     const process = start({ ASSENT_HTTP_HOST: '0.0.0.0', ASSENT_LEASE_MS: 'long', ASSENT_PARTICIPANTS: 'inventory' });
     expect(await process.ended).toBe(1);
-    for (const variable of ['ASSENT_HTTP_HOST', 'ASSENT_LEASE_MS', 'ASSENT_PARTICIPANTS']) expect(process.complaints).toContain(variable);
-    expect(process.complaints).not.toMatch(/\n\s+at /);
+    for (const variable of ['ASSENT_HTTP_HOST', 'ASSENT_LEASE_MS', 'ASSENT_PARTICIPANTS']) expect(process.stderr).toContain(variable);
+    expect(process.stderr).not.toMatch(/\n\s+at /);
   });
 
   it('reports in one line that its port is in use', async () => {
     await startReady();
     const second = start({ ASSENT_DATABASE_URL: `sqlite:${join(folder.path, 'other.sqlite')}` });
     expect(await second.ended).toBe(1);
-    expect(second.complaints).toBe(`assent coordinator: Port ${port} is in use. Stop the other process, or set ASSENT_HTTP_PORT.\n`);
+    expect(second.stderr).toBe(`assent coordinator: Port ${port} is in use. Stop the other process, or set ASSENT_HTTP_PORT.\n`);
   });
 
   it('reports in one line that another coordinator uses its SQLite file', async () => {
@@ -134,13 +134,13 @@ describe('A coordinator process', () => {
     await startReady(file);
     const second = start({ ...file, ASSENT_HTTP_PORT: '0' });
     expect(await second.ended).toBe(1);
-    expect(second.complaints).toMatch(/^assent coordinator: Another coordinator is using .*\n$/);
+    expect(second.stderr).toMatch(/^assent coordinator: Another coordinator is using .*\n$/);
   });
 
   it('reports in one line that it cannot write the keys', async () => {
     const process = start({ ASSENT_KEYS_FILE: '/dev/null/keys.json' });
     expect(await process.ended).toBe(1);
-    expect(process.complaints).toMatch(
+    expect(process.stderr).toMatch(
       /^assent coordinator: ASSENT_KEYS_FILE \/dev\/null\/keys\.json cannot be (read|written): \w+\. "inventory" has no key yet: .+\n$/,
     );
   });

@@ -171,7 +171,7 @@ describe('A traced coordinator process', () => {
     });
     process.signal('SIGTERM');
     expect(await process.ended).toBe(0);
-    const lines = process.output
+    const lines = process.stdout
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as Record<string, unknown>);

@@ -1,9 +1,9 @@
 /** A private PgBouncer in transaction mode, on loopback, in front of a private PostgreSQL. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type PostgresServer, postgresIsInstalled, untilItAnswers } from './postgres.ts';
+import { LaunchedProcess } from '../../libs/runtime/src/processes/index.ts';
+import { answersQueries, type PostgresServer, postgresIsInstalled } from './postgres.ts';
 import { findProgram, findUnprivileged, unprivileged } from './programs.ts';
 
 export interface Pgbouncer {
@@ -35,17 +35,12 @@ server_round_robin = 1
 max_client_conn = 300
 `,
   );
-  const pooler = spawn(findUnprivileged('pgbouncer'), [settings], { ...unprivileged, cwd: folder, stdio: 'ignore' });
-  const killOnExit = () => pooler.kill('SIGKILL');
-  process.once('exit', killOnExit);
-  const ended = once(pooler, 'exit');
-  await untilItAnswers(`postgresql://postgres@127.0.0.1:${port}/postgres`, pooler);
-  return {
-    process: pooler,
-    async stop() {
-      process.removeListener('exit', killOnExit);
-      pooler.kill('SIGKILL');
-      await ended;
-    },
-  };
+  const pooler = new LaunchedProcess(findUnprivileged('pgbouncer'), [settings], {
+    ...unprivileged,
+    name: 'PgBouncer',
+    cwd: folder,
+    stdio: ['ignore', 'ignore', 'ignore'],
+  });
+  await pooler.until(() => answersQueries(`postgresql://postgres@127.0.0.1:${port}/postgres`));
+  return { process: pooler.child, stop: () => pooler.kill() };
 }

@@ -2,11 +2,11 @@
  * A private server on a port of this machine with its data in a temporary folder, for tests, measurements and fault scripts. No network beyond loopback,
  * no password, nothing of the system's own server is touched.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { LaunchedProcess } from '../../libs/runtime/src/processes/index.ts';
 
 export interface ServerProgram {
   readonly name: string;
@@ -17,13 +17,11 @@ export interface ServerProgram {
   options(port: number, storeDir: string): readonly string[];
 }
 
-const START_WITHIN_MS = 60_000;
 const ANSWERS_WITHIN_MS = 10_000;
 
 export class PrivateProcess {
   readonly storeDir: string;
-  private child: ChildProcess | null = null;
-  private ended: Promise<void> = Promise.resolve();
+  private current: LaunchedProcess | null = null;
 
   constructor(
     readonly port: number,
@@ -33,30 +31,21 @@ export class PrivateProcess {
   }
 
   get pid(): number | undefined {
-    return this.child?.pid;
+    return this.current?.child.pid;
   }
 
-  /** Starts it, after `kill` again on the same port and data, and waits until it answers (at most a minute). */
+  /** Starts it, after `kill` again on the same port and data, and waits until it answers. */
   async restart(): Promise<void> {
-    const { name, path, options } = this.program;
+    const { name, path, options, greeting } = this.program;
     if (path === null) throw new Error(`${name} is not installed`);
-    const child = spawn(path, options(this.port, this.storeDir), { stdio: 'ignore' });
-    const killOnExit = () => child.kill('SIGKILL');
-    process.once('exit', killOnExit);
-    this.child = child;
-    this.ended = new Promise((resolve) =>
-      child.once('exit', () => {
-        process.removeListener('exit', killOnExit);
-        resolve();
-      }),
-    );
-    await this.untilItAnswers(child);
+    this.current = new LaunchedProcess(path, options(this.port, this.storeDir), { name, stdio: ['ignore', 'ignore', 'ignore'] });
+    const [said, answered] = greeting;
+    await this.current.until(async () => (await this.ask(said)).startsWith(answered));
   }
 
   /** Sends a signal; after SIGKILL or SIGTERM waits until the server is gone. The data stay. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    this.child?.kill(signal);
-    if (signal === 'SIGKILL' || signal === 'SIGTERM') await this.ended;
+    await this.current?.kill(signal);
   }
 
   /** Throws away its data, after `kill`: a lost disk. */
@@ -83,15 +72,5 @@ export class PrivateProcess {
       socket.once('error', () => socket.destroy());
       socket.once('close', () => resolve(''));
     });
-  }
-
-  private async untilItAnswers(child: ChildProcess): Promise<void> {
-    const deadline = Date.now() + START_WITHIN_MS;
-    const [said, answered] = this.program.greeting;
-    while (!(await this.ask(said)).startsWith(answered)) {
-      if (child.exitCode !== null) throw new Error(`${this.program.name} ended at once with code ${child.exitCode}`);
-      if (Date.now() > deadline) throw new Error(`${this.program.name} did not answer within ${START_WITHIN_MS} ms`);
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
   }
 }

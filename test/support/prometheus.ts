@@ -1,8 +1,8 @@
 /** A private Prometheus on a free port with its data in a temporary folder. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { LaunchedProcess } from '../../libs/runtime/src/processes/index.ts';
 import { freePort } from './ports.ts';
 import { findProgram } from './programs.ts';
 
@@ -24,14 +24,12 @@ export interface QueryAnswer {
   };
 }
 
-const START_WITHIN_MS = 60_000;
-
 /** True when this machine can run a private Prometheus. */
 export function prometheusIsInstalled(): boolean {
   return findProgram('prometheus') !== null;
 }
 
-/** Starts a server on this configuration (YAML) and waits until it answers, at most 30 s. */
+/** Starts a server on this configuration (YAML) and waits until it answers. */
 export async function startPrometheus(configuration: string): Promise<PrometheusServer> {
   const program = findProgram('prometheus');
   if (program === null) throw new Error('prometheus is not installed');
@@ -44,21 +42,12 @@ export async function startPrometheus(configuration: string): Promise<Prometheus
     `--storage.tsdb.path=${folder}/data`,
     `--web.listen-address=127.0.0.1:${port}`,
   ];
-  const child = spawn(program, options, { stdio: 'ignore' });
-  const killOnExit = () => child.kill('SIGKILL');
-  process.once('exit', killOnExit);
-  const ended = new Promise<void>((resolve) =>
-    child.once('exit', () => {
-      process.removeListener('exit', killOnExit);
-      resolve();
-    }),
-  );
-  await untilItAnswers(url, child);
+  const server = new LaunchedProcess(program, options, { name: 'prometheus' });
+  await server.untilOk(`${url}/-/ready`);
   return {
     url,
     stop: async () => {
-      child.kill('SIGKILL');
-      await ended;
+      await server.kill();
       rmSync(folder, { recursive: true, force: true });
     },
   };
@@ -69,13 +58,4 @@ export async function queryRange(url: string, query: string, range: { start: num
   const { start, end, step } = range;
   const body = new URLSearchParams({ query, start: String(start), end: String(end), step: String(step) });
   return (await (await fetch(`${url}/api/v1/query_range`, { method: 'POST', body })).json()) as QueryAnswer;
-}
-
-async function untilItAnswers(url: string, child: ChildProcess): Promise<void> {
-  const deadline = Date.now() + START_WITHIN_MS;
-  while (!(await fetch(`${url}/-/ready`).catch(() => null))?.ok) {
-    if (child.exitCode !== null) throw new Error(`prometheus ended at once with code ${child.exitCode}`);
-    if (Date.now() > deadline) throw new Error(`prometheus did not answer within ${START_WITHIN_MS} ms`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
 }

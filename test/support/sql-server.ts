@@ -1,9 +1,10 @@
 /** What private SQL servers have in common: a process on loopback whose data are in a folder of its own. */
-import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import mysql from 'mysql2/promise';
+import { LaunchedProcess, type LaunchOptions } from '../../libs/runtime/src/processes/index.ts';
 
 export interface SqlServer {
   /** `mysql://root@127.0.0.1:port`, without a database. */
@@ -33,11 +34,8 @@ export interface SqlServerProcess {
   readonly port: number;
   readonly dataDir: string;
   /** For a server that needs another user or environment than the tests. */
-  readonly spawning?: SpawnOptions;
+  readonly spawning?: Pick<LaunchOptions, 'cwd' | 'env' | 'uid' | 'gid'>;
 }
-
-/** Recovery after a kill takes long on a busy machine. */
-const START_WITHIN_MS = 300_000;
 
 /** `--no-defaults` must be the first option of all. */
 export const firstOptions: readonly string[] = ['--no-defaults', ...(userInfo().uid === 0 ? ['--user=root'] : [])];
@@ -55,29 +53,17 @@ export function folderOptions(dataDir: string): string[] {
 /** Starts the process and waits until it answers. */
 export async function runSqlServer({ title, program, args, port, dataDir, spawning }: SqlServerProcess): Promise<SqlServer> {
   const options = [...firstOptions, ...folderOptions(dataDir), ...serverOptions(dataDir, port), ...args];
-  const child = spawn(program, options, { ...spawning, stdio: 'ignore' });
-  const killOnExit = () => child.kill('SIGKILL');
-  process.once('exit', killOnExit);
-  const ended = new Promise<void>((resolve) =>
-    child.once('exit', () => {
-      process.removeListener('exit', killOnExit);
-      resolve();
-    }),
-  );
+  const server = new LaunchedProcess(program, options, { ...spawning, name: title, stdio: ['ignore', 'ignore', 'ignore'] });
   const url = `mysql://root@127.0.0.1:${port}`;
-  await untilItAnswers(title, url, child);
+  await server.until(() => acceptsConnections(url));
   return {
     url,
     port,
     dataDir,
-    process: child,
-    async kill(signal: NodeJS.Signals = 'SIGKILL') {
-      child.kill(signal);
-      if (signal === 'SIGKILL' || signal === 'SIGTERM') await ended;
-    },
+    process: server.child,
+    kill: (signal) => server.kill(signal),
     async stop() {
-      child.kill('SIGKILL');
-      await ended;
+      await server.kill();
       rmSync(dataDir, { recursive: true, force: true });
     },
   };
@@ -100,17 +86,8 @@ function serverOptions(dataDir: string, port: number): string[] {
   ];
 }
 
-async function untilItAnswers(title: string, url: string, child: ChildProcess): Promise<void> {
-  const deadline = Date.now() + START_WITHIN_MS;
-  for (;;) {
-    try {
-      const connection = await mysql.createConnection({ uri: url, connectTimeout: 5_000 });
-      await connection.end();
-      return;
-    } catch (cause) {
-      if (child.exitCode !== null) throw new Error(`${title} ended at once with code ${child.exitCode}`, { cause });
-      if (Date.now() > deadline) throw new Error(`${title} did not answer within ${START_WITHIN_MS / 1_000} s`, { cause });
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
+async function acceptsConnections(url: string): Promise<boolean> {
+  const connection = await mysql.createConnection({ uri: url, connectTimeout: 5_000 });
+  await connection.end();
+  return true;
 }

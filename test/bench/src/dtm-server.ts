@@ -1,13 +1,12 @@
 /** dtm in its default configuration, on a MariaDB server of its own. It is built from its Go module, which needs Go. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
 import { startMariadb } from '../../support/mariadb.js';
 import { freePort } from '../../support/ports.js';
 import { queryOnce } from '../../support/sql-connection.js';
 import type { Ground } from './ground.js';
-import { end, endWithThisProcess } from './processes.js';
-import { until } from './until.js';
 
 const MODULE = 'github.com/dtm-labs/dtm@v1.19.0';
 
@@ -22,11 +21,10 @@ export async function startDtm(ground: Ground): Promise<string> {
   const Store = { Driver: 'mysql', Host: hostname, Port: Number(port), User: username, Password: password };
   const ports = { HttpPort: await freePort(), GrpcPort: await freePort() };
   writeFileSync(join(cwd, 'bench.yml'), JSON.stringify({ Store, ...ports }, null, 1));
-  const server = spawn('./dtm', ['-c', 'bench.yml'], { cwd, env: {}, stdio: 'ignore' });
-  endWithThisProcess(server);
-  ground.started({ stop: () => end(server, 'SIGKILL') });
+  const server = new LaunchedProcess('./dtm', ['-c', 'bench.yml'], { name: 'dtm', cwd, env: {}, stdio: ['ignore', 'ignore', 'ignore'] });
+  ground.started({ stop: () => server.kill() });
   const baseUrl = `http://127.0.0.1:${ports.HttpPort}`;
-  await until('dtm listens', 100, 60_000, async () => (await fetch(`${baseUrl}/api/dtmsvr/newGid`).catch(() => null))?.ok === true);
+  await server.untilOk(`${baseUrl}/api/dtmsvr/newGid`);
   return baseUrl;
 }
 

@@ -1,16 +1,14 @@
 /** Starts the processes a benchmark is made of, and stops them whatever happens. */
-import { type ChildProcess, fork } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import type { ChildProcess } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { request } from 'undici';
+import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
 import { freePort } from '../../support/ports.js';
 import type { Behaviour, Traffic } from './scripted-participant.js';
 
 export const dist = fileURLToPath(new URL('../../..', import.meta.url));
-const READY_WITHIN_MS = 300_000;
-const KILL_AFTER_MS = 30_000;
 
 export interface Running {
   readonly baseUrl: string;
@@ -113,27 +111,21 @@ export function coordinatorEnvironment(
 
 /** Starts an app from the build and waits until it is ready (at most five minutes). Throws an Error that ends with the end of its log. */
 export async function startApp({ name, env, port, readyPath, home, nodeOptions = [], build = dist }: App): Promise<Running> {
-  const logFile = join(home, `${name}.log`);
-  const log = openSync(logFile, 'a');
-  const child = fork(join(build, `apps/${name}/src/main.js`), [], {
-    stdio: ['ignore', log, log, 'ipc'],
+  const app = new LaunchedProcess(process.execPath, [...process.execArgv, ...nodeOptions, join(build, `apps/${name}/src/main.js`)], {
+    name,
+    logFile: join(home, `${name}.log`),
+    stdio: ['ignore', 'log', 'log', 'ipc'],
     cwd: home,
-    execArgv: [...process.execArgv, ...nodeOptions],
     env: { ...process.env, ASSENT_SHUTDOWN_DELAY_MS: '0', ...env },
   });
-  closeSync(log);
-  endWithThisProcess(child);
   const baseUrl = `http://127.0.0.1:${port}`;
-  await untilReady(`${baseUrl}${readyPath}`, child, logFile);
-  return { baseUrl, process: child, stop: () => end(child, 'SIGTERM') };
+  await app.untilOk(`${baseUrl}${readyPath}`);
+  return { baseUrl, process: app.child, stop: async () => void (await app.stop()) };
 }
 
 /** Starts the no-op participant over NATS, which signs its answers with `key`, and waits until it listens; it has no URL of its own. */
-export async function startNatsParticipant(natsUrl: string, key: string): Promise<{ stop(): Promise<void> }> {
-  const child = fork(join(dist, 'test/bench/src/nats-no-op-participant.js'), [natsUrl, key]);
-  endWithThisProcess(child);
-  await answerOf(child);
-  return { stop: () => end(child, 'SIGKILL') };
+export function startNatsParticipant(natsUrl: string, key: string): Promise<{ stop(): Promise<void> }> {
+  return startAsked('nats-no-op-participant', [natsUrl, key]);
 }
 
 /** Starts a service of the shop that knows no coordinator, and waits until it listens. `others`: the services that it calls. */
@@ -154,9 +146,8 @@ export interface Asked {
 
 /** Starts a program of the benchmark, and waits for its first message. */
 export async function startAsked(program: string, args: readonly string[]): Promise<Asked> {
-  const child = fork(join(dist, `test/bench/src/${program}.js`), args);
-  endWithThisProcess(child);
-  return { firstMessage: await answerOf(child), ask: (question) => ask(child, question), stop: () => end(child, 'SIGKILL') };
+  const { child, stop } = forkProgram(program, args, dist);
+  return { firstMessage: await answerOf(child), ask: (question) => ask(child, question), stop };
 }
 
 /** Starts a participant with declared movements on TypeORM or on a plain pool, and waits until it listens. */
@@ -171,16 +162,15 @@ export async function startProgram(
   build = dist,
 ): Promise<Running> {
   const port = await freePort();
-  const child = fork(join(build, `test/bench/src/${program}.js`), argumentsAt(String(port)));
-  endWithThisProcess(child);
+  const { child, stop } = forkProgram(program, argumentsAt(String(port)), build);
   await answerOf(child);
-  return { baseUrl: `http://127.0.0.1:${port}`, process: child, stop: () => end(child, 'SIGKILL') };
+  return { baseUrl: `http://127.0.0.1:${port}`, process: child, stop };
 }
 
-export function endWithThisProcess(child: ChildProcess): void {
-  const kill = () => child.kill('SIGKILL');
-  process.once('exit', kill);
-  child.once('exit', () => process.removeListener('exit', kill));
+function forkProgram(name: string, args: readonly string[], build: string) {
+  const command = [...process.execArgv, join(build, `test/bench/src/${name}.js`), ...args];
+  const program = new LaunchedProcess(process.execPath, command, { name, stdio: ['inherit', 'inherit', 'inherit', 'ipc'] });
+  return { child: program.child, stop: () => program.kill() };
 }
 
 /** One question at a time: the next message is the answer. */
@@ -199,31 +189,4 @@ function answerOf(child: ChildProcess): Promise<unknown> {
       resolve(message);
     });
   });
-}
-
-async function untilReady(url: string, child: ChildProcess, logFile: string): Promise<void> {
-  const deadline = performance.now() + READY_WITHIN_MS;
-  while (performance.now() < deadline) {
-    if (child.exitCode !== null) throw new Error(`${url} ended with code ${child.exitCode}: ${lastLines(logFile)}`);
-    const answer = await request(url).catch(() => null);
-    await answer?.body.dump();
-    if (answer?.statusCode === 200) return;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  throw new Error(`${url} was not ready within ${READY_WITHIN_MS / 1_000} s: ${lastLines(logFile)}`);
-}
-
-/** The folder that the log is in is gone when somebody reads about it. */
-function lastLines(logFile: string): string {
-  return readFileSync(logFile, 'utf8').slice(-2_000);
-}
-
-export async function end(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const ended = new Promise((resolve) => child.once('exit', resolve));
-  child.kill(signal);
-  child.kill('SIGCONT');
-  const overdue = setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS);
-  await ended;
-  clearTimeout(overdue);
 }

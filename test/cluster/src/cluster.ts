@@ -28,7 +28,7 @@ export class Cluster {
         const options = { name: `node-${index + 1}`, port: firstPort + index, home, databaseUrl };
         const node = new CoordinatorNode({ ...options, environment: { ...environment, ASSENT_PARTICIPANTS: participants } });
         cluster.nodes.push(node);
-        cluster.undo.push(() => node.stop());
+        cluster.undo.push(async () => void (await node.stop()));
       }
       await Promise.all(cluster.nodes.map((node) => node.ready()));
       return cluster;

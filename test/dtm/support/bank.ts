@@ -1,8 +1,9 @@
 /** A bank that uses a real client of dtm, as a process. Its accounts and the client's barrier are in a database of their own. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import mysql from 'mysql2/promise';
+import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
 import { until } from '../../e2e/support/coordinators.js';
 import type { TestDatabase, TestServer } from '../../support/databases.js';
 import { findProgram } from '../../support/programs.js';
@@ -82,38 +83,19 @@ export interface Answer {
   readonly text: string;
 }
 
-export class BankProcess {
-  private output = '';
-  private readonly ended: Promise<void>;
-
+export class BankProcess extends LaunchedProcess {
   private constructor(
-    private readonly child: ChildProcess,
+    [program = '', ...args]: readonly string[],
+    env: NodeJS.ProcessEnv,
     readonly url: string,
   ) {
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.output += text;
-      });
-    }
-    const killOnExit = () => child.kill('SIGKILL');
-    process.once('exit', killOnExit);
-    this.ended = new Promise((resolve) => {
-      child.once('close', () => {
-        process.removeListener('exit', killOnExit);
-        resolve();
-      });
-    });
+    super(program, args, { name: 'the bank', env });
   }
 
   /** Starts it, and waits until it answers. */
   static async start(command: readonly string[], port: number, environment: Readonly<Record<string, string>>): Promise<BankProcess> {
-    const [program = '', ...args] = command;
-    const child = spawn(program, args, { env: { ...process.env, PORT: String(port), ...environment }, stdio: ['ignore', 'pipe', 'pipe'] });
-    const bank = new BankProcess(child, `http://127.0.0.1:${port}`);
-    await until('the bank answers', async () => {
-      if (child.exitCode !== null) throw new Error(`It ended with ${child.exitCode}: ${bank.output}`);
-      return (await fetch(bank.url).catch(() => null)) !== null;
-    });
+    const bank = new BankProcess(command, { ...process.env, PORT: String(port), ...environment }, `http://127.0.0.1:${port}`);
+    await bank.until(() => fetch(bank.url).then(() => true));
     return bank;
   }
 
@@ -122,10 +104,5 @@ export class BankProcess {
     const query = new URLSearchParams(Object.entries(details).map(([name, value]): [string, string] => [name, String(value)]));
     const answer = await fetch(`${this.url}/transfer?${query.toString()}`, { method: 'POST' });
     return { status: answer.status, text: (await answer.text()).trim() };
-  }
-
-  async stop(): Promise<void> {
-    this.child.kill('SIGTERM');
-    await this.ended;
   }
 }

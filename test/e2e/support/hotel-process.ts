@@ -1,15 +1,14 @@
 /** The examples of participants in other languages, as processes: each is a hotel with the same contracts. */
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
 import { findProgram } from '../../support/programs.js';
 import { hasPython, pythonWith } from '../../support/python.js';
-import { until } from './coordinators.js';
 
 const run = promisify(execFile);
 /** Downloads and compilation on a slow machine. */
 export const PREPARE_WITHIN_MS = 2_400_000;
-const READY_WITHIN_MS = 300_000;
 const PYTHON = 'examples/python';
 const GO = 'examples/go';
 
@@ -35,39 +34,19 @@ export async function prepareGo(folder: string): Promise<Command> {
   return { program, args: [] };
 }
 
-export class HotelProcess {
-  private output = '';
-  private readonly ended: Promise<void>;
-
+export class HotelProcess extends LaunchedProcess {
   private constructor(
-    private readonly child: ChildProcess,
+    { program, args, cwd }: Command,
+    env: NodeJS.ProcessEnv,
     readonly url: string,
   ) {
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.output += text;
-      });
-    }
-    const killOnExit = () => child.kill('SIGKILL');
-    process.once('exit', killOnExit);
-    this.ended = new Promise((resolve) => {
-      child.once('close', () => {
-        process.removeListener('exit', killOnExit);
-        resolve();
-      });
-    });
+    super(program, args, { name: 'the hotel', cwd, env });
   }
 
   /** Starts the service and waits until it answers. */
-  static async start({ program, args, cwd }: Command, port: number, environment: Readonly<Record<string, string>>): Promise<HotelProcess> {
-    const env = { ...process.env, PORT: String(port), ...environment };
-    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
-    const hotel = new HotelProcess(child, `http://localhost:${port}`);
-    const answers = async () => {
-      if (child.exitCode !== null) throw new Error(`It ended with ${child.exitCode}: ${hotel.output}`);
-      return (await hotel.read('/rooms/double').catch(() => null)) !== null;
-    };
-    await until('the example answers', answers, READY_WITHIN_MS);
+  static async start(command: Command, port: number, environment: Readonly<Record<string, string>>): Promise<HotelProcess> {
+    const hotel = new HotelProcess(command, { ...process.env, PORT: String(port), ...environment }, `http://localhost:${port}`);
+    await hotel.untilOk(`${hotel.url}/rooms/double`);
     return hotel;
   }
 
@@ -76,10 +55,5 @@ export class HotelProcess {
     const answer = await fetch(this.url + path);
     if (!answer.ok) throw new Error(`${path} is answered ${answer.status}: ${this.output}`);
     return (await answer.json()) as Record<string, number>;
-  }
-
-  async stop(): Promise<void> {
-    this.child.kill('SIGTERM');
-    await this.ended;
   }
 }

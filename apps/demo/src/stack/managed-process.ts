@@ -1,8 +1,8 @@
 /** Runs one process of the demo: starts it, restarts it after a crash and stops it. Its output goes to a log file. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { appendFileSync, closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { LaunchedProcess, NotReadyError } from '@assent/runtime/processes';
 
 interface ProcessOptions {
   readonly name: string;
@@ -24,7 +24,6 @@ export class ProcessFailedError extends Error {
 
 const READY_WITHIN_MS = 120_000;
 const STOP_WITHIN_MS = 15_000;
-const POLL_INTERVAL_MS = 50;
 /** The maximum number of restarts after crashes that the demo did not cause. More crashes indicate a real error. */
 const MAX_RESTARTS = 3;
 
@@ -35,8 +34,7 @@ const lifeline = new URL('./lifeline.js', import.meta.url).href;
 
 export class ManagedProcess {
   readonly name: string;
-  private child: ChildProcess | null = null;
-  private ended: Promise<void> = Promise.resolve();
+  private current: LaunchedProcess | null = null;
   private isReady = false;
   private crashCount = 0;
   /** The offset in the log file at which the output of the current process begins. */
@@ -57,67 +55,55 @@ export class ManagedProcess {
   /** Starts the process and waits until it is ready. Throws `ProcessFailedError` if it exits before, or is not ready within two minutes. */
   async start(): Promise<void> {
     this.shouldRun = true;
-    const child = this.spawn();
-    await this.untilReady(child);
+    try {
+      await this.launch().untilOk(this.options.readyUrl, READY_WITHIN_MS);
+    } catch (error) {
+      throw error instanceof NotReadyError ? this.failure(error.problem) : error;
+    }
     this.isReady = true;
   }
 
   /** Makes the process unresponsive for `ms` milliseconds. It still accepts connections. */
   hang(ms: number): void {
-    this.child?.stdin?.write(`hang ${ms}\n`);
+    this.current?.child.stdin?.write(`hang ${ms}\n`);
   }
 
   /** Kills the process without a chance to clean up (SIGKILL). It is not restarted until `start` is called. */
   async killHard(): Promise<void> {
     this.shouldRun = false;
-    this.child?.kill('SIGKILL');
-    await this.ended;
+    await this.current?.kill();
   }
 
   /** Stops the process with SIGTERM, and after 15 s with SIGKILL. */
   async stop(): Promise<void> {
     this.shouldRun = false;
-    this.child?.kill('SIGTERM');
-    const timer = setTimeout(() => this.child?.kill('SIGKILL'), STOP_WITHIN_MS);
-    await this.ended;
-    clearTimeout(timer);
+    await this.current?.stop('SIGTERM', STOP_WITHIN_MS);
   }
 
-  private spawn(): ChildProcess {
-    mkdirSync(dirname(this.options.logFile), { recursive: true });
-    const log = openSync(this.options.logFile, sizeOf(this.options.logFile) > LARGEST_LOG_BYTES ? 'w' : 'a');
-    this.logFrom = sizeOf(this.options.logFile);
-    const child = spawn(
-      process.execPath,
-      ['--enable-source-maps', '--import', lifeline, this.options.entry, ...(this.options.args ?? [])],
-      {
-        // `lifeline.ts` stops the process when the pipe closes, which means that the demo has exited. With `detached`, Ctrl-C reaches only
-        // the demo, which then stops the processes in the right order.
-        stdio: ['pipe', log, log],
-        detached: true,
-        // The shutdown delay exists for load balancers, and the demo has none.
-        env: { ...process.env, ASSENT_SHUTDOWN_DELAY_MS: '0', ...this.options.env },
-      },
-    );
-    closeSync(log);
-    child.stdin?.on('error', () => undefined);
-    this.child = child;
-    this.ended = new Promise((resolve) => {
-      const end = () => {
-        const hasCrashed = this.shouldRun && this.isReady;
-        this.isReady = false;
-        this.child = null;
-        resolve();
-        if (hasCrashed) this.restart();
-      };
-      child.once('exit', end);
-      // The process could not be spawned, so no `exit` follows. `failure` reads the reason from the log.
-      child.once('error', (error) => {
-        appendFileSync(this.options.logFile, `${String(error)}\n`);
-        end();
-      });
+  private launch(): LaunchedProcess {
+    const { name, entry, args = [], env, logFile } = this.options;
+    mkdirSync(dirname(logFile), { recursive: true });
+    if (sizeOf(logFile) > LARGEST_LOG_BYTES) truncateSync(logFile);
+    this.logFrom = sizeOf(logFile);
+    const launched = new LaunchedProcess(process.execPath, ['--enable-source-maps', '--import', lifeline, entry, ...args], {
+      name,
+      logFile,
+      // `lifeline.ts` stops the process when the pipe closes, which means that the demo has exited. With `detached`, Ctrl-C reaches only
+      // the demo, which then stops the processes in the right order.
+      stdio: ['pipe', 'log', 'log'],
+      atParentExit: () => undefined,
+      detached: true,
+      // The shutdown delay exists for load balancers, and the demo has none.
+      env: { ...process.env, ASSENT_SHUTDOWN_DELAY_MS: '0', ...env },
     });
-    return child;
+    launched.child.stdin?.on('error', () => undefined);
+    this.current = launched;
+    void launched.ended.then(() => {
+      const hasCrashed = this.shouldRun && this.isReady;
+      this.isReady = false;
+      if (hasCrashed) this.restart();
+    });
+    return launched;
   }
 
   private restart(): void {
@@ -129,26 +115,9 @@ export class ManagedProcess {
       });
   }
 
-  private async untilReady(child: ChildProcess): Promise<void> {
-    const deadlineMs = Date.now() + READY_WITHIN_MS;
-    while (!(await answersOk(this.options.readyUrl))) {
-      if (child !== this.child) throw this.failure('ended before it was ready');
-      if (Date.now() > deadlineMs) throw this.failure(`was not ready within ${READY_WITHIN_MS / 1000} s`);
-      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
-    }
-  }
-
   private failure(what: string): ProcessFailedError {
     const { logFile } = this.options;
     return new ProcessFailedError(`${this.name} ${what}: ${lastError(logFile, this.logFrom)} (log: ${logFile})`);
-  }
-}
-
-async function answersOk(url: string): Promise<boolean> {
-  try {
-    return (await fetch(url, { signal: AbortSignal.timeout(1_000) })).ok;
-  } catch {
-    return false;
   }
 }
 

@@ -2,14 +2,12 @@
  * A single Restate node with its default durability. It listens only on loopback, and its telemetry is off. When it starts, it still asks
  * GitHub for its latest version, for which it has no setting.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { LaunchedProcess } from '../../../../libs/runtime/src/processes/index.js';
 import { freePort } from '../../../support/ports.js';
 import type { Ground } from '../ground.js';
-import { end, endWithThisProcess, startProgram } from '../processes.js';
-import { until } from '../until.js';
+import { startProgram } from '../processes.js';
 
 const SERVER = `@restatedev/restate-server-${process.platform}-${process.arch}`;
 const PACKAGES = [`${SERVER}@1.7.12`, '@restatedev/restate-sdk@1.17.2'];
@@ -34,17 +32,20 @@ export async function startRestate(ground: Ground): Promise<string> {
     [...common, listener(fabric), '[admin]', listener(admin), '[ingress]', listener(ingress)].join('\n'),
   );
   // The environment is not passed on, because its variables would override the file.
-  const server = spawn(join(cwd, 'node_modules', SERVER, 'bin/restate-server'), ['--config-file', 'restate.toml', '--no-logo'], {
-    cwd,
-    env: { DO_NOT_TRACK: '1' },
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
-  await once(server, 'spawn');
-  endWithThisProcess(server);
-  ground.started({ stop: () => end(server, 'SIGKILL') });
+  const server = new LaunchedProcess(
+    join(cwd, 'node_modules', SERVER, 'bin/restate-server'),
+    ['--config-file', 'restate.toml', '--no-logo'],
+    {
+      name: 'Restate',
+      cwd,
+      env: { DO_NOT_TRACK: '1' },
+      stdio: ['ignore', 'inherit', 'inherit'],
+    },
+  );
+  ground.started({ stop: () => server.kill() });
   const { baseUrl: uri } = ground.started(await startProgram('restate/service', (port) => [cwd, port]));
-  await until('Restate has registered the service', 200, READY_WITHIN_MS, () => accepts(admin, '/deployments', { uri }));
-  await until('Restate runs the service', 200, READY_WITHIN_MS, () => accepts(ingress, INLINE_PATH, {}));
+  await server.until(() => accepts(admin, '/deployments', { uri }), READY_WITHIN_MS);
+  await server.until(() => accepts(ingress, INLINE_PATH, {}), READY_WITHIN_MS);
   return `http://127.0.0.1:${ingress}`;
 }
 
