@@ -4,6 +4,7 @@ import type {
   CommandRefusal,
   Definition,
   LateOptions,
+  LockNeed,
   Milestone,
   OpView,
   ParentDecision,
@@ -86,8 +87,8 @@ export interface SignalSenders {
 
 /** A command whose sender needs no response, because it checks the transaction again later. */
 export type Notice =
-  /** Tells a transaction who holds its lock. */
-  | { readonly kind: 'lock'; readonly lock: string; readonly holder: string }
+  /** Tells a transaction who holds its lock and, if the lock is overloaded, how much time a waiter needs. */
+  | { readonly kind: 'lock'; readonly lock: string; readonly holder: string; readonly needs?: readonly LockNeed[] | undefined }
   /** A pending branch has finished its work and should be polled now. */
   | { readonly kind: 'poll'; readonly branch: string }
   /** A parent saga tells its child saga whether to commit or abort, or that it will never decide. */

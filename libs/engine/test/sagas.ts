@@ -16,6 +16,7 @@ export interface History {
   readonly open: Readonly<Record<string, object>>;
   readonly input?: unknown;
   readonly maxRules?: number;
+  readonly offers?: readonly string[];
   readonly version?: number;
 }
 

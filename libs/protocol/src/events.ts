@@ -4,6 +4,7 @@
  * events that are published to users are in `view/event.ts`.
  */
 import { type BranchDefinition, type BranchId, type EpochMs, type Gid, type LateOptions, type Signal } from './model/definition.js';
+import type { LockNeed } from './model/lock.js';
 import type { Outcome } from './model/outcome.js';
 import type { Policy } from './model/policy.js';
 import type { Uptime } from './model/transaction.js';
@@ -98,7 +99,13 @@ export type ProtocolEvent =
   /** Tells the first saga of a chain about a successor that has been stored. */
   | { readonly kind: 'chainGrew'; readonly gid: Gid; readonly number: number; readonly atMs: EpochMs }
   /** The lock with this id is held by `holder`, which may be the transaction itself. */
-  | { readonly kind: 'lockHeld'; readonly lock: string; readonly holder: Gid; readonly atMs: EpochMs }
+  | {
+      readonly kind: 'lockHeld';
+      readonly lock: string;
+      readonly holder: Gid;
+      readonly needs?: readonly LockNeed[] | undefined;
+      readonly atMs: EpochMs;
+    }
   /** An operator pauses all calls of the transaction, or resumes them. `via` is the ancestor that has passed the action on. */
   | { readonly kind: 'paused'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs }
   | { readonly kind: 'resumed'; readonly by: string; readonly via?: string | undefined; readonly atMs: EpochMs };

@@ -9,6 +9,7 @@ import type { LockState } from '../lock-store.js';
 import { StoreUnavailableError } from '../transaction-store.js';
 import type { ActiveTransaction } from './active-transaction.js';
 import type { DriverLoop, DriverPorts } from './driver-ports.js';
+import { LockLoads } from './lock-loads.js';
 
 /** Visits use the store's pool, in which the failure detector must still find a connection. */
 const MAX_VISITS_AT_ONCE = 6;
@@ -24,6 +25,7 @@ interface Visit {
 }
 
 export class Locks {
+  readonly loads = new LockLoads();
   private readonly due = new Map<string, Visit>();
   private readonly visiting = new Set<string>();
   private readonly requests = new WeakMap<ActiveTransaction, Promise<void>>();
@@ -59,8 +61,10 @@ export class Locks {
 
   /** Called after a transaction with a lock is stored. For a waiter, the lock may have become free while it was queueing or paused. */
   stored(tx: Transaction): void {
-    if (isFinal(tx.status)) this.visitOf(lockIdOf(tx)).finished.push(tx.gid);
-    else if (lacksLock(tx) && !mustRequestLock(tx) && tx.paused === null) this.visitOf(lockIdOf(tx));
+    if (isFinal(tx.status)) {
+      this.loads.ended(tx);
+      this.visitOf(lockIdOf(tx)).finished.push(tx.gid);
+    } else if (lacksLock(tx) && !mustRequestLock(tx) && tx.paused === null) this.visitOf(lockIdOf(tx));
   }
 
   /** Passes the lock of a saga that continues to its stored successor. Returns false unless the successor is known to have been told. */
@@ -133,7 +137,8 @@ export class Locks {
   }
 
   private tell(gid: string, lock: string, holder: string): Promise<void> {
-    return this.ports.relatives.notify(gid, { kind: 'lock', lock, holder }).catch((error: unknown) => this.report(error));
+    const needs = this.loads.needsOf(lock, this.ports.time.nowMs());
+    return this.ports.relatives.notify(gid, { kind: 'lock', lock, holder, needs }).catch((error: unknown) => this.report(error));
   }
 
   /** After a failure, a request is repeated by its transaction, and all other work by `sweep`. */

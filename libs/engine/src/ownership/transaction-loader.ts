@@ -216,7 +216,8 @@ export class TransactionLoader {
       // A waiter is loaded at its deadline, and the reason of its abort must name the present holder.
       const lock = tx.definition.lock?.queuedBehind === undefined ? null : await this.ports.store.locks.read(lockIdOf(tx));
       active = driver.adopt(row, tx, was);
-      if (lock?.holder) driver.step(active, { kind: 'lockHeld', lock: lock.id, holder: lock.holder, atMs: time.nowMs() });
+      const needs = lock === null ? undefined : driver.calls.locks.loads.needsOf(lock.id, time.nowMs());
+      if (lock?.holder) driver.step(active, { kind: 'lockHeld', lock: lock.id, holder: lock.holder, needs, atMs: time.nowMs() });
     } catch (error) {
       if (error instanceof StoreUnavailableError) throw error;
       driver.refuseRow(row.gid, String(error));

@@ -11,6 +11,12 @@ export interface Lock {
   readonly acquiredAtMs?: number;
 }
 
+/** While a lock is overloaded: how much time a waiter with this transaction name must have left in order to start. */
+export interface LockNeed {
+  readonly name: string;
+  readonly ms: number;
+}
+
 interface Locking {
   readonly definition: { readonly lock?: Lock | undefined };
 }
