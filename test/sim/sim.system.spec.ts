@@ -70,6 +70,10 @@ describe('a simulated installation', () => {
     expect(totals.reached.get('undecided transactions deleted')).toBeGreaterThan(0);
   });
 
+  it('has let signals overtake, abandoned steps, and refused the waiters of an overloaded lock', () => {
+    for (const mark of ['entry overtaken', 'step abandoned', 'waiter refused']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
+  });
+
   itOnSqlite('runs every tenth seed on the SQL of the SQLite adapter', () => {
     expect(totals.sqliteSeeds).toBe(SEEDS / 10);
   });

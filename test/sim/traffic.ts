@@ -1,9 +1,8 @@
-/** Selects the transactions of a seed: two of eight seeds simulate a shop. The others keep what the known seeds have shown. */
+/** Selects the transactions of a seed. The remainders of the rarer kinds are those that no known seed has, so that each keeps its world. */
 import type { WorldOptions } from './simulator/index.js';
 
-const EVERY_SO_MANY = 8;
-const ORDERS: ReadonlySet<number> = new Set([2, 5]);
-
 export function trafficOf(seed: number): WorldOptions['traffic'] {
-  return ORDERS.has(seed % EVERY_SO_MANY) ? 'orders' : 'pools';
+  if ([2, 5].includes(seed % 8)) return 'orders';
+  if ([1, 16].includes(seed % 32)) return 'batches';
+  return seed % 32 === 20 ? 'crowd' : 'pools';
 }

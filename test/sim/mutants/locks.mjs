@@ -49,4 +49,31 @@ export const lockMutants = [
     mutated: "g.status = 'active'",
     suite: 'test/contract/locks.db.spec.ts',
   },
+  {
+    name: 'refuses the waiters of a lock that is not overloaded',
+    file: 'libs/engine/src/driver/lock-loads.ts',
+    original: 'load === undefined || nowMs >= load.overloadedUntilMs',
+    mutated: 'load === undefined',
+  },
+  {
+    name: 'starts every waiter of an overloaded lock',
+    file: locks,
+    original: "{ kind: 'lock', lock, holder, needs }",
+    mutated: "{ kind: 'lock', lock, holder }",
+    suite: 'libs/engine/src/driver/lock-loads.spec.ts',
+  },
+  {
+    name: 'takes a slow holder for the sign of an overloaded lock',
+    file: 'libs/engine/src/driver/lock-loads.ts',
+    original: 'acquiredAtMs - createdAtMs <= deadlineMs / 2',
+    mutated: 'false',
+    suite: 'libs/engine/src/driver/lock-loads.spec.ts',
+  },
+  {
+    name: 'learns nothing about an overloaded lock until a saga commits',
+    file: 'libs/engine/src/driver/lock-loads.ts',
+    original: 'missed.length < MIN_MISSES ? 0 : Math.max(...missed)',
+    mutated: '0',
+    suite: 'libs/engine/src/driver/lock-loads.spec.ts',
+  },
 ];

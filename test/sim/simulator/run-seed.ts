@@ -4,7 +4,7 @@ import { mixedEffects } from '../invariants.js';
 import type { SimNode } from './coordinator/index.js';
 import { planRestore } from './restores.js';
 import { stirUp } from './troubles.js';
-import type { Finding } from './truth/index.js';
+import { type Finding, faultOfBatch } from './truth/index.js';
 import { World, type WorldOptions } from './world.js';
 
 export interface Report {
@@ -110,6 +110,7 @@ async function judge(world: World): Promise<void> {
     }
   }
   judgeMessages(world);
+  if (world.options.traffic === 'batches') judgeBatches(world);
   world.shop?.judge();
   byHand.judge(effects);
   const untidy = byHand.untidyPools();
@@ -134,6 +135,13 @@ function judgeMessages({ durable, findings, services }: World): void {
     const isSent = [...services.values()].some(({ database }) => database.hasSent(gid));
     if (isSent !== (status === 'committed'))
       findings.add('M', gid, `it is ${status}, and its initiator has ${isSent ? '' : 'not '}sent it`);
+  }
+}
+
+function judgeBatches({ durable, findings, isTimeSteady }: World): void {
+  for (const gid of durable.gids) {
+    const fault = faultOfBatch(durable.state(gid)!, isTimeSteady ? 'steady' : 'disturbed');
+    if (fault !== null) findings.add('J', gid, fault);
   }
 }
 

@@ -26,8 +26,11 @@ import { ByHand, CallLedger, Durable, Effects, Fences, Findings, Outages, Pauses
 
 export interface WorldOptions {
   readonly seed: number;
-  /** `pools`: transactions of every shape that move quantities. `orders`: a shop whose orders are paid later, shipped and returned. */
-  readonly traffic: 'pools' | 'orders';
+  /**
+   * `pools`: transactions of every shape that move quantities. `orders`: a shop whose orders are paid later, shipped and returned.
+   * `batches`: sagas that race bursts of signals against a timer. `crowd`: more sagas than their lock can serve.
+   */
+  readonly traffic: 'pools' | 'orders' | 'batches' | 'crowd';
   /** Fault classes that are always off. */
   readonly without: readonly string[];
   /** `null`: derived from the seed. */
@@ -71,6 +74,8 @@ const CODE_SHARE = 0.25;
 const CONTINUATIONS_SHARE = 0.4;
 const LOCKS_SHARE = 0.2;
 const RECONCILING_SHARE = 0.25;
+/** The number of sagas that overload a lock. */
+const CROWD = 40;
 const MAX_CALLS = 500;
 /** A node knows the database's clock to the accuracy of a flush. */
 const SLOWEST_STORE_MS = 3_500;
@@ -119,7 +124,7 @@ export class World {
   private readonly api: Api;
   private initiatorsAtWork = 0;
 
-  constructor(private readonly options: WorldOptions) {
+  constructor(readonly options: WorldOptions) {
     const { timeline, fences, durable, journal, marks, ledger, byHand } = this;
     this.database = new SimDatabase(timeline, options.openBackend, fences, durable, journal, marks, policies, ledger, byHand);
     if (options.traffic === 'orders')
@@ -175,6 +180,7 @@ export class World {
   private startInitiators(): void {
     const random = this.random.fork('initiators');
     const { api, timeline, faults, promises } = this;
+    const { traffic } = this.options;
     for (let index = 1; index <= this.size.transactions; index += 1) {
       const own = random.fork(`transaction ${index}`);
       const attendance = faults.strikes('by-hand') ? this.attendance() : null;
@@ -192,7 +198,8 @@ export class World {
       });
       this.initiatorsAtWork += 1;
       timeline.after(own.between(0, this.size.troubleMs * 0.8), () => {
-        void initiator.run().finally(() => {
+        const work = traffic === 'batches' ? initiator.fillBatch() : traffic === 'crowd' ? initiator.queue() : initiator.run();
+        void work.finally(() => {
           this.initiatorsAtWork -= 1;
         });
       });
@@ -300,7 +307,7 @@ export class World {
   }
 
   /** True if the nodes know the database's time to a few milliseconds and no operator ends back-offs, so that intervals can be checked. */
-  private get isTimeSteady(): boolean {
+  get isTimeSteady(): boolean {
     const shaking = [
       'clock-jump',
       'slow-store',
@@ -335,7 +342,7 @@ function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: WorldOp
     continuations: size.code > 0 && traffic === 'pools' && random.fork('continuations').chance(CONTINUATIONS_SHARE),
     // After lost commits the records differ already, so it is unknown what a restore has changed.
     restores: size.losesCommits ? 'nothing' : size.restores,
-    transactions: transactions ?? size.transactions,
+    transactions: transactions ?? (traffic === 'crowd' ? CROWD : size.transactions),
     troubleMs: troubleMs ?? size.troubleMs,
   };
 }

@@ -4,6 +4,7 @@
 import type { AbortRequest, BeginRequest, CommandResult, Engine, RegisterResult } from '@assent/engine';
 import type { BranchDefinition } from '@assent/protocol';
 import type { SimRandom, Timeline } from '../kernel/index.js';
+import { CLOSE, ITEM } from '../participant/batch.js';
 import type { Service } from '../participant/service.js';
 import { COMMAND } from '../participant/subscription.js';
 import type { Promises } from '../truth/index.js';
@@ -78,6 +79,27 @@ export class Initiator {
     else await (isLying ? this.lie() : isXa ? this.leaveItToTheCoordinator(xa.maker.xa(this.gid)) : this.act());
     await operator;
     await attendants;
+  }
+
+  /** Joins the queue of an overloaded lock. */
+  async queue(): Promise<void> {
+    await this.begin(this.context.maker.crowded(this.gid));
+  }
+
+  /** Sends bursts of items to a batch, and usually closes it before the last of them. */
+  async fillBatch(): Promise<void> {
+    const { api, maker, promises, random } = this.context;
+    if (!(await this.begin(maker.workflow(this.gid, 'batch')))) return;
+    const closesAt = random.int(2, 8);
+    for (let number = 0; number < 7; number += 1) {
+      if (number === 0 || random.chance(0.2)) await api.pause(random.between(20, 200));
+      const signal = { id: `s${number}`, name: number === closesAt ? CLOSE : ITEM, payload: '{}', by: 'local' };
+      const onAnswer = ({ view }: CommandResult) => promises.signalled(this.gid, signal.id, view);
+      await api.persist(
+        { name: `${this.gid} signal ${signal.id}`, ask: (engine) => engine.signal(this.gid, signal), onAnswer },
+        COMMAND_TIMES,
+      );
+    }
   }
 
   private operate(kind: 'family' | 'single'): Promise<void> | null {

@@ -62,14 +62,33 @@ export class RequestMaker {
     });
   }
 
-  /** A saga with parallel chains, timeouts, undos, waits, inline steps and children, or one that races and continues. */
-  workflow(gid: string, kind: 'plan' | 'subscription' = 'plan'): BeginRequest {
+  /** A saga with parallel chains, timeouts, undos, waits, inline steps and children, one that races and continues, or a batch. */
+  workflow(gid: string, kind: 'plan' | 'subscription' | 'batch' = 'plan'): BeginRequest {
     const service = this.random.pick([...this.shelves.keys()]);
     const plan = new WorkflowMaker(this.random, this.shelves)[kind](service);
     return requestOf(gid, {
       ...{ pattern: 'saga', driver: 'coordinator', policy: this.policy(['quick', 'hasty', 'slow', 'endless', 'parking']), stepwise: false },
       code: { endpoint: { contract: `${service}.checkout` }, payload: JSON.stringify(plan), notes: [] },
       branches: [],
+    });
+  }
+
+  /** A saga of many steps that has little time to wait for its lock. */
+  crowded(gid: string): BeginRequest {
+    const payload = JSON.stringify({ pool: 'trucks', quantity: 1 } satisfies Order);
+    const steps = Array.from({ length: 8 }, (_, index) =>
+      this.branch(`s${index + 1}`, { endpoint: { contract: 'shipping.work' }, payload }),
+    );
+    const lock = { name: 'crowded', ifHeld: 'wait' } as const;
+    const policy = this.policy(['quick']);
+    return requestOf(gid, {
+      pattern: 'saga',
+      driver: 'coordinator',
+      policy,
+      stepwise: true,
+      deadlineMs: 700,
+      lock,
+      branches: chained(steps),
     });
   }
 

@@ -1,5 +1,6 @@
 /** Creates the plans of sagas that use their journal; `participant/workflow.ts` runs them. */
 import type { SimRandom } from '../kernel/index.js';
+import type { BatchPlan } from '../participant/batch.js';
 import { type SubscriptionPlan } from '../participant/subscription.js';
 import { INLINE, type Member, type WorkflowPlan } from '../participant/workflow.js';
 
@@ -39,6 +40,10 @@ export class WorkflowMaker {
       child,
       read: [],
     };
+  }
+
+  batch(): BatchPlan {
+    return { mood: 'collects', timerMs: this.timerMs(), step: this.step('shipping') };
   }
 
   private members(signal: string, id: string, service: string, depth: number): readonly Member[] {

@@ -4,6 +4,7 @@
  */
 import type { Outcome } from '@assent/protocol';
 import type { SimRandom } from '../kernel/index.js';
+import { type BatchHistory, collect } from './batch.js';
 import { type SubscriptionHistory, subscribe } from './subscription.js';
 import { runChains, type WorkflowHistory } from './workflow.js';
 
@@ -24,7 +25,7 @@ interface History {
   readonly steps: Readonly<Record<string, { readonly refused?: { readonly code: string; readonly message: string } }>>;
 }
 
-type AnyHistory = History | WorkflowHistory | SubscriptionHistory;
+type AnyHistory = History | WorkflowHistory | SubscriptionHistory | BatchHistory;
 
 const MAX_RANDOM_STEPS = 5;
 
@@ -32,6 +33,7 @@ export function answerNext(body: string, random: SimRandom): Outcome {
   const parsed = JSON.parse(body) as AnyHistory & { readonly history?: AnyHistory };
   const history = parsed.history ?? parsed;
   if (isSubscription(history)) return subscribe(history, random);
+  if (isBatch(history)) return collect(history);
   if (usesJournal(history)) return runChains(history);
   return history.payload.mood === 'follows its plan' ? follow(history) : improvise(history, random);
 }
@@ -53,6 +55,10 @@ export function continuationOf(history: string, random: SimRandom): string | und
 
 function isSubscription(history: AnyHistory): history is SubscriptionHistory {
   return history.payload.mood === 'subscribes';
+}
+
+function isBatch(history: AnyHistory): history is BatchHistory {
+  return history.payload.mood === 'collects';
 }
 
 function usesJournal(history: History | WorkflowHistory): history is WorkflowHistory {

@@ -144,6 +144,7 @@ export class Service {
     if (faults.strikes('work-error')) throw new Error('the function failed');
     const outcome = answerNext(payload, random);
     if (outcome.kind === 'pending') marks.reach('steps named');
+    if (outcome.kind === 'pending' && outcome.named?.includes('"before":')) marks.reach('entry overtaken');
     return this.context.continuations ? underRules2(outcome) : outcome;
   }
 

@@ -5,6 +5,7 @@
  */
 import { type BranchCall, type FlushBatch, type Incarnation, isUnanswered } from '@assent/engine';
 import { type Endpoint, type Outcome, patterns } from '@assent/protocol';
+import { type BatchHistory, LOST } from '../participant/batch.js';
 import type { Durable } from './durable.js';
 import type { Findings } from './findings.js';
 import type { Outages } from './outages.js';
@@ -55,6 +56,7 @@ export class CallLedger {
     if (call.timeoutMs < timeoutMs || call.timeoutMs > longestMs)
       this.add(call, `has ${call.timeoutMs} ms to be answered, and the policy says ${timeoutMs}`);
     if (this.durable.isRenewed(gid)) return;
+    if (op === 'next') this.judgeAbandoned(call);
     const known = this.known(gid, branch, op);
     if (attempt <= known.calls) this.add(call, `is call ${attempt}, like an earlier one`);
     const wasDuringOutage = known.silentFromMs !== null && this.outages.hadOneSince(participantOf(call.endpoint), known.silentFromMs);
@@ -88,6 +90,14 @@ export class CallLedger {
 
   committed(batch: FlushBatch, conflicts: ReadonlySet<string>): void {
     for (const [gid, counts] of this.cuts.get(batch) ?? []) if (!conflicts.has(gid)) this.durableCounts.set(gid, counts);
+  }
+
+  /** A function learns that a step is abandoned only when the owner has no call of that step in flight. */
+  private judgeAbandoned(call: BranchCall): void {
+    if (!call.payload.includes(LOST)) return;
+    const { journal } = (JSON.parse(call.payload) as { readonly history: BatchHistory }).history;
+    for (const step of journal.filter((id) => id.startsWith(LOST)).map((id) => id.slice(LOST.length)))
+      if (this.known(call.gid, step, 'action').inAir) this.add(call, `reports ${step} as abandoned while its call is in flight`);
   }
 
   private judgeMoment(call: BranchCall, isForward: boolean): void {

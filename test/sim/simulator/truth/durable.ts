@@ -3,6 +3,7 @@ import type { BranchCall, FlushBatch, Incarnation, RowUpdate, StoredTransaction 
 import { type Definition, isFinal, load, type Op, type Policy, planFor, type Transaction } from '@assent/protocol';
 import { calledTooEarly, regressions } from '../../invariants.js';
 import type { Marks } from '../kernel/index.js';
+import { LOST } from '../participant/batch.js';
 import { type Change, judgeEvents } from './events.js';
 import type { Fences } from './fences.js';
 import type { Findings } from './findings.js';
@@ -236,6 +237,7 @@ export class Durable {
     this.states.set(row.gid, later);
     if (earlier === null || !this.isTrusted) return;
     if (later.journal !== null) this.judgeJournal(later);
+    if (earlier.decision === null && later.decision !== null) this.locks.decided(later);
     for (const id of unseenEntriesOf(later)) this.findings.add('A', row.gid, `a response was applied that had not seen the end of ${id}`);
     if (later.decision?.kind === 'commit' && later.definition.driver === 'initiator' && !this.submitted.has(row.gid))
       this.findings.add('A', row.gid, 'it was committed without a submit');
@@ -252,6 +254,7 @@ export class Durable {
     if (journal?.ended.some(({ isFreed }) => isFreed)) this.marks.reach('signal freed');
     if (definition.code?.chain !== undefined) this.marks.reach('continued');
     if (journal?.ended.some(({ signal }) => signal !== undefined)) this.marks.reach('signal taken');
+    if (journal?.ended.some(({ id }) => id.startsWith(LOST))) this.marks.reach('step abandoned');
     if (decision?.kind === 'commit' && branches.some(({ isUndone }) => isUndone)) this.marks.reach('committed with an undone step');
   }
 

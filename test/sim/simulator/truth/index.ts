@@ -1,4 +1,5 @@
 /** Observes a whole run and reports violations. */
+export { faultOfBatch } from './batches.js';
 export { ByHand } from './by-hand.js';
 export { CallLedger, participantOf } from './call-ledger.js';
 export { Durable } from './durable.js';

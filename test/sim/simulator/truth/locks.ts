@@ -1,11 +1,13 @@
-/** Checks locks (K): no call of one transaction is sent between the first call and the end of another with the same lock. */
-import { isFinal, type Transaction } from '@assent/protocol';
+/** Checks locks (K): no call of one transaction is sent between the first call and the end of another with the same lock. A waiter is refused only if its lock was overloaded. */
+import { isFinal, missedDeadlineMs, type Transaction } from '@assent/protocol';
 import type { Marks } from '../kernel/index.js';
 import type { Findings } from './findings.js';
 
 export class LockTurns {
   /** By the name of a lock, the transaction that has sent the latest call. */
   private readonly callers = new Map<string, string>();
+  /** The locks at which a transaction has waited for most of its time, has started, and has missed its deadline. */
+  private readonly overloaded = new Set<string>();
 
   constructor(
     private readonly stateOf: (gid: string) => Transaction | null,
@@ -23,6 +25,17 @@ export class LockTurns {
     const successor = this.stateOf(before.definition.branches.at(-1)?.successor ?? '');
     if (isFinal((successor ?? before).status)) this.marks.reach('lock passed on');
     else this.findings.add('K', gid, `it calls while ${before.gid} holds the lock ${lock.name}`);
+  }
+
+  /** The decision of a transaction has become durable. */
+  decided(tx: Transaction): void {
+    const { lock } = tx.definition;
+    const deadlineMs = missedDeadlineMs(tx);
+    if (lock === undefined || deadlineMs === null) return;
+    if ((lock.acquiredAtMs ?? 0) - tx.createdAtMs > deadlineMs / 2) this.overloaded.add(lock.name);
+    if (!tx.decision!.reason!.message.includes('is overloaded')) return;
+    if (this.overloaded.has(lock.name)) this.marks.reach('waiter refused');
+    else this.findings.add('K', tx.gid, `it was refused although nothing showed that the lock ${lock.name} was overloaded`);
   }
 
   /** The transaction that is using the lock for which this one waits. */
