@@ -12,6 +12,7 @@ import {
   invitationIn,
   isInlineOp,
   type PayloadSchema,
+  RetryLaterError,
   readHistory,
   replay,
   type SagaAnswer,
@@ -37,6 +38,8 @@ export interface NextCall extends SagaOptions, Pick<SagaCall, 'gid' | 'begunAtMs
    * step (`saga.run`), and `undo` compensates one.
    */
   readonly op?: string;
+  /** The attempt number from the header `webhook-id`. Required if the callback of an inline step reads its `attempt`. */
+  readonly attempt?: number;
   /** A Standard Schema for the payload. The payload is validated only once, and every replay of the function gets the same output. */
   readonly schema?: PayloadSchema;
   /** With `sent`, the response has the name and the message of an unexpected error, for operators. Defaults to `withheld`. */
@@ -48,6 +51,8 @@ export interface NextAnswer {
   readonly status: number;
   /** The response body as JSON text. It is empty for status 204. */
   readonly body: string;
+  /** The headers to send in addition to `content-type`: `retry-after`, if an inline step has asked for a delay. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** An unexpected error that the saga function threw, which you should log. The coordinator retries the call. */
   readonly error?: Error;
 }
@@ -59,9 +64,9 @@ export interface NextAnswer {
  *
  * @example
  * ```ts
- * const { status, body, error } = await answerNext(checkoutSaga, rawBody, { gid, begunAtMs, remainingMs });
+ * const { status, headers, body, error } = await answerNext(checkoutSaga, rawBody, { gid, begunAtMs, remainingMs });
  * if (error) console.error(error);
- * response.writeHead(status, { 'content-type': 'application/json' }).end(body);
+ * response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(body);
  * ```
  */
 export async function answerNext<C extends ContractMap<C>, Payload, Self extends ContractName<C> = never>(
@@ -88,6 +93,7 @@ export async function answerNext<C extends ContractMap<C>, Payload, Self extends
   } catch (thrown) {
     const error = errorOf(thrown);
     if (isErrorOf(SagaChangedError, error)) return { status: 500, body: problem('saga_changed', error.message), error };
+    if (isErrorOf(RetryLaterError, error)) return retryLater(error);
     if (op === 'next' && isErrorOf(RepeatableWorkError, error)) return httpAnswer(forbiddenIn(error));
     // The message may contain SQL or data.
     const details = call.errorDetails === 'sent' ? thrownOf(error) : undefined;
@@ -100,6 +106,11 @@ function answerStep(op: string): NextAnswer {
   if (op === 'compensate') return { status: 204, body: '' };
   if (op !== 'action' && op !== 'deliver') return { status: 404, body: problem('op_unknown', 'A saga function has no such operation.') };
   return { status: 409, body: problem('handler_invalid', 'This contract is a saga and not a step. Run it with saga.child.') };
+}
+
+function retryLater({ message, retryAfterMs }: RetryLaterError): NextAnswer {
+  const headers = retryAfterMs !== undefined && { headers: { 'retry-after': String(Math.ceil(retryAfterMs / 1_000)) } };
+  return { status: 429, body: problem('retry_later', message), ...headers };
 }
 
 function httpAnswer(answer: SagaAnswer | ContinuedAnswer): NextAnswer {

@@ -17,6 +17,7 @@ export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions 
 export {
   type ChildOptions,
   type CodeStepOptions,
+  type InlineAttempt,
   type InlineCall,
   type InlineOptions,
   type RaceOptions,

@@ -8,6 +8,7 @@ export { forbiddenIn, type SagaAnswer } from './api/answer.js';
 export type {
   ChildOptions,
   CodeStepOptions,
+  InlineAttempt,
   InlineCall,
   InlineOptions,
   RaceOptions,
@@ -21,7 +22,9 @@ export { SagaChangedError, StepFailedError, StepRefusedError } from './api/error
 export { type SagaOptions, sagaOptionsIn } from './api/options.js';
 export { type ContinuedAnswer, continuedBody, invitationIn, withContinuation } from './calls/continuation.js';
 export { findInlineStep, type InlineOp, isInlineOp } from './calls/inline.js';
+export { LateResults } from './calls/late-results.js';
 export { checkHistory, replay } from './calls/next.js';
+export { RetryLaterError } from './calls/retry-after.js';
 export { isInSagaFunction, missingHooksWarning } from './promises/index.js';
 export type { PayloadSchema, SagaCall, SagaHistory } from './read/history.js';
 export { readHistory } from './read/parse.js';

@@ -18,6 +18,8 @@ export const problems = {
   body_too_large: { status: 413, title: 'The body is too large' },
   /** The coordinator treats 425 as pending, and calls again. */
   still_running: { status: 425, title: 'Another call of the branch is still running' },
+  /** The callback of an inline step has asked for a delay. The outcome is unknown, so the call counts as an attempt. */
+  retry_later: { status: 429, title: 'The step has asked to be retried later' },
   /** The saga function no longer matches the steps that have run. The call is retried, because another instance may have the old code. */
   saga_changed: { status: 500, title: 'The code of the saga has changed' },
   /** An op that must not be rejected found less than the forward op moved. A retry succeeds once the rows have been corrected. */
@@ -38,13 +40,15 @@ export class ProblemError extends Error {
   constructor(
     readonly code: ProblemCode,
     detail: string = problems[code].title,
+    /** How long the coordinator should wait before the retry. */
+    readonly retryAfterMs = code === 'overloaded' ? OVERLOADED_RETRY_MS : undefined,
   ) {
     super(detail);
   }
 }
 
 /** How long the coordinator should wait before it calls an overloaded participant again, in milliseconds. */
-export const OVERLOADED_RETRY_MS = 1_000;
+const OVERLOADED_RETRY_MS = 1_000;
 
 export const PROBLEM_TYPE = 'application/problem+json';
 

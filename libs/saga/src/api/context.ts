@@ -85,8 +85,30 @@ export interface InlineCall {
    * different key than the action.
    */
   readonly key: string;
-  /** An `AbortSignal` to pass to your outgoing request. It fires shortly before the coordinator's timeout for this attempt expires. */
+  /**
+   * An `AbortSignal` to pass to your outgoing request. It fires shortly before the coordinator's timeout for this attempt expires. If a
+   * callback never reads it and returns after that timeout, a retry on the same instance gets its result.
+   */
   readonly signal: AbortSignal;
+}
+
+/** The argument of an inline step's callbacks, which also lets them follow a busy provider. */
+export interface InlineAttempt extends InlineCall {
+  /** The number of this attempt, from 1. A crash of the coordinator can repeat a number, so only `key` can prevent a second effect. */
+  readonly attempt: number;
+  /**
+   * Ends this attempt by throwing, and delays the next one. `when` is the value of a `Retry-After` header: seconds or a date. If it is
+   * missing or invalid, the policy's backoff applies.
+   *
+   * @example
+   * ```ts
+   * await saga.run('mail', async ({ key, retryAfter }) => {
+   *   const response = await fetch('https://mail.test/send', { method: 'POST', headers: { 'idempotency-key': key } });
+   *   if (!response.ok) retryAfter(response.headers.get('retry-after'));
+   * }, { undo: 'none' });
+   * ```
+   */
+  readonly retryAfter: (when: string | number | Date | null | undefined) => never;
 }
 
 /**
@@ -103,14 +125,14 @@ export type InlineOptions<Result> =
          * The compensation: a callback that receives the action's result and reverses its effect, or `'none'` if no compensation is needed.
          * The callback may be called more than once, so it must be idempotent.
          */
-        readonly undo: ((result: Result, call: InlineCall) => unknown) | 'none';
+        readonly undo: ((result: Result, call: InlineAttempt) => unknown) | 'none';
         /**
          * Called instead of `undo` if the step must be compensated while the outcome of its action is unknown, for example after a timeout.
          * It receives the action's idempotency key, and should cancel the request that was sent with that key.
          *
          * If you omit this callback, Assent retries the action with the same key to obtain its result, and then passes that result to `undo`.
          */
-        readonly undoUnknown?: (call: InlineCall) => unknown;
+        readonly undoUnknown?: (call: InlineAttempt) => unknown;
         readonly pivot?: undefined;
       })
   | (CallLimit & { readonly pivot: true; readonly undo?: undefined });
@@ -211,7 +233,7 @@ export interface SagaContext<
    * });
    * ```
    */
-  run<T>(id: string, action: (call: InlineCall) => T | Promise<T>, options: InlineOptions<NoInfer<Jsonified<T>>>): Promise<Jsonified<T>>;
+  run<T>(id: string, action: (call: InlineAttempt) => T | Promise<T>, options: InlineOptions<NoInfer<Jsonified<T>>>): Promise<Jsonified<T>>;
   /** Runs the saga that a handle or a class with one `@Saga` method stands for, as a single step of this one. */
   child<Child extends Handle<'saga'>, Detached extends boolean = false>(
     saga: Child,

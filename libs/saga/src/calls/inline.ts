@@ -2,22 +2,20 @@
  * Handles the `run` and `undo` calls of an inline step. The saga function is replayed up to its call of `saga.run`, which provides the
  * callbacks. Inline steps have no barrier, so the callbacks rely on the idempotency keys of the external provider.
  */
-import { performance } from 'node:perf_hooks';
-import { clearTimeout, setTimeout } from 'node:timers';
 import { BusinessRejection, errorOf, isErrorOf, resultText, runInContext } from '@assent/context';
 import { RESULT_INVALID } from '@assent/protocol';
 import type { SagaAnswer } from '../api/answer.js';
 import type { SagaFunction } from '../api/context.js';
 import { SagaChangedError } from '../api/errors.js';
-import { hashOf } from '../read/entries.js';
 import type { SagaCall, SagaHistory } from '../read/history.js';
 import type { Rules } from '../read/rules.js';
 import type { InlineStep } from '../run/requests.js';
+import { Attempts } from './attempts.js';
+import { LateResults, type ResultText } from './late-results.js';
 import { perform, withEnd } from './perform.js';
 import { Run } from './run.js';
 
-/** The length of an idempotency key: 128 bits in hexadecimal, which the common payment providers accept. */
-const KEY_LENGTH = 32;
+const lateResultsOfProcess = new LateResults();
 
 export type InlineOp = 'run' | 'undo';
 
@@ -28,13 +26,14 @@ export function isInlineOp(op: string): op is InlineOp {
 /**
  * Replays the function up to the inline step `id`, and returns a function that performs one of its operations. The two are separate
  * because the replay may only read, whereas the callbacks may write. Throws `SagaChangedError` if the function does not reach the step.
+ * The returned function throws `RetryLaterError` if a callback asks for a delay.
  */
 export async function findInlineStep(
   code: SagaFunction,
   history: SagaHistory,
   call: SagaCall,
   id: string,
-): Promise<(op: InlineOp) => Promise<SagaAnswer>> {
+): Promise<(op: InlineOp, late?: LateResults) => Promise<SagaAnswer>> {
   const timed = withEnd(call);
   const run = new Run(code, history, timed, { kind: 'find', id });
   const end = await perform(run);
@@ -44,15 +43,15 @@ export async function findInlineStep(
   // The history includes the markers that the same response recorded after this step. A separate run looks for them, so that the
   // callbacks still see the variables as they were at the step.
   if (!end.knowsMarkers) await perform(new Run(code, history.source?.copy() ?? history, timed, { kind: 'markers' }));
-  const { gid, traceparent, endsAtMs } = timed;
-  return async (op) => {
+  const { gid, traceparent } = timed;
+  return async (op, late = lateResultsOfProcess) => {
     run.runsCallbacks(op);
-    const work = (signal: AbortSignal) => {
-      const callbacks = new Callbacks(end.step, call, id, signal);
-      return runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run(run.rules) : callbacks.undo(history)));
-    };
+    const attempts = new Attempts(timed, id, late);
+    const callbacks = new Callbacks(end.step, call, id, attempts);
+    const work = () =>
+      runInContext({ gid, traceparent, role: 'branch' }, () => (op === 'run' ? callbacks.run(run.rules) : callbacks.undo(history)));
     try {
-      return { kind: 'succeeded', result: await until(endsAtMs, id, work) };
+      return { kind: 'succeeded', result: await attempts.withinTimeout(work) };
     } catch (error) {
       if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', code: error.code, message: error.message };
       throw error;
@@ -60,41 +59,19 @@ export async function findInlineStep(
   };
 }
 
-/** Runs `work`, but throws shortly before the call times out, so that a slow provider does not open this service's circuit breaker. */
-async function until<T>(endsAtMs: number, id: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const controller = new AbortController();
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    const giveUp = () => {
-      const error = new Error(
-        `The inline step "${id}" did not finish within the timeout of its call, so its outcome is unknown. The option "callTimeoutMs" allows more time`,
-      );
-      reject(error);
-      controller.abort(error);
-    };
-    timer = setTimeout(giveUp, Math.max(1, endsAtMs - performance.now()));
-  });
-  try {
-    return await Promise.race([late, work(controller.signal)]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
 class Callbacks {
   constructor(
     private readonly step: InlineStep,
     private readonly call: SagaCall,
     private readonly id: string,
-    private readonly signal: AbortSignal,
+    private readonly attempts: Attempts,
   ) {}
 
   /** Runs the action. A result that cannot be stored has a code of its own, which tells the coordinator that the action took effect. */
-  async run(rules: Rules): Promise<string | null> {
-    const { action } = this.step;
-    const result = await action(this.argumentFor('action'));
+  async run(rules: Rules): Promise<ResultText> {
+    const returned = await this.act(this.call.attempt);
     try {
-      return resultText(result, this.call.warn);
+      return 'kept' in returned ? returned.kept : resultText(returned.result, this.call.warn);
     } catch (error) {
       if (!rules.allowsInvalidResults) throw error;
       throw new BusinessRejection(RESULT_INVALID, `"${this.id}" has run, but its result cannot be stored. ${errorOf(error).message}`);
@@ -104,28 +81,39 @@ class Callbacks {
   async undo({ forward }: SagaHistory): Promise<null> {
     const { undo, undoUnknown } = this.step;
     if (typeof undo !== 'function') throw new SagaChangedError(`the step "${this.id}" must be undone, but it no longer has an "undo"`);
+    const compensation = { attempt: this.call.attempt, textOf: () => null };
     if (forward === undefined && undoUnknown !== undefined) {
-      await undoUnknown(this.argumentFor('action'));
+      await this.attempts.run({ name: 'undoUnknown', invoke: undoUnknown, ...compensation });
       return null;
     }
     const outcome = forward ?? (await this.repeatAction());
-    if (!('refused' in outcome)) await undo(outcome.result, this.argumentFor('undo'));
+    if (!('refused' in outcome)) await this.attempts.run({ name: 'undo', invoke: (call) => undo(outcome.result, call), ...compensation });
     return null;
   }
 
   /** Retries the action to learn its outcome. The key is unchanged, so the provider applies only one of the two requests. */
   private async repeatAction(): Promise<{ readonly result: unknown } | { readonly refused: unknown }> {
-    const { action } = this.step;
+    const { attempt } = this.call;
     try {
-      return { result: jsonified(await action(this.argumentFor('action'))) };
+      // The action may have run before, so it must not take this for its first attempt.
+      const returned = await this.act(attempt === undefined ? undefined : attempt + 1);
+      if ('result' in returned) return { result: jsonified(returned.result) };
+      return { result: returned.kept === null ? undefined : (JSON.parse(returned.kept) as unknown) };
     } catch (error) {
       if (isErrorOf(BusinessRejection, error)) return { refused: error };
       throw error;
     }
   }
 
-  private argumentFor(callback: 'action' | 'undo') {
-    return { key: hashOf([this.call.gid, this.id, callback], KEY_LENGTH), signal: this.signal };
+  private act(attempt: number | undefined) {
+    const textOf = (result: unknown) => {
+      try {
+        return resultText(result, this.call.warn);
+      } catch {
+        return undefined;
+      }
+    };
+    return this.attempts.run({ name: 'action', attempt, invoke: this.step.action, textOf });
   }
 }
 

@@ -81,6 +81,8 @@ export interface Source {
 export interface SagaCall extends SagaOptions {
   readonly gid: string;
   readonly begunAtMs: number;
+  /** The number of this call among those of its operation, from 1. The callbacks of inline steps receive it. */
+  readonly attempt?: number | undefined;
   /** How long the coordinator waits for the response, in milliseconds. */
   readonly remainingMs: number;
   readonly traceparent?: string | undefined;

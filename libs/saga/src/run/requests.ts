@@ -5,7 +5,7 @@
 import { types } from 'node:util';
 import { initiatorBranch } from '@assent/protocol';
 import { misuse } from '../api/answer.js';
-import type { ChildOptions, InlineCall, StepLimits } from '../api/context.js';
+import type { ChildOptions, InlineAttempt, StepLimits } from '../api/context.js';
 import { SagaChangedError } from '../api/errors.js';
 import { FAILED, hashOf, isBookkeeping, isStep, MAX_ID_LENGTH, prefixed, type Request, type Span, WAIT } from '../read/entries.js';
 import type { SagaHistory } from '../read/history.js';
@@ -26,9 +26,9 @@ interface Target {
 
 /** The callbacks and options of `saga.run`, before they have been validated. */
 export interface InlineStep extends StepLimits {
-  readonly action: (call: InlineCall) => unknown;
-  readonly undo?: ((result: unknown, call: InlineCall) => unknown) | 'none' | undefined;
-  readonly undoUnknown?: (call: InlineCall) => unknown;
+  readonly action: (call: InlineAttempt) => unknown;
+  readonly undo?: ((result: unknown, call: InlineAttempt) => unknown) | 'none' | undefined;
+  readonly undoUnknown?: (call: InlineAttempt) => unknown;
   readonly pivot?: true | undefined;
   readonly callTimeoutMs?: number;
 }

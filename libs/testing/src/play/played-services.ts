@@ -15,7 +15,9 @@ import {
   findInlineStep,
   forbiddenIn,
   isInlineOp,
+  LateResults,
   type PayloadSchema,
+  RetryLaterError,
   readHistory,
   replay,
   type SagaAnswer,
@@ -59,13 +61,15 @@ export function contractOf({ endpoint }: { readonly endpoint: Endpoint }): strin
   return 'contract' in endpoint ? endpoint.contract : '';
 }
 
-function callOf({ gid, begunAtMs }: BranchCall, { code: _code, ...options }: PlayedFunction): SagaCall {
-  return { gid, begunAtMs, remainingMs: RUN_MS, ...options, warn: (message) => process.emitWarning(message) };
+function callOf({ gid, attempt, begunAtMs }: BranchCall, { code: _code, ...options }: PlayedFunction): SagaCall {
+  return { gid, attempt, begunAtMs, remainingMs: RUN_MS, ...options, warn: (message) => process.emitWarning(message) };
 }
 
 export class PlayedServices {
   /** The latest error that was treated as an unknown outcome. */
   lastError: Error | undefined;
+  /** Every played saga has the same gid, so none may get the results of another. */
+  private readonly lateResults = new LateResults();
 
   /** `stored` returns the stored state of a transaction. */
   constructor(
@@ -114,7 +118,7 @@ export class PlayedServices {
     const played = this.cast.functions.get(contractOf(call))!;
     const perform = await findInlineStep(played.code, readHistory(call.payload, played), callOf(call, played), call.branch);
     try {
-      return outcomeOf(await perform(op));
+      return outcomeOf(await perform(op, this.lateResults));
     } catch (error) {
       if (isErrorOf(SagaChangedError, error)) throw error;
       return this.unknown(error);
@@ -145,7 +149,9 @@ export class PlayedServices {
 
   private unknown(thrown: unknown): Outcome {
     this.lastError = errorOf(thrown);
-    return { kind: 'unknown', code: 'http_500', message: this.lastError.message };
+    const { message } = this.lastError;
+    if (!isErrorOf(RetryLaterError, thrown)) return { kind: 'unknown', code: 'http_500', message };
+    return { kind: 'unknown', code: 'http_429', message, retryAfterMs: thrown.retryAfterMs };
   }
 
   private permitted({ gid }: BranchCall, what: string, outcome: Outcome): Outcome {

@@ -6,6 +6,7 @@ export type { Status, TransactionEvent } from '@assent/protocol';
 export {
   type ChildOptions,
   type CodeStepOptions,
+  type InlineAttempt,
   type InlineCall,
   type InlineOptions,
   type RaceOptions,

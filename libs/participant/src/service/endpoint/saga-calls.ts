@@ -9,6 +9,7 @@ import {
   forbiddenIn,
   invitationIn,
   isInlineOp,
+  RetryLaterError,
   readHistory,
   replay,
   type SagaAnswer,
@@ -51,6 +52,7 @@ export async function answerSagaCall(
     if (op === 'undo' || answer.kind !== 'succeeded') return answer;
     return await withContinuation(answer, saga.code, details, { step: branch, history: invitationIn(call.text), withoutWrites });
   } catch (error) {
+    if (isErrorOf(RetryLaterError, error)) throw new ProblemError('retry_later', error.message, error.retryAfterMs);
     const isChanged = isErrorOf(SagaChangedError, error);
     // An inline step is never rejected here, because a rejection would claim that it had no effect.
     if (!isChanged && !(op === NEXT && isForbidden(error))) throw error;
@@ -71,12 +73,13 @@ export function continueSaga(
   return withContinuation(success, saga.code, detailsOf(saga, call, surroundings), invitation);
 }
 
-function detailsOf(saga: SagaContract, { gid, contract, op, begunAtMs }: VerifiedCall, surroundings: SagaSurroundings) {
+function detailsOf(saga: SagaContract, { gid, contract, op, attempt, begunAtMs }: VerifiedCall, surroundings: SagaSurroundings) {
   const { remainingMs, traceparent } = surroundings;
   const warn = (message: string) => surroundings.warn(`${contract} ${op}: ${message}`);
   return {
     gid,
     ...saga.options,
+    attempt,
     begunAtMs,
     remainingMs,
     traceparent,

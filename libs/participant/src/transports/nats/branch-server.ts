@@ -11,7 +11,7 @@ import { branchSubject, eventSubjectPrefix, hasValidSubject, header, readBranchP
 import { headers, type Msg, type NatsConnection, type Subscription } from '@nats-io/transport-node';
 import type { CoordinatorAnswer, NatsRequest } from '../../core/coordinator/link.js';
 import type { BranchError, ParticipantNatsOptions } from '../../core/nats-options.js';
-import { OVERLOADED_RETRY_MS, ProblemError, problems } from '../../core/problems.js';
+import { ProblemError, problems } from '../../core/problems.js';
 import { callFields, type EndpointAnswer } from '../../service/endpoint/branch-endpoint.js';
 import type { BranchServerParts } from '../../service/ports.js';
 
@@ -200,9 +200,9 @@ export function natsReply(answer: EndpointAnswer): BranchReply {
 
 /** Converts an error into a NATS reply. An unexpected error may contain SQL or data, so only `thrown` describes it. */
 export function natsError(error: unknown, thrown?: BranchError['thrown']): BranchError {
-  const { code, message } = error instanceof ProblemError ? error : new ProblemError('internal');
+  const { code, message, retryAfterMs } = error instanceof ProblemError ? error : new ProblemError('internal');
   const { status } = problems[code];
-  return { assent: 'unknown', status, code, message, thrown, ...(code === 'overloaded' && { retryAfterMs: OVERLOADED_RETRY_MS }) };
+  return { assent: 'unknown', status, code, message, thrown, ...(retryAfterMs !== undefined && { retryAfterMs }) };
 }
 
 /** Returns the first response that the coordinator has signed for this request, and ignores all others. Throws if there is none. */

@@ -1,0 +1,121 @@
+/** Runs the callbacks of one call of an inline step within the call's timeout, and passes late results on to the retries. */
+import { performance } from 'node:perf_hooks';
+import { clearTimeout, setTimeout } from 'node:timers';
+import type { InlineAttempt } from '../api/context.js';
+import { hashOf } from '../read/entries.js';
+import type { TimedCall } from '../run/purpose.js';
+import type { LateResults, ResultText } from './late-results.js';
+import { RetryLaterError } from './retry-after.js';
+
+/** The length of an idempotency key: 128 bits in hexadecimal, which the common payment providers accept. */
+const KEY_LENGTH = 32;
+
+export interface Callback {
+  readonly name: 'action' | 'undo' | 'undoUnknown';
+  readonly attempt: number | undefined;
+  readonly invoke: (call: InlineAttempt) => unknown;
+  /** Converts a late result to the form in which it is kept, or returns `undefined` if that is not possible. */
+  readonly textOf: (result: unknown) => ResultText | undefined;
+}
+
+/** What a callback has returned, or the result that was kept from a late run of it. */
+export type Returned = { readonly result: unknown } | { readonly kept: ResultText };
+
+export class Attempts {
+  private readonly controller = new AbortController();
+  private readonly stopListening: (() => void)[] = [];
+  /** The callbacks that have not ended. One may outlive the call, if the late result of an earlier run has overtaken it. */
+  private running = 0;
+
+  constructor(
+    private readonly call: TimedCall,
+    private readonly id: string,
+    private readonly late: LateResults,
+  ) {}
+
+  /** Runs `work`, but throws shortly before the call times out, so that a slow provider does not open this service's circuit breaker. */
+  async withinTimeout<T>(work: () => Promise<T>): Promise<T> {
+    let timer: NodeJS.Timeout | undefined;
+    const timedOut = new Promise<never>((_, reject) => {
+      const giveUp = () => {
+        const error = new Error(
+          `The inline step "${this.id}" did not finish within the timeout of its call, so its outcome is unknown. The option "callTimeoutMs" allows more time`,
+        );
+        reject(error);
+        this.controller.abort(error);
+      };
+      timer = setTimeout(giveUp, Math.max(1, this.call.endsAtMs - performance.now()));
+    });
+    try {
+      return await Promise.race([timedOut, work()]);
+    } finally {
+      for (const stop of this.stopListening) stop();
+      // An overtaken callback may be waiting for its signal.
+      if (this.running > 0) timer?.unref();
+      else clearTimeout(timer);
+    }
+  }
+
+  /** Runs the callback unless a late result of it is known, and stops waiting for it if one arrives. */
+  async run(callback: Callback): Promise<Returned> {
+    const { gid, begunAtMs } = this.call;
+    // A gid can be used again once its transaction has been deleted.
+    const key = `${gid} ${begunAtMs} ${this.id} ${callback.name}`;
+    const kept = this.late.get(key);
+    if (kept !== undefined) return { kept };
+    if (this.controller.signal.aborted) return this.runAndKeep(callback, key);
+    const overtaken = new Promise<Returned>((resolve) => this.stopListening.push(this.late.listen(key, (text) => resolve({ kept: text }))));
+    return Promise.race([overtaken, this.runAndKeep(callback, key)]);
+  }
+
+  private async runAndKeep(callback: Callback, key: string): Promise<Returned> {
+    const { signal } = this.controller;
+    const { invoke } = callback;
+    let hasReadSignal = false;
+    const argument = this.argumentFor(callback, () => {
+      hasReadSignal = true;
+      return signal;
+    });
+    this.running += 1;
+    let result: unknown;
+    try {
+      result = await invoke(argument);
+    } finally {
+      this.running -= 1;
+    }
+    // A callback that blocks the event loop is late although the timer has not fired.
+    const isLate = signal.aborted || performance.now() >= this.call.endsAtMs;
+    // A callback that knows of the timeout may have returned early, with a part of its result.
+    const text = isLate && !hasReadSignal ? callback.textOf(result) : undefined;
+    if (text === undefined) return { result };
+    this.late.keep(key, text);
+    // The retry goes on from here, so this call must not compensate too.
+    signal.throwIfAborted();
+    return { kept: text };
+  }
+
+  private argumentFor({ name, attempt }: Callback, readSignal: () => AbortSignal): InlineAttempt {
+    const { id } = this;
+    const argument = {
+      key: hashOf([this.call.gid, id, name === 'undo' ? name : 'action'], KEY_LENGTH),
+      get signal() {
+        return readSignal();
+      },
+      retryAfter(when: unknown): never {
+        throw new RetryLaterError(id, when);
+      },
+    };
+    return Object.defineProperty(
+      argument,
+      'attempt',
+      attempt === undefined ? NO_ATTEMPT : { value: attempt, enumerable: true },
+    ) as InlineAttempt;
+  }
+}
+
+/** It is not enumerable, so that a callback may still copy its argument. */
+const NO_ATTEMPT = {
+  get(): never {
+    throw new TypeError('The number of the attempt is unknown. Pass "attempt" to answerNext, from the header "webhook-id"');
+  },
+};
