@@ -6,7 +6,7 @@ import { openSqlite } from '../../libs/participant/test/support/data-sources.js'
 import { runServiceOnNats } from '../../libs/participant/test/support/nats-service.js';
 import { KEY, runService } from '../../libs/participant/test/support/running-service.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { describeOnCoordinatorServer, itInMatrix } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { startCoordinator, testFolder, until } from './support/coordinators.js';
 import { effects, effectsOf, reserveAll, type SagaCase, sagaCases, undoWork, work } from './support/saga-cases.js';
@@ -24,6 +24,11 @@ import { SharedDatabase } from './support/shared-database.js';
 
 const table = sagaCases.map((sagaCase): [string, SagaCase] => [sagaCase.name, sagaCase]);
 const final = { wait: 'final', timeoutMs: 60_000 } as const;
+
+interface Shown {
+  readonly createdAt: string;
+  readonly branches: readonly { readonly forward: { readonly nextAt: string } }[];
+}
 
 let shop: Shop;
 let cleanUps: (() => unknown)[] = [];
@@ -49,6 +54,28 @@ async function close(): Promise<void> {
 }
 
 const startService = async () => runService(await openSqlite()(), { name: 'shop' }, shopProviders);
+
+/** The step's first run outlasts the 3 s of the default policy, and its later runs hang. */
+async function expectLateResult(): Promise<void> {
+  const runs: ((result: string) => void)[] = [];
+  const send = () => new Promise<string>((resolve) => runs.push(resolve) === 2 && runs[0]!('sent'));
+  deployment.code = (saga) => saga.run('mail', send, { undo: 'none' });
+  expect(await shop.assent.saga('deployed').code('shop.deployed', {}).run(final)).toMatchObject({ status: 'committed', result: 'sent' });
+  expect(runs).toHaveLength(2);
+}
+
+/** The policy alone would retry the step within a second. */
+async function expectRequestedDelay(): Promise<void> {
+  const attempts: number[] = [];
+  deployment.code = (saga) =>
+    saga.run('mail', ({ attempt, retryAfter }) => retryAfter(attempts.push(attempt) === 1 ? undefined : '50'), { undo: 'none' });
+  const { gid } = await shop.assent.saga('deployed', { deadlineMs: 600_000 }).code('shop.deployed', {}).run();
+  await untilShown(shop, gid, /retried in 50000 ms/);
+  const { createdAt, branches } = (await (await fetch(`${shop.coordinator.url}/v1/transactions/${gid}`)).json()) as Shown;
+  expect(Date.parse(branches[0]!.forward.nextAt) - Date.parse(createdAt)).toBeGreaterThanOrEqual(50_000);
+  expect(attempts).toEqual([1, 2]);
+  await shop.assent.abort(gid, 'the test has ended', final);
+}
 
 describe('In playSaga, a saga function', () => {
   it.each(table)('%s', async (_name, sagaCase) => {
@@ -86,6 +113,9 @@ describe('On a coordinator, a saga function', () => {
     deployment.code = code;
     return shop.assent.saga('deployed', { policy: 'standard', deadlineMs: 30 * 86_400_000, ...(key && { key }) }).code('shop.deployed', {});
   };
+
+  it('gets the result of an inline step that has outlasted its call', expectLateResult);
+  it('delays the retry of an inline step that asks for it', expectRequestedDelay);
 
   it('needs no call after an inline step', async () => {
     expect(await opsOfMixedSaga(shop.assent)).toEqual(['next', 'run', 'run', 'action', 'next']);
@@ -151,6 +181,9 @@ describe('On a coordinator, a saga function', () => {
     const { rejection } = await deploy(() => shop.service.dataSource.query('DELETE FROM seat')).run(final);
     expect(rejection?.code).toBe('handler_invalid');
   });
+
+  itInMatrix('gets the result of an inline step that has outlasted its call', expectLateResult);
+  it('delays the retry of an inline step that asks for it', expectRequestedDelay);
 
   it('may write to the database in an inline step', async () => {
     const write = () => shop.service.transactions.run((manager) => manager.query('DELETE FROM seat')).then(() => 'written');

@@ -12,9 +12,10 @@ import type {
   HandleResult,
   PayloadOf,
   ResultOf,
+  SagaDefaults,
   SignalName,
 } from '@assent/context';
-import { isRepeatable, nameForRequest } from '@assent/context';
+import { declarationBehind, isRepeatable, nameForRequest } from '@assent/context';
 import type { LockOption } from '@assent/protocol';
 import {
   type BeginRequest,
@@ -52,6 +53,8 @@ abstract class TransactionBuilder<Results> {
   protected readonly branches: BranchRequest[] = [];
   /** For a saga that is written as code, the saga function that chooses its steps. */
   protected namedBy: BeginRequest['code'];
+  /** What that function declares, if it was given as a handle. */
+  protected defaults: SagaDefaults = {};
   /** The id of the transaction, which is available before the transaction starts. */
   readonly gid: string;
   /** True if a retry of the enclosing local transaction would reuse the gid: the caller chose it, or it was generated outside. */
@@ -78,7 +81,9 @@ abstract class TransactionBuilder<Results> {
   /** Returns the request that `run` would send. `Outbox.begin` in `assent/participant` stores this request to send it later. */
   request(): BuiltRequest {
     const { gid, name, pattern, namedBy: code, branches } = this;
-    return { ...this.options, gid, name, pattern, ...(code && { code }), branches };
+    const { policy = this.defaults.policy, deadlineMs = this.defaults.deadlineMs } = this.options;
+    const limits = { ...(policy !== undefined && { policy }), ...(deadlineMs !== undefined && { deadlineMs }) };
+    return { ...this.options, ...limits, gid, name, pattern, ...(code && { code }), branches };
   }
 
   /**
@@ -135,7 +140,7 @@ export interface CodeSaga<Result> {
  * ```
  */
 export class SagaBuilder<C extends ContractMap<C>, Results = unknown> extends TransactionBuilder<Results> {
-  /** Lets the saga function behind a handle or a class choose the steps. */
+  /** Lets the saga function behind a handle or a class choose the steps. The policy and the deadline that it declares are defaults. */
   code<Saga extends Handle<'saga'>>(
     saga: Saga,
     payload: HandlePayload<Saga, 'saga'>,
@@ -160,6 +165,7 @@ export class SagaBuilder<C extends ContractMap<C>, Results = unknown> extends Tr
   ): CodeSaga<ResultOf<C, Name>>;
   code(saga: ContractRef, payload: object, { signalsFrom }: CodeOptions = {}): CodeSaga<unknown> {
     this.namedBy = { contract: nameForRequest(saga, 'saga'), payload, ...(signalsFrom && { signalsFrom }) };
+    this.defaults = declarationBehind(saga, 'saga')?.defaults ?? {};
     return this;
   }
 

@@ -6,7 +6,7 @@ import type { Milestone, Waiting } from './requests.js';
 import type { SignalOptions, SignalReceipt, SignalTarget } from './signals.js';
 import type { TransactionResult } from './transaction-result.js';
 
-/** The options with which a handle starts a saga. */
+/** The options with which a handle starts a saga. `policy` and `deadlineMs` default to those that the saga declares. */
 export interface SagaStartOptions<Signals = AnySignals> extends TransactionOptions {
   /** The name of the transaction, which events and the console show. Defaults to the contract's name without the participant. */
   readonly name?: string;
@@ -87,7 +87,7 @@ export function withSagaMethods(handle: TypedHandle<'saga', never, never, never>
       { payload: { ...optionGroup, allowed: 'an object', isSecret: true }, options: optionGroup },
     );
     const { name = contract.slice(contract.indexOf('.') + 1), signalsFrom, ...rest } = options;
-    return client.saga(name, rest).code(contract, payload, { signalsFrom });
+    return client.saga(name, rest).code<TypedHandle<'saga'>>(handle, payload, { signalsFrom });
   };
   const methods: Omit<SagaHandle, keyof typeof handle> = {
     build,

@@ -107,15 +107,32 @@ type ValueOf<Method> = Method extends (...parameters: never[]) => infer Returned
       : Awaited<Returned>
   : never;
 
+/** The options that a saga declares for its own start. A caller can override each of them. */
+export interface SagaDefaults {
+  /** The retry policy, given as a name (for its latest version) or as a name and a version. */
+  readonly policy?: string | { readonly name: string; readonly version: number } | undefined;
+  /** Replaces the policy's deadline, in milliseconds from the start. It includes the time that the saga spends sleeping or waiting. */
+  readonly deadlineMs?: number | undefined;
+}
+
+export function policyNameOf(policy: NonNullable<SagaDefaults['policy']>): string {
+  return typeof policy === 'string' ? policy : policy.name;
+}
+
 /** A contract that a handle stands for. */
 export interface HandleContract {
   readonly kind: HandleKind;
   readonly name: string;
   /** The participants that provide a class. One of them completes a name without a dot. */
   readonly providers?: readonly string[];
-  /** The declaration of a standalone saga function, for the test helpers. */
-  readonly saga?: { readonly code: unknown; readonly payload: unknown; readonly options: object };
+  /** What the test helpers know of a saga function. Without `code`, the handle is that function itself. */
+  readonly saga?: { readonly code?: unknown; readonly payload?: unknown; readonly options: object };
+  readonly defaults?: SagaDefaults;
+  /** True for a step that cannot be compensated. */
+  readonly isPivot?: boolean;
 }
+
+export type Declared = Pick<HandleContract, 'saga' | 'defaults' | 'isPivot'>;
 
 /** A registered symbol, so that all copies of the library recognize each other's handles. */
 const CONTRACTS = Symbol.for('assent.handle.v1');
@@ -131,7 +148,7 @@ export function asHandle<Target extends object>(target: Target, describe: (targe
 export function newHandle<Kind extends HandleKind>(
   kind: Kind,
   ref: ContractRef,
-  saga?: HandleContract['saga'],
+  declared: Declared = {},
 ): TypedHandle<Kind, never, never, never> {
   const nameOf = () => contractNameOf(ref, kind);
   const handle = {
@@ -141,12 +158,12 @@ export function newHandle<Kind extends HandleKind>(
     },
     toString: nameOf,
   };
-  return asHandle(handle, () => [{ kind, name: nameOf(), saga }]);
+  return asHandle(handle, () => [{ ...declarationBehind(ref, kind), ...declared, kind, name: nameOf() }]);
 }
 
-/** Returns the function, schema and options behind the handle of a standalone saga. */
-export function declaredSagaOf(handle: unknown): HandleContract['saga'] {
-  return contractsOf(handle)[0]?.saga;
+/** Returns the declaration of this kind that a handle stands for, or `undefined` for a name or any other value. */
+export function declarationBehind(handle: unknown, kind: HandleKind): HandleContract | undefined {
+  return contractsOf(handle).find((one) => one.kind === kind);
 }
 
 /**

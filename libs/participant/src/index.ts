@@ -12,7 +12,15 @@ import { resumable } from './databases/typeorm/migrations.js';
 import { Outbox as AnyOutbox } from './features/outbox/index.js';
 
 export type { SagaHandle, SagaStartOptions } from '@assent/client';
-export { type AnyContracts, type AnySignals, type ContractOf, outsideHandler, type StepHandle, type TccHandle } from '@assent/context';
+export {
+  type AnyContracts,
+  type AnySignals,
+  type ContractOf,
+  outsideHandler,
+  type SagaDefaults,
+  type StepHandle,
+  type TccHandle,
+} from '@assent/context';
 export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions } from '@assent/runtime/shutdown';
 export {
   type ChildOptions,

@@ -3,6 +3,7 @@
 import { errorOf } from '@assent/context';
 import { isLocalCoordinator, type LocalCoordinator, type LocalParticipant } from '@assent/embedded';
 import { CleanupTask } from '@assent/runtime/tasks';
+import { missingHooksWarning } from '@assent/saga';
 import { Barrier, rollingBack } from '../core/barrier/index.js';
 import { type AnnounceOptions, Announcer, schemaHashOf } from '../core/coordinator/announcer.js';
 import { CoordinatorLink, type CoordinatorLinkParts } from '../core/coordinator/link.js';
@@ -102,7 +103,8 @@ export class ParticipantService<Tx = unknown> {
   async start({ contracts, checks, review }: Declarations): Promise<void> {
     const { storage, movements, coordinator } = this.parts;
     const registry = new ContractRegistry(this.options.name, this.options.formerly, movements, storage.database);
-    registry.add(...contracts);
+    registry.add(...contracts.map((contract) => withStrictDefault(contract, this.options.strict)));
+    reviewRuntime(registry, this.logger);
     for (const warning of review?.(registry) ?? []) this.logger.warn(warning);
     const declared = new DeclaredReads(checks);
     if (this.options.createTables === true && isProduction())
@@ -270,4 +272,19 @@ function requireOnlySagas(contracts: readonly DeclaredContract[], checks: readon
   if (branch !== undefined) throw needsDatabase(`The branch "${branch.contract}"`);
   const [check] = checks;
   if (check !== undefined) throw needsDatabase(`The ${check.kind} "${check.name}"`);
+}
+
+function withStrictDefault(contract: DeclaredContract, strict: boolean | undefined): DeclaredContract {
+  if (contract.pattern !== 'code') return contract;
+  return { ...contract, options: { ...contract.options, strict: contract.options?.strict ?? strict } };
+}
+
+/** Warns if this runtime lacks what the checks of saga functions need. Throws instead if one of them is strict. */
+function reviewRuntime(registry: ContractRegistry, logger: Log): void {
+  const sagas = registry.all.filter((contract) => contract.pattern === 'code');
+  const warning = sagas.length === 0 ? undefined : missingHooksWarning();
+  if (warning === undefined) return;
+  const strict = sagas.find(({ options }) => options?.strict === true);
+  if (strict !== undefined) throw new Error(`The saga "${strict.name}" is strict, and cannot run here. ${warning}`);
+  logger.warn(warning);
 }

@@ -3,6 +3,9 @@
  * immutable row in the database. A transaction stores the name and version of its policy.
  */
 
+/** The longest deadline that a transaction can ask for: ten years. */
+export const MAX_DEADLINE_MS = 3_660 * 86_400_000;
+
 export interface PolicyRef {
   readonly name: string;
   readonly version: number;

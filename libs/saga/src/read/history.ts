@@ -1,6 +1,6 @@
 /** The request that the coordinator sends to a saga function (docs/code-sagas.md#in-other-languages). */
 
-import type { SchemaIssue } from '@assent/context';
+import type { SagaDefaults, SchemaIssue } from '@assent/context';
 import type { Refusal } from '@assent/protocol';
 import type { SagaOptions } from '../api/options.js';
 
@@ -90,6 +90,8 @@ export interface SagaCall extends SagaOptions {
   readonly warn?: (message: string) => void;
   /** Receives the warnings about what the function may have meant (see `Warnings`). Defaults to `warn`. */
   readonly advise?: (message: string) => void;
+  /** The policy that the function declares. The coordinator does not say which one a saga really has. */
+  readonly policy?: SagaDefaults['policy'];
   readonly schema?: PayloadSchema | undefined;
   /** The function's contract as it is declared and as it was called. They differ if the participant has been renamed since the start. */
   readonly contract?: { readonly declared: string; readonly called: string };

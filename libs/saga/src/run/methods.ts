@@ -1,5 +1,5 @@
 /** Implements `SagaContext` for the function and for each arm of its races. Each method turns its arguments into an entry of the ledger. */
-import { type ContractRef, contractNameOf, errorOf } from '@assent/context';
+import type { ContractRef } from '@assent/context';
 import { MAX_BRANCHES } from '@assent/protocol';
 import { misuse } from '../api/answer.js';
 import type { ChildOptions, RaceOptions, SagaContext, ValueOptions } from '../api/context.js';
@@ -10,6 +10,7 @@ import type { SagaCall, SagaHistory } from '../read/history.js';
 import type { Rules } from '../read/rules.js';
 import { progressText, successorText } from './arguments.js';
 import { Arm } from './arm.js';
+import { nameOf, reviewChild, reviewStep } from './handles.js';
 import type { Ledger } from './ledger.js';
 import type { Arms, Races } from './races.js';
 import type { InlineStep, Requests } from './requests.js';
@@ -34,6 +35,13 @@ interface MethodParts {
   readonly mayRead: () => boolean;
   /** Returns true if the run was looking for this inline step, and has now ended. */
   readonly stopsAt: (id: string, step: InlineStep) => boolean;
+}
+
+interface StepCall {
+  readonly member: 'contract' | 'child';
+  readonly ref: ContractRef;
+  readonly payload: object;
+  readonly options: ChildOptions | undefined;
 }
 
 const countLeft = Symbol('countLeft');
@@ -63,7 +71,7 @@ export class Methods {
     const { prefix } = arm;
     const waitFor = (work: () => Promise<unknown> | undefined) => this.waitFor(arm, work);
     const step = (member: 'contract' | 'child') => (ref: ContractRef, payload: object, options?: ChildOptions) =>
-      waitFor(() => this.enter(requests.step({ member, name: nameOf(ref, member, call), prefix }, payload, options), arm));
+      waitFor(() => this.step({ member, ref, payload, options }, arm));
     const context: Record<Exclude<keyof SagaContext, '~signals' | 'entriesLeft'> | typeof countLeft, unknown> = {
       gid: call.gid,
       begunAt: new Date(call.begunAtMs),
@@ -138,6 +146,16 @@ export class Methods {
     return promise;
   }
 
+  private step({ member, ref, payload, options = {} }: StepCall, arm: Arm): Promise<unknown> {
+    const { call, requests, ledger, warnings } = this.parts;
+    const request = requests.step({ member, name: nameOf(ref, member, call), prefix: arm.prefix }, payload, options);
+    if (typeof ref !== 'string' && ledger.find(request.id) === undefined) {
+      if (member === 'child') reviewChild(ref, options, call, warnings);
+      else if (requests.committedBy === null) reviewStep(ref, request.id, options, warnings);
+    }
+    return this.enter(request, arm);
+  }
+
   private inline(id: string, step: InlineStep, arm: Arm): Promise<unknown> | undefined {
     const request = this.parts.requests.inline(id, step);
     return this.parts.stopsAt(request.id, step) ? undefined : this.enter(request, arm);
@@ -179,17 +197,5 @@ export class Methods {
   private refuseUnreturnedSuccessor(counts: (arm: Arm) => boolean): void {
     if ([...this.successors.values()].some(({ arm }) => !arm.isClosed && counts(arm)))
       throw new SagaChangedError('the function must return the result of saga.continueWith, as in "return saga.continueWith(payload)"');
-  }
-}
-
-/** Resolves a handle. A saga that started under a former name of its participant has recorded its steps under that name, and keeps it. */
-function nameOf(ref: ContractRef, member: 'contract' | 'child', { contract }: SagaCall): string {
-  if (Object(ref) !== ref) return ref as string;
-  const [present, former] = [contract?.declared, contract?.called].map((name) => name?.split('.', 1)[0]);
-  try {
-    const name = contractNameOf(ref, member === 'child' ? 'saga' : 'step', present);
-    return present !== undefined && name.startsWith(`${present}.`) ? `${former}${name.slice(present.length)}` : name;
-  } catch (error) {
-    throw misuse(errorOf(error).message);
   }
 }

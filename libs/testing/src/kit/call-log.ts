@@ -1,6 +1,6 @@
 /** The record of `TestCoordinator`'s calls, and what it tells about the handlers and saga functions that have responded. */
 import type { LocalCall, LocalResponse } from '@assent/embedded';
-import type { Op, Refusal } from '@assent/protocol';
+import { type Op, OUTDATED_CODE, type Refusal } from '@assent/protocol';
 import type { FakeCall } from '../fake/fake-branch.js';
 import type { FaultKind } from './faults.js';
 
@@ -51,6 +51,14 @@ export function bodyOf(response: LocalResponse | undefined): Body {
 
 export function isSagaChanged(response: LocalResponse | undefined): boolean {
   return response?.status === 500 && bodyOf(response).code === 'saga_changed';
+}
+
+/** Returns the text with which a strict saga function has refused the call, if it has. */
+export function strictRefusalIn(response: LocalResponse | undefined): string | undefined {
+  if (!isSagaChanged(response)) return undefined;
+  const { detail, message } = bodyOf(response);
+  const text = detail ?? message ?? '';
+  return text.startsWith(`${OUTDATED_CODE} strict: `) ? text.slice(OUTDATED_CODE.length + 1) : undefined;
 }
 
 /** Returns the error that a response stands for, unless it is a success, a rejection, or a request to try again later. */

@@ -1,8 +1,9 @@
 /** Finds the mistakes in a run that a scenario's `check` cannot see, because an abort leaves the data consistent (docs/test-kit.md#errors). */
 import { thrownOf } from '@assent/context';
-import { attemptsOf, hasOwnLimit, isSagaChanged, type LoggedCall, nameOf, rejectionOf } from './call-log.js';
+import { attemptsOf, hasOwnLimit, isSagaChanged, type LoggedCall, nameOf, rejectionOf, strictRefusalIn } from './call-log.js';
 import { OUTAGE_MS } from './faults.js';
 import type { EndedTransaction } from './reports.js';
+import type { Scenario } from './scenario.js';
 import { StuckError } from './virtual-clock.js';
 
 /** A handler may fail for as long as an outage keeps another step from running, so its failures must outlast one. */
@@ -37,14 +38,19 @@ export function isOwnFrame(line: string): boolean {
   return /^\s+at .*:\d+\)?$/.test(line) && !/node_modules|[( ]node:/.test(line);
 }
 
+/** Returns the error with which a test fails if a strict saga function has refused this call. */
+export function refusalOf({ call, response }: LoggedCall): Error | undefined {
+  const refusal = strictRefusalIn(response);
+  return refusal === undefined ? undefined : new StuckError(`${nameOf(call)} is stopped by ${refusal}`);
+}
+
 export class Mistakes {
-  /** `expected` matches the messages of the errors that the scenario provokes on purpose. */
-  constructor(private readonly expected: RegExp | undefined) {}
+  constructor(private readonly scenario: Pick<Scenario<unknown>, 'expectedErrors' | 'strict'> = {}) {}
 
   /** Returns the error with which the run must stop after this response. While a test is `advancing`, it may be simulating an outage. */
   fatalIn(logged: LoggedCall, log: readonly LoggedCall[], test: 'advancing' | 'waiting'): Error | undefined {
     if (!this.isUnexpected(logged)) return undefined;
-    if (isSagaChanged(logged.response)) return new StuckError(`${quote(logged)}\n${BE_DETERMINISTIC}`);
+    if (isSagaChanged(logged.response)) return refusalOf(logged) ?? new StuckError(`${quote(logged)}\n${BE_DETERMINISTIC}`);
     if (!isBug(logged) && (test === 'advancing' || hasOwnLimit(logged, log))) return undefined;
     const attempts = attemptsOf(logged, log);
     // Messages are not compared, because they often contain a time or an id.
@@ -68,14 +74,16 @@ export class Mistakes {
     const isBusiness = (code = '') => codes.has(code) && !TECHNICAL.has(code);
     const aborted = transactions.filter((one) => one.status === 'aborted' && one.parent === undefined && !isBusiness(one.rejection?.code));
     const failed = log.filter((logged) => this.isUnexpected(logged));
-    const isOvercome = (logged: LoggedCall) => hasRecovered(logged, log) || (hasOwnLimit(logged, log) && aborted.length === 0);
+    // A scenario may let a step exceed its own limit in order to test the abort.
+    const mayExceedLimit = aborted.length === 0 || this.scenario.strict !== true;
+    const isOvercome = (logged: LoggedCall) => hasRecovered(logged, log) || (hasOwnLimit(logged, log) && mayExceedLimit);
     const fatal = failed.find((logged) => isBug(logged) || !isOvercome(logged));
     if (fatal !== undefined) {
       const advice = 'To reject a call, throw a BusinessRejection. If the test provokes this error, set "expectedErrors".';
       throw new Error(`${quote(fatal)}\n${advice}`, { cause: fatal.error });
     }
     return [
-      ...failed.map((logged) => `Without any fault, ${quote(logged)}`),
+      ...failed.map((logged) => `Without any fault, ${quote(logged)}\nIf that is on purpose, set "expectedErrors".`),
       ...aborted.map(
         ({ name, rejection }) =>
           `Without any fault, "${name}" aborts with ${rejection?.code} (${rejection?.message}), which is not a business rejection. It may never be able to commit.`,
@@ -94,7 +102,8 @@ export class Mistakes {
   }
 
   private isExpected(message: string): boolean {
-    return this.expected !== undefined && String(message).search(this.expected) >= 0;
+    const { expectedErrors } = this.scenario;
+    return expectedErrors !== undefined && String(message).search(expectedErrors) >= 0;
   }
 }
 

@@ -32,6 +32,10 @@ export class Requests {
     return [...this.waiting].some(({ request, answer }) => answer !== undefined && (this.isRestarting || isSignalWithoutWait(request)));
   }
 
+  get areWaiting(): boolean {
+    return this.waiting.size > 0;
+  }
+
   send(request: LocalRequest): Promise<LocalResponse> {
     return new Promise((resolve, reject) => {
       const one: Waiting = { request, resolve, reject };

@@ -2,7 +2,7 @@
 import { type ContractRef, errorOf } from '@assent/context';
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
 import { type StoredTransaction } from '@assent/engine';
-import { checkOptions, MAX_BRANCHES, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
+import { MAX_BRANCHES } from '@assent/protocol';
 import type { FakeBranch, FakeBranches, FakeCall } from '../fake/fake-branch.js';
 import { MemoryDatabase } from '../memory/index.js';
 import { FATAL_ALARMS, TestNode } from '../node/index.js';
@@ -10,24 +10,15 @@ import type { LoggedCall } from './call-log.js';
 import { runUnderEveryFault } from './every-fault.js';
 import { type Fault, InjectedFault } from './faults.js';
 import { Polls } from './idle-time.js';
-import { Mistakes } from './mistakes.js';
-import { rootOf, whyOpen } from './reports.js';
+import { Mistakes, refusalOf } from './mistakes.js';
+import { abortFamily, retryFamily } from './operator.js';
+import { addedPolicies, checkCoordinatorOptions, type TestCoordinatorOptions } from './options.js';
+import { whyOpen } from './reports.js';
 import { Requests } from './requests.js';
 import type { Stage } from './runs.js';
 import type { Scenario, ScenarioReport } from './scenario.js';
 import { Services } from './services.js';
 import { StuckError, VirtualClock } from './virtual-clock.js';
-
-export interface TestCoordinatorOptions {
-  /** The retry policies of your deployment, by name. For each policy, list only the fields that differ from the `standard` policy. */
-  readonly policies?: Readonly<Record<string, Partial<Omit<Policy, 'name' | 'quickForward' | 'isRetired'>>>>;
-  /** The value of `ASSENT_MAX_PAYLOAD_BYTES` in your deployment. The default is 65,536. */
-  readonly maxPayloadBytes?: number;
-  /**
-   * How much real time a handler may take before the test fails, in milliseconds. The default is 5,000; raise it when you use a debugger.
-   */
-  readonly handlerTimeoutMs?: number;
-}
 
 const DAY_MS = 86_400_000;
 const DEFAULT_PAYLOAD_BYTES = 65_536;
@@ -69,17 +60,16 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   /** Why the test cannot go on until the next `reset`. */
   private stoppedBy: Error | undefined;
   private advancing = 0;
+  private settling = 0;
+  /** The refusals of strict sagas that have failed a wait. The test can then go on, to see the saga parked and repaired. */
+  private readonly refusals = new Set<string>();
   private starts = 0;
 
   constructor(
     fakes: NoInfer<Partial<FakeBranches<C>>> = {},
     private readonly options: TestCoordinatorOptions = {},
   ) {
-    checkOptions('TestCoordinator', options, {
-      policies: optionGroup,
-      maxPayloadBytes: wholeNumberFrom(1, 16_777_216),
-      handlerTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
-    });
+    checkCoordinatorOptions(options);
     const { handlerTimeoutMs = 5_000, maxPayloadBytes = 0 } = options;
     this.clock = new VirtualClock({
       maxWorkMs: handlerTimeoutMs,
@@ -136,7 +126,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   async underEveryFault<Result>(scenario: Scenario<Result>): Promise<ScenarioReport> {
     if (this.mistakes !== undefined)
       throw new Error('This TestCoordinator is already running a scenario. Await it, or use another coordinator.');
-    this.mistakes = new Mistakes(scenario.expectedErrors);
+    this.mistakes = new Mistakes(scenario);
     const stage: Stage = {
       services: this.services,
       mistakes: this.mistakes,
@@ -197,17 +187,34 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     let unsent: readonly string[];
     do {
       await this.flushOutboxes();
-      await this.clock.until(() => this.hasSettled(), untilMs - this.clock.nowMs);
+      this.settling += 1;
+      await this.clock.until(() => this.hasSettled(), untilMs - this.clock.nowMs).finally(() => (this.settling -= 1));
       unsent = await this.flushOutboxes();
     } while (this.services.deliverLate() || (!this.hasSettled() && this.clock.nowMs < untilMs));
     const open = (await this.viewsOf(this.open())).map((view) => `The transaction ${whyOpen(view)}.`);
     const contracts = this.services.faults.map(({ fault }) => this.services.problemOf(fault.contract));
     this.throwProblems([
       ...open,
-      ...(open.length === 0 ? [] : new Set(new Mistakes(undefined).lastingIn(this.services.log))),
+      ...(open.length === 0 ? [] : new Set(new Mistakes().lastingIn(this.services.log))),
       ...unsent.map((problem) => `A message is still in the outbox: ${problem}`),
       ...contracts.flatMap((problem) => (problem === null ? [] : [`An injected fault can never hit. ${problem}`])),
     ]);
+  }
+
+  /**
+   * Retries the calls that are parked or in backoff, like the operator action `retry`: those of this transaction and its children, or
+   * without a gid those of all transactions. Use it after restarting the application with corrected code.
+   *
+   * @example
+   * ```ts
+   * await coordinator.retry();
+   * await coordinator.settle();
+   * ```
+   */
+  async retry(gid?: string): Promise<void> {
+    await this.flushOutboxes();
+    this.refusals.clear();
+    await retryFamily(this.node.engine, gid, await this.viewsOf(this.open()));
   }
 
   /** Forgets all transactions, calls and faults, and sets the clock to the real time. The applications stay connected. */
@@ -221,6 +228,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     this.services.reset();
     this.calls.length = 0;
     this.alarms.length = 0;
+    this.refusals.clear();
     this.seed = 1;
     this.stoppedBy = undefined;
     this.database = this.newDatabase();
@@ -248,8 +256,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   }
 
   private async abort(gid: string): Promise<void> {
-    const reason = { code: 'aborted_by_request', message: 'the test has aborted the transaction', by: 'anonymous' };
-    await this.node.engine.abort(rootOf(gid, await this.viewsOf(this.open())), reason);
+    await abortFamily(this.node.engine, gid, await this.viewsOf(this.open()));
   }
 
   private restart(restartApplication: () => unknown): void {
@@ -275,6 +282,18 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   private judge(failed: LoggedCall): void {
     const fatal = this.mistakes?.fatalIn(failed, this.services.log, this.advancing > 0 ? 'advancing' : 'waiting');
     if (fatal !== undefined && this.stoppedBy === undefined) this.stopWith(fatal);
+    if (this.mistakes === undefined) this.reportRefusal(failed);
+  }
+
+  /** If the test is not waiting, a retry of the refused call fails its next wait. */
+  private reportRefusal(failed: LoggedCall): void {
+    const refusal = refusalOf(failed);
+    const key = `${failed.call.gid} ${refusal?.message}`;
+    const isWaiting = this.advancing + this.settling > 0 || this.requests.areWaiting;
+    if (refusal === undefined || !isWaiting || this.refusals.has(key)) return;
+    this.refusals.add(key);
+    this.requests.failAll(refusal);
+    this.clock.failWaits(refusal);
   }
 
   private stopWith(error: Error): void {
@@ -314,10 +333,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
 
   private newDatabase(): MemoryDatabase {
     const database = new MemoryDatabase(() => this.clock.nowMs);
-    for (const [name, fields] of Object.entries(this.options.policies ?? {})) {
-      const shipped = shippedPolicies.find((policy) => policy.name === name);
-      database.policies.push({ ...(shipped ?? shippedPolicies[0]!), version: (shipped?.version ?? 0) + 1, ...fields, name });
-    }
+    database.policies.push(...addedPolicies(this.options));
     return database;
   }
 

@@ -7,6 +7,7 @@ import {
   type ContractName,
   type HandlePayload,
   type HandleResult,
+  policyNameOf,
   type SignalName,
   type TypedHandle,
 } from '@assent/context';
@@ -63,7 +64,7 @@ export interface PlayedSaga<Result> {
 export interface PlayOptions<Signal extends string = string> extends SagaOptions {
   /** The payload schema from the `@Saga` decorator. The saga function receives the payload as this schema has parsed it. */
   readonly schema?: PayloadSchema;
-  /** The name of a built-in retry policy. If neither this option nor `deadlineMs` is set, the saga has no deadline. */
+  /** The name of a built-in retry policy. Without a policy and a `deadlineMs`, here or in its declaration, the saga has no deadline. */
   readonly policy?: string;
   readonly deadlineMs?: number;
   /** Simulated step durations in milliseconds, keyed by step id or by contract. `Infinity` means that the participant is down. */
@@ -117,23 +118,24 @@ export function playSaga<C extends ContractMap<C>, Payload, Result, Self extends
   options: PlayOptions<NoInfer<SignalName<C, Self>>> & { readonly schema: PayloadSchema },
 ): Promise<PlayedSaga<Awaited<Result>>>;
 export async function playSaga(code: unknown, payload: unknown, branches: object, options: PlayOptions = {}): Promise<PlayedSaga<unknown>> {
-  const { schema, deadlineMs, takesMs = {}, children = {} } = options;
+  const { schema, policy, deadlineMs, rules, strict, takesMs = {}, children = {} } = options;
+  const main = playedFunctionOf(code, { schema, policy, deadlineMs, ...sagaOptionsIn('playSaga', options) });
   const functions = new Map<string, PlayedFunction>(
-    Object.entries(children).map(([name, child]) => [name, playedFunctionOf(child, { rules: options.rules })]),
+    Object.entries(children).map(([name, child]) => [name, playedFunctionOf(child, { rules, strict })]),
   );
-  functions.set(GID, playedFunctionOf(code, { schema, ...sagaOptionsIn('playSaga', options) }));
-  const hasPolicy = options.policy !== undefined || deadlineMs !== undefined;
+  functions.set(GID, main);
+  const hasPolicy = policy !== undefined || deadlineMs !== undefined;
   const coordinator: PlayedCoordinator = new PlayedCoordinator({
     answer: (call) => withShiftedClock(coordinator.elapsedMs, () => services.answer(call)),
     hasFunction: (contract) => functions.has(contract),
   });
   const cast = { functions, fakes: branches as Readonly<Record<string, FakeBranch>>, takesMs, hasPolicy };
   const services = new PlayedServices(cast, (gid) => coordinator.sagas.get(gid));
-  const tx = await coordinator.play(GID, definitionOf(payload, options), options.signals ?? []);
+  const tx = await coordinator.play(GID, definitionOf(payload, main), options.signals ?? []);
   const { all } = coordinator.sagas;
   requireEnd(tx, all, services.lastError);
   const tookMs = coordinator.elapsedMs;
-  if (!hasPolicy && tookMs > STANDARD_DEADLINE_MS) {
+  if ((main.policy ?? main.deadlineMs) === undefined && tookMs > STANDARD_DEADLINE_MS) {
     const advice = 'Start it with a longer "deadlineMs" or the policy "patient", and pass the same option to playSaga.';
     process.emitWarning(`The saga takes ${tookMs} ms, but the policy "standard" allows only ${STANDARD_DEADLINE_MS} ms. ${advice}`);
   }
@@ -145,9 +147,8 @@ export async function playSaga(code: unknown, payload: unknown, branches: object
   return reportOf(tx, all, coordinator.undone);
 }
 
-function definitionOf(payload: unknown, options: PlayOptions): Definition {
-  const { deadlineMs } = options;
-  const policy = policyNamed(options.policy ?? (deadlineMs === undefined ? 'patient' : 'standard'));
+function definitionOf(payload: unknown, { policy: chosen, deadlineMs }: PlayedFunction): Definition {
+  const policy = policyNamed(policyNameOf(chosen ?? (deadlineMs === undefined ? 'patient' : 'standard')));
   return {
     pattern: 'saga',
     driver: 'coordinator',
@@ -162,7 +163,8 @@ function definitionOf(payload: unknown, options: PlayOptions): Definition {
 function policyNamed(name: string): Policy {
   const policy = shippedPolicies.findLast((shipped) => shipped.name === name);
   if (policy !== undefined) return policy;
-  throw new RangeError(`playSaga knows only the policies ${shippedPolicies.map((shipped) => shipped.name).join(', ')}, and not "${name}".`);
+  const known = shippedPolicies.map((shipped) => shipped.name).join(', ');
+  throw new RangeError(`playSaga knows only the policies ${known}, and not "${name}". Pass one of them as the option "policy".`);
 }
 
 function tooLong(): Error {

@@ -1,5 +1,14 @@
 /** Handles the calls that `playSaga` makes, by running the saga functions themselves and the test's fakes in place of participants. */
-import { BusinessRejection, declaredSagaOf, errorOf, isErrorOf, RepeatableWorkError, ResultError, resultText } from '@assent/context';
+import {
+  BusinessRejection,
+  declarationBehind,
+  errorOf,
+  isErrorOf,
+  RepeatableWorkError,
+  ResultError,
+  resultText,
+  type SagaDefaults,
+} from '@assent/context';
 import type { BranchCall } from '@assent/engine';
 import {
   type Endpoint,
@@ -35,17 +44,21 @@ import type { Reply } from './played-calls.js';
  */
 export const RUN_MS = 3_000;
 
-export interface PlayedFunction extends SagaOptions {
+export interface PlayedFunction extends SagaOptions, SagaDefaults {
   readonly code: SagaFunction;
   readonly schema?: PayloadSchema | undefined;
 }
 
-/** Accepts a function or the handle of a standalone saga, whose declaration supplies the options that the test has not set. */
+/** Accepts a function, a `@Saga` method or the handle of a standalone saga, whose declaration supplies the options that the test has not set. */
 export function playedFunctionOf(saga: unknown, options: Omit<PlayedFunction, 'code'>): PlayedFunction {
-  const { code = saga, payload, options: declared } = declaredSagaOf(saga) ?? {};
+  const { saga: known, defaults } = declarationBehind(saga, 'saga') ?? {};
+  const { code = saga, payload, options: declared } = known ?? {};
   if (typeof code !== 'function' || /^class[ {]/.test(String(code)))
     throw new TypeError('Pass a saga function or the result of participant.saga. For a class, pass the method, bound to an instance.');
-  return withDefaults<PlayedFunction>({ ...declared, code: code as SagaFunction, schema: payload as PayloadSchema | undefined }, options);
+  return withDefaults<PlayedFunction>(
+    { ...declared, ...defaults, code: code as SagaFunction, schema: payload as PayloadSchema | undefined },
+    options,
+  );
 }
 
 interface Cast {

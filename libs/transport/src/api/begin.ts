@@ -1,5 +1,6 @@
 /** The request that starts a transaction, and the hash by which its retry is recognized. */
 import { hash } from 'node:crypto';
+import { MAX_DEADLINE_MS } from '@assent/protocol';
 import { configure } from 'safe-stable-stringify';
 import {
   type BodyOf,
@@ -16,9 +17,6 @@ import {
   waitSchema,
 } from './schemas.js';
 import { validator } from './validation.js';
-
-/** Ten years. */
-const MAX_DEADLINE_MS = 3_660 * 86_400_000;
 
 export const beginSchema = requestOf(['pattern', 'branches'], {
   gid: {

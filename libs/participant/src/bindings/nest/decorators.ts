@@ -7,10 +7,11 @@ import {
   type Moves,
   plannedMoves,
   requireSchema,
+  sagaDefaultsIn,
   undoIn,
 } from '../../service/contract/declarations.js';
 import 'reflect-metadata';
-import { asHandle, type HandleContract, shared } from '@assent/context';
+import { asHandle, type HandleContract, type SagaDefaults, shared } from '@assent/context';
 import { type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import { Injectable, type InjectableOptions } from '@nestjs/common';
 import { SCOPE_OPTIONS_METADATA } from '@nestjs/common/constants.js';
@@ -129,6 +130,7 @@ export interface SagaDeclaration {
   readonly contract: string;
   readonly payload: StandardSchemaV1 | undefined;
   readonly options: SagaOptions;
+  readonly defaults: SagaDefaults;
   readonly method: string;
 }
 
@@ -149,15 +151,31 @@ const sagas = shared('saga-declarations.v1', () => new WeakMap<object, SagaDecla
  * }
  * ```
  */
-export function Saga(name: string, options: BranchOptions & SagaOptions = {}): MethodDecorator {
-  return (prototype, method) => {
+export function Saga(name: string, options: BranchOptions & SagaOptions & SagaDefaults = {}): MethodDecorator {
+  return (prototype, method, descriptor) => {
     const { name: type } = prototype.constructor;
     requireSchema(type, name, options.payload);
-    const saga = { contract: name, payload: options.payload, options: sagaOptionsIn(`@Saga("${name}")`, options), method: String(method) };
+    const owner = `@Saga("${name}")`;
+    const checked = { options: sagaOptionsIn(owner, options), defaults: sagaDefaultsIn(owner, options) };
+    const saga = { contract: name, payload: options.payload, ...checked, method: String(method) };
+    // Code that applies the decorator by hand may omit the descriptor.
+    if (typeof descriptor?.value === 'function') describeMethod(descriptor.value as Method, saga);
     sagas.set(prototype, [...(sagas.get(prototype) ?? []), saga]);
     declaringClasses.set(name, type);
     asHandle(prototype.constructor, handleContractsOf);
   };
+}
+
+type Method = (...parameters: unknown[]) => unknown;
+
+/**
+ * Lets `playSaga` find `strict`, the policy and the deadline of a method, which tests pass to it bound to an instance. Those tests give it
+ * the schema and the other options themselves.
+ */
+function describeMethod(method: Method, { contract, options: { strict }, defaults }: SagaDeclaration): void {
+  const describe = (): HandleContract[] => [{ kind: 'saga', name: contract, saga: { options: { strict } }, defaults }];
+  const bind = (...given: [unknown, ...unknown[]]) => asHandle(Function.prototype.bind.apply(method, given) as Method, describe);
+  Object.defineProperty(asHandle(method, describe), 'bind', { value: bind, configurable: true, writable: true });
 }
 
 /** Returns the saga functions of a class, including inherited ones that it does not redeclare. */
@@ -289,11 +307,11 @@ export function noteProvider(type: object, participant: string): void {
 
 function handleContractsOf(type: { readonly prototype: object }): HandleContract[] {
   const providers = [...(participantsOf.get(type) ?? [])];
-  const found = sagasOf(type).map(({ contract }): HandleContract => ({ kind: 'saga', name: contract, providers }));
+  const found = sagasOf(type).map(({ contract, defaults }): HandleContract => ({ kind: 'saga', name: contract, providers, defaults }));
   const branch = declarationOf(type);
-  return branch === undefined
-    ? found
-    : [{ kind: branch.pattern === 'saga' ? 'step' : 'branch', name: branch.contract, providers }, ...found];
+  if (branch === undefined) return found;
+  const kind = branch.pattern === 'saga' ? 'step' : 'branch';
+  return [{ kind, name: branch.contract, providers, isPivot: branch.undo === 'impossible' }, ...found];
 }
 
 /** Stores a class's declaration. Throws if the class already has one, because one of the two would be silently ignored. */

@@ -1,7 +1,15 @@
 /** The exports that `assent/participant/standalone` and `assent/participant/nest` have in common. */
 
 export type { SagaHandle, SagaStartOptions } from '@assent/client';
-export { type AnyContracts, type AnySignals, type ContractOf, outsideHandler, type StepHandle, type TccHandle } from '@assent/context';
+export {
+  type AnyContracts,
+  type AnySignals,
+  type ContractOf,
+  outsideHandler,
+  type SagaDefaults,
+  type StepHandle,
+  type TccHandle,
+} from '@assent/context';
 export type { Status, TransactionEvent } from '@assent/protocol';
 export {
   type ChildOptions,

@@ -7,6 +7,7 @@ import {
   type Jsonified,
   newHandle,
   type ObjectOr,
+  type SagaDefaults,
   type SignalsIn,
   type StepHandle,
   type TccHandle,
@@ -47,6 +48,7 @@ import {
   type Moves,
   plannedMoves,
   requireSchema,
+  sagaDefaultsIn,
   undoIn,
 } from '../../service/contract/declarations.js';
 import { fullName, permittedRoles } from '../../service/contract/registry.js';
@@ -116,7 +118,7 @@ export abstract class Definitions<Tx> {
   private readonly declared: Declared = { contracts: [], checks: [], recorders: [], consumers: [] };
   private isClosed = false;
 
-  constructor(private readonly participantName: string) {}
+  constructor(private readonly participant: { readonly name: string; readonly strict?: boolean | undefined }) {}
 
   abstract get client(): AssentClient;
 
@@ -146,7 +148,7 @@ export abstract class Definitions<Tx> {
   tcc(name: string, definition: TccDefinition<StandardSchemaV1, Tx>): TccHandle {
     const { moves } = definition;
     this.addBranch('tcc', name, definition, { pattern: 'tcc', undo: 'handler', ...plannedMoves(moves?.try, moves?.confirm) });
-    return newHandle('branch', fullName(this.participantName, name));
+    return newHandle('branch', fullName(this.participant.name, name));
   }
 
   /**
@@ -180,7 +182,7 @@ export abstract class Definitions<Tx> {
       undo: undoIn(definition),
       ...plannedMoves(definition.moves?.action, undefined),
     });
-    return newHandle('step', fullName(this.participantName, name));
+    return newHandle('step', fullName(this.participant.name, name), { isPivot: definition.pivot === true });
   }
 
   /**
@@ -200,21 +202,23 @@ export abstract class Definitions<Tx> {
   ): SagaHandle<ObjectOr<Payload, object>, Output<Returned>, SignalsIn<Context>>;
   saga<Payload, Context = ContextFor<ObjectOr<Payload, object>>, Returned = unknown>(
     name: string,
-    options: SagaOptions & NoSchema,
+    options: SagaOptions & SagaDefaults & NoSchema,
     code: SagaCode<Payload, Context, Returned>,
   ): SagaHandle<ObjectOr<Payload, object>, Output<Returned>, SignalsIn<Context>>;
   saga<Schema extends StandardSchemaV1, Context = ContextFor<Input<Schema> | StandardSchemaV1.InferOutput<Schema>>, Returned = unknown>(
     name: string,
-    options: BranchOptions<Schema> & SagaOptions,
+    options: BranchOptions<Schema> & SagaOptions & SagaDefaults,
     code: SagaCode<StandardSchemaV1.InferOutput<Schema>, Context, Returned>,
   ): SagaHandle<Input<Schema>, Output<Returned>, SignalsIn<Context>>;
-  saga(name: string, ...rest: WithOptions<BranchOptions & SagaOptions, SagaFunction>): unknown {
+  saga(name: string, ...rest: WithOptions<BranchOptions & SagaOptions & SagaDefaults, SagaFunction>): unknown {
     const [{ payload, ...given }, code] = split(rest);
     const { contracts } = this.open('saga', code);
     requireSchema('saga()', name, payload);
     const options = sagaOptionsIn(`saga("${name}")`, given);
-    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, options, code });
-    return sagaHandleOf(fullName(this.participantName, name), { code, payload, options }, () => this.client);
+    const defaults = sagaDefaultsIn(`saga("${name}")`, given);
+    contracts.push({ pattern: 'code', by: 'saga()', contract: name, payload, options, defaults, code });
+    const saga = { code, payload, options: { ...options, strict: options.strict ?? this.participant.strict } };
+    return sagaHandleOf(fullName(this.participant.name, name), { saga, defaults }, () => this.client);
   }
 
   /**

@@ -117,7 +117,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   private readonly outside = AsyncLocalStorage.snapshot();
 
   constructor(private readonly options: StandaloneOptions<Tx>) {
-    super(options.name);
+    super(options);
     const { name, formerly, now, outbox = {}, outcomes = { nats: null } } = options;
     const logger = logTo(options.logger ?? console);
     const storage = storageFor(options);

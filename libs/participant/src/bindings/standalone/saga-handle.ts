@@ -1,11 +1,11 @@
 /** The handle of a saga function of a standalone participant. */
 import type { AssentClient, SagaHandle } from '@assent/client';
-import { type HandleContract, newHandle } from '@assent/context';
+import { type Declared, newHandle, type TypedHandle } from '@assent/context';
 
 /** Asks for the client only when a method is called, because a participant that only serves calls has none. */
-export function sagaHandleOf(contract: string, saga: HandleContract['saga'], client: () => AssentClient): SagaHandle {
-  const connected = () => client().handle(contract);
-  const handle = newHandle('saga', contract, saga);
+export function sagaHandleOf(contract: string, declared: Declared, client: () => AssentClient): SagaHandle {
+  const handle = newHandle('saga', contract, declared);
+  const connected = (): SagaHandle => client().handle<TypedHandle<'saga'>>(handle);
   const methods: Omit<SagaHandle, keyof typeof handle> = {
     build: (...given) => connected().build(...given),
     run: async (...given) => connected().run(...given),

@@ -1,5 +1,7 @@
 /** The types that describe declared branches and saga functions, and the arguments that their handlers receive. */
 
+import type { SagaDefaults } from '@assent/context';
+import { checkOptions, isLegalId, MAX_DEADLINE_MS, wholeNumberFrom } from '@assent/protocol';
 import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { ForwardState } from '../../core/barrier/index.js';
@@ -55,6 +57,23 @@ export interface DeclaredSaga extends Pick<DeclaredBranch, 'by' | 'contract' | '
   readonly pattern: 'code';
   readonly code: SagaFunction;
   readonly options?: SagaOptions | undefined;
+  readonly defaults?: SagaDefaults | undefined;
+}
+
+/** Picks the policy and the deadline from the options of a saga. Throws `OptionError`, prefixed with `owner`, if one is invalid. */
+export function sagaDefaultsIn(owner: string, { policy, deadlineMs }: SagaDefaults): SagaDefaults {
+  const defaults = { policy, deadlineMs };
+  checkOptions(owner, defaults, {
+    policy: { allowed: 'the name of a policy, or { name, version }', accepts: isPolicy },
+    deadlineMs: wholeNumberFrom(1, MAX_DEADLINE_MS),
+  });
+  return defaults;
+}
+
+function isPolicy(value: unknown): boolean {
+  if (typeof value === 'string') return isLegalId(value);
+  const { name, version } = Object(value) as { readonly name?: unknown; readonly version?: unknown };
+  return typeof name === 'string' && isLegalId(name) && wholeNumberFrom(1, Number.MAX_SAFE_INTEGER).accepts(version);
 }
 
 export type DeclaredContract = DeclaredBranch | DeclaredSaga;

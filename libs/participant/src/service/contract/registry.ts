@@ -3,6 +3,7 @@
  * `<name>.reconcile` for reconciliation.
  */
 
+import type { SagaDefaults } from '@assent/context';
 import { isLegalId, reconcileChecks, reconcileContract } from '@assent/protocol';
 import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -51,7 +52,7 @@ export class ContractRegistry {
       this.addContract(
         by,
         declared.pattern === 'code'
-          ? { name, pattern: 'code', payload, code: declared.code, options: declared.options }
+          ? { name, pattern: 'code', payload, code: declared.code, options: declared.options, defaults: declared.defaults }
           : contractOf(declared, this.movements),
       );
     }
@@ -154,6 +155,7 @@ export interface SagaContract extends NamedContract {
   readonly pattern: 'code';
   readonly code: SagaFunction;
   readonly options?: SagaOptions | undefined;
+  readonly defaults?: SagaDefaults | undefined;
 }
 
 export type Contract = BranchContract | SagaContract;

@@ -85,6 +85,7 @@ function detailsOf(saga: SagaContract, { gid, contract, op, attempt, begunAtMs }
     traceparent,
     warn,
     schema: saga.payload,
+    policy: saga.defaults?.policy,
     contract: { declared: saga.name, called: contract },
   };
 }

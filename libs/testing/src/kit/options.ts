@@ -1,0 +1,29 @@
+/** The options of `TestCoordinator`, which describe the deployment that it stands in for. */
+import { checkOptions, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
+
+export interface TestCoordinatorOptions {
+  /** The retry policies of your deployment, by name. For each policy, list only the fields that differ from the `standard` policy. */
+  readonly policies?: Readonly<Record<string, Partial<Omit<Policy, 'name' | 'quickForward' | 'isRetired'>>>>;
+  /** The value of `ASSENT_MAX_PAYLOAD_BYTES` in your deployment. The default is 65,536. */
+  readonly maxPayloadBytes?: number;
+  /**
+   * How much real time a handler may take before the test fails, in milliseconds. The default is 5,000; raise it when you use a debugger.
+   */
+  readonly handlerTimeoutMs?: number;
+}
+
+export function checkCoordinatorOptions(options: TestCoordinatorOptions): void {
+  checkOptions('TestCoordinator', options, {
+    policies: optionGroup,
+    maxPayloadBytes: wholeNumberFrom(1, 16_777_216),
+    handlerTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
+  });
+}
+
+/** The policies that the options add to the built-in ones. One with a built-in name becomes the next version of that policy. */
+export function addedPolicies({ policies = {} }: TestCoordinatorOptions): Policy[] {
+  return Object.entries(policies).map(([name, fields]) => {
+    const shipped = shippedPolicies.find((policy) => policy.name === name);
+    return { ...(shipped ?? shippedPolicies[0]!), version: (shipped?.version ?? 0) + 1, ...fields, name };
+  });
+}
