@@ -12,5 +12,6 @@ export default defineConfig({
     '!outbox_message',
     '!outbox_relay',
     '!outbox_used_id',
+    '!outbox_key',
   ],
 });

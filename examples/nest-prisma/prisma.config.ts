@@ -12,6 +12,7 @@ export default defineConfig({
       'public.outbox_message',
       'public.outbox_relay',
       'public.outbox_used_id',
+      'public.outbox_key',
     ],
   },
 });

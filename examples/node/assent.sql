@@ -1,14 +1,14 @@
--- The tables of assent/participant, schema version 7.
--- After an upgrade of Assent, this prints what is new: assent schema postgres --from 7
+-- The tables of assent/participant, schema version 9.
+-- After an upgrade of Assent, this prints what is new: assent schema postgres --from 9
 --
 -- In Prisma 8, "prisma db update" proposes to drop these tables unless they have a schema of their own (--schema).
 --
 -- Prisma 7 proposes to drop these tables unless prisma.config.ts has:
 --   experimental: { externalTables: true },
---   tables: { external: ["public.branch_barrier", "public.outcome_inbox", "public.outcome_newest", "public.dead_letter", "public.outbox_message", "public.outbox_relay", "public.outbox_used_id"] },
+--   tables: { external: ["public.branch_barrier", "public.outcome_inbox", "public.outcome_newest", "public.dead_letter", "public.outbox_message", "public.outbox_relay", "public.outbox_used_id", "public.outbox_key"] },
 --
 -- drizzle-kit push drops them unless drizzle.config.ts has:
---   tablesFilter: ["!branch_barrier", "!outcome_inbox", "!outcome_newest", "!dead_letter", "!outbox_message", "!outbox_relay", "!outbox_used_id"],
+--   tablesFilter: ["!branch_barrier", "!outcome_inbox", "!outcome_newest", "!dead_letter", "!outbox_message", "!outbox_relay", "!outbox_used_id", "!outbox_key"],
 -- and your Drizzle schema has:
 --   export const outboxSequence = pgSequence("outbox_message_seq_seq")
 
@@ -105,3 +105,26 @@ CREATE TABLE outbox_used_id (
 );
 
 CREATE INDEX outbox_used_id_used_at ON outbox_used_id (used_at);
+
+CREATE TABLE outbox_key (
+  order_key VARCHAR(64) COLLATE "C" NOT NULL,
+  topic VARCHAR(128) COLLATE "C" NOT NULL,
+  id VARCHAR(64) COLLATE "C" NOT NULL,
+  seq BIGINT NOT NULL,
+  created_at BIGINT NOT NULL,
+  linked_at BIGINT NOT NULL,
+  PRIMARY KEY (order_key, topic)
+);
+
+CREATE INDEX outbox_key_linked_at ON outbox_key (linked_at);
+
+ALTER TABLE outbox_message ADD COLUMN after_events TEXT NULL;
+
+ALTER TABLE dead_letter
+  ADD COLUMN awaits_consumer VARCHAR(64) COLLATE "C" NULL,
+  ADD COLUMN awaits_id VARCHAR(320) COLLATE "C" NULL,
+  ADD COLUMN due_at BIGINT NULL;
+
+CREATE INDEX dead_letter_awaits ON dead_letter (awaits_id);
+
+CREATE INDEX dead_letter_due_at ON dead_letter (due_at);

@@ -3,9 +3,9 @@ import { runCommand } from '../../../../test/support/coordinator/run-command.js'
 const sqlOf = async (...args: readonly string[]) => (await runCommand({}, 'schema', ...args)).lines.join('\n');
 
 describe('assent schema', () => {
-  it('prints seven tables, and the command for the next upgrade', async () => {
+  it('prints eight tables, and the command for the next upgrade', async () => {
     const sql = await sqlOf('mysql');
-    expect(sql.match(/^CREATE TABLE/gm)).toHaveLength(7);
+    expect(sql.match(/^CREATE TABLE/gm)).toHaveLength(8);
     expect(sql).not.toContain('statement-breakpoint');
     const upgrade = /assent schema (.*)/.exec(sql)?.[1]?.split(' ') ?? [];
     expect(await sqlOf(...upgrade)).toMatch(/\n-- The tables are up to date\.$/);

@@ -11,7 +11,13 @@ export function needsDatabase(what: string): Error {
   );
 }
 
-const USERS: Readonly<Record<TableGroup, string>> = { barrier: 'The barrier', outbox: 'The outbox', outcomes: 'An event consumer' };
+const USERS: Readonly<Record<TableGroup, string>> = {
+  barrier: 'The barrier',
+  outbox: 'The outbox',
+  outcomes: 'An event consumer',
+  links: 'The outbox',
+  holds: 'An event consumer',
+};
 
 export function noStorage<Tx>(): Storage<Tx> {
   const refuse = (what: string) => (): never => {

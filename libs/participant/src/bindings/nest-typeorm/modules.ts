@@ -16,6 +16,7 @@ import { XaBranches } from '../../databases/typeorm/xa/xa-branches.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
 import { checkParticipantOptions, createsTables, type ParticipantOptions, type ParticipantSetup } from '../../service/options.js';
 import type { OutboxOptions } from '../../service/outbox-service.js';
+import type { Storage } from '../../service/ports.js';
 import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, outboxModule } from '../nest/outbox-module.js';
 import { OutcomesLifecycle, outcomesModule } from '../nest/outcomes-module.js';
@@ -105,10 +106,13 @@ function clientParts(dataSource: DataSource, movements: Movements, metrics: XaMe
 function storageIn({ dataSource }: ModuleDataSource, group: TableGroup) {
   return {
     inject: [getDataSourceToken(dataSource), { token: PARTICIPANT_OPTIONS, optional: true }, { token: LocalTransactions, optional: true }],
-    async useFactory(source: DataSource, participant: ParticipantSetup | undefined) {
+    async useFactory(source: DataSource, participant: ParticipantSetup | undefined): Promise<Storage> {
       const storage = storageOf(source);
-      if (createsTables(participant ?? {})) await createTables(source, group);
-      return storage;
+      if (!createsTables(participant ?? {})) return storage;
+      await createTables(source, group);
+      // Whether the service also needs the additions for ordered events is known only at its start.
+      const requireTables = (needed: TableGroup) => createTables(source, needed).then(() => storage.requireTables(needed));
+      return { ...storage, requireTables };
     },
   };
 }

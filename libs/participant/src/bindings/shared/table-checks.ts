@@ -8,7 +8,12 @@ const ID_COLUMNS: Readonly<Record<TableGroup, readonly string[]>> = {
   barrier: ['branch_barrier.gid', 'branch_barrier.branch'],
   outbox: ['outbox_message.id', 'outbox_used_id.id'],
   outcomes: ['outcome_inbox.gid', 'outcome_newest.gid', 'dead_letter.id'],
+  links: ['outbox_key.order_key', 'outbox_key.topic'],
+  holds: ['dead_letter.awaits_id'],
 };
+
+/** The arguments of `assent schema` that print only the additions for ordered events. */
+const ONLY_ADDITIONS: Readonly<Partial<Record<TableGroup, string>>> = { links: ' --from 7', holds: ' --from 7' };
 
 const CASE_INSENSITIVE = `SELECT CONCAT(TABLE_NAME, '.', COLUMN_NAME) AS name FROM information_schema.COLUMNS
 WHERE TABLE_SCHEMA = DATABASE() AND RIGHT(COLLATION_NAME, 3) = '_ci' AND CONCAT(TABLE_NAME, '.', COLUMN_NAME) IN`;
@@ -18,7 +23,7 @@ const INSERT_LEASE = { sql: "INSERT INTO outbox_relay (name, holder, held_until)
 /** Throws if the tables are missing or unsuitable. The one-line message names the command that prints their definitions. */
 export async function checkTables(transactions: Transactions, group: TableGroup): Promise<void> {
   const { dialect } = transactions;
-  const command = `"npx assent schema ${dialect.name}"`;
+  const command = `"npx assent schema ${dialect.name}${ONLY_ADDITIONS[group] ?? ''}"`;
   const elsewhere = dialect.name === 'postgres' && group === 'barrier' ? await adviceOnSchemas(dialect.outside) : '';
   await probeTables(dialect, group, `Add the output of ${command} to the migrations of your service.${elsewhere}`);
   const { late, missing } = tableProbes[group];

@@ -3,8 +3,8 @@
 import { driverCodeOf } from '@assent/database/mysql';
 import { type Dialect, queryOwn, type Statements } from '../local/index.js';
 
-/** The tables that one part of the library needs. */
-export type TableGroup = 'barrier' | 'outbox' | 'outcomes';
+/** The tables that one part of the library needs. `links` and `holds` are the additions for ordered events. */
+export type TableGroup = 'barrier' | 'outbox' | 'outcomes' | 'links' | 'holds';
 
 const probesOf = (...tables: string[]) => tables.map((table) => `SELECT 1 FROM ${table} LIMIT 1`);
 
@@ -27,6 +27,17 @@ export const tableProbes = {
     missing: 'The tables for event consumers are missing',
     queries: probesOf('outcome_inbox', 'outcome_newest', 'dead_letter'),
     late: 'SELECT source, published_at, appended_at FROM outcome_newest LIMIT 1',
+  },
+  links: {
+    missing: 'With "strict" or "ordered", the outbox needs the migration AddEventLinks1767000000400 (schema version 8), which has not run',
+    queries: [...probesOf('outbox_key'), 'SELECT after_events FROM outbox_message LIMIT 1'],
+    late: null,
+  },
+  holds: {
+    missing:
+      'With "strict" or order: "hold", event consumers need the migration AddHeldEvents1767000000500 (schema version 9), which has not run',
+    queries: ['SELECT awaits_consumer, awaits_id, due_at FROM dead_letter LIMIT 1'],
+    late: null,
   },
 } as const;
 

@@ -18,7 +18,11 @@ export interface Session {
  */
 const GROUPS = [
   { tables: ['branch_barrier'], column: 'begun_at', migration: 'CreateBranchBarrier1764000000000' },
-  { tables: ['outbox_message', 'outbox_relay', 'outbox_used_id'], column: 'broker_seq', migration: 'CreateOutbox1767000000000' },
+  {
+    tables: ['outbox_message', 'outbox_relay', 'outbox_used_id', 'outbox_key'],
+    column: 'broker_seq',
+    migration: 'CreateOutbox1767000000000',
+  },
   { tables: ['outcome_inbox', 'outcome_newest', 'dead_letter'], column: 'handled_at', migration: 'CreateOutcomeTables1764000000100' },
 ] as const;
 

@@ -45,7 +45,7 @@ export function openPool<Tx>(database: Database<Tx>, limits: LocalTransactionLim
   return new PoolDialect({ guard, pool: guard.opened, database }, limits);
 }
 
-const TABLE_NAMES = /\b(?:branch_barrier|outbox_(?:message|relay|used_id)|outcome_(?:inbox|newest)|dead_letter)\b/g;
+const TABLE_NAMES = /\b(?:branch_barrier|outbox_(?:message|relay|used_id|key)|outcome_(?:inbox|newest)|dead_letter)\b/g;
 
 const FIND_SCHEMA = "SELECT relnamespace::regnamespace::text AS name FROM pg_class WHERE oid = to_regclass('branch_barrier')";
 

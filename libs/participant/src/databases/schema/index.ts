@@ -4,6 +4,7 @@
  */
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from '../migrations/barrier.migration.js';
+import { AddEventLinks1767000000400, AddHeldEvents1767000000500 } from '../migrations/event-order.migration.js';
 import { migrationsOf } from '../migrations/groups.js';
 import { AddOutboxUsedIds1767000000300, CreateOutbox1767000000000 } from '../migrations/outbox.migration.js';
 import {
@@ -21,6 +22,8 @@ const MIGRATIONS = [
   WidenNewestVersion1767000000100,
   AddEventSources1767000000200,
   AddOutboxUsedIds1767000000300,
+  AddEventLinks1767000000400,
+  AddHeldEvents1767000000500,
 ];
 
 export const SCHEMA_VERSION: number = MIGRATIONS.length;
@@ -46,7 +49,7 @@ export function createSchema(schema: string): string {
 }
 
 /** The statements of all migrations of one group of tables, with unqualified names. */
-export function groupStatements(database: string, group: 'barrier' | 'outbox' | 'outcomes'): Promise<string[]> {
+export function groupStatements(database: string, group: keyof typeof migrationsOf): Promise<string[]> {
   return recorded(migrationsOf[group], database);
 }
 

@@ -45,12 +45,12 @@ describeOnStoreServers('the SQL of the schema', (server) => {
     expect(migrated[0]?.length).toBeGreaterThan(40);
     const script = await schemaScript({ database }, 'drizzle');
     expect(await catalogAfter(server, 0, script.split('--> statement-breakpoint'))).toEqual(migrated);
-    for (const from of [2, 5]) expect(await catalogAfter(server, from, await schemaStatements({ database, from }))).toEqual(migrated);
+    for (const from of [2, 5, 7]) expect(await catalogAfter(server, from, await schemaStatements({ database, from }))).toEqual(migrated);
   });
 });
 
 describeOnPostgres('the SQL for another schema', (server) => {
-  it('creates all seven tables where a pool with that schema looks for them', async () => {
+  it('creates all eight tables where a pool with that schema looks for them', async () => {
     const { url, drop } = await server.createDatabase();
     const pool = guardPool(new pg.Pool({ connectionString: url }), { schema: 'My "shop"' });
     await pool.query(await schemaScript({ database: 'postgres', schema: 'My "shop"' }, 'plain'));
@@ -61,7 +61,7 @@ describeOnPostgres('the SQL for another schema', (server) => {
     for (const { name } of rows) await outside.query(tables.qualify(`SELECT 1 FROM ${name}`));
     await pool.end();
     await drop();
-    expect(rows).toHaveLength(7);
+    expect(rows).toHaveLength(8);
   });
 });
 

@@ -15,6 +15,8 @@ const MIGRATIONS = {
   barrier: { list: 'participantMigrations', late: null },
   outbox: { list: 'outboxMigrations', late: AddOutboxUsedIds1767000000300 },
   outcomes: { list: 'outcomeMigrations', late: AddEventSources1767000000200 },
+  links: { list: 'outboxMigrations', late: null },
+  holds: { list: 'outcomeMigrations', late: null },
 } as const;
 
 export function storageOf(dataSource: DataSource): Storage<EntityManager> {
