@@ -4,7 +4,17 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { checkOptions, credential, MAX_TIMER_MS, noFailpoints, nullOr, OptionError, optionGroup, wholeNumberFrom } from '@assent/protocol';
+import {
+  checkOptions,
+  credential,
+  MAX_TIMER_MS,
+  noFailpoints,
+  nullOr,
+  OptionError,
+  optionGroup,
+  trueOrFalse,
+  wholeNumberFrom,
+} from '@assent/protocol';
 import { CleanupTask, type LoopClock } from '@assent/runtime/tasks';
 import type { CoordinatorLink } from '../core/coordinator/link.js';
 import type { Transactions } from '../core/local/index.js';
@@ -14,12 +24,14 @@ import { loadWith, natsPackages } from '../core/optional-packages.js';
 import {
   type Appended,
   beginTransaction,
+  EventLinks,
   EventRelay,
   EventRows,
   FunctionPublisher,
   MessageRows,
   Outbox,
   OutboxMetrics,
+  otherPublisher,
   type Publish,
   type RelayLog,
   TransactionRelay,
@@ -36,6 +48,10 @@ export interface OutboxOptions {
   readonly publish?: Publish | undefined;
   /** How long the outbox waits for a call of `publish` before it tries again, in milliseconds. Defaults to 10,000. */
   readonly publishTimeoutMs?: number | undefined;
+  /** Whether each keyed event names its predecessors, so that consumers notice lost and overtaken events. Defaults to `strict`. */
+  readonly ordered?: boolean | undefined;
+  /** Turns on `ordered`, and refuses to start if another service publishes from the same tables. Defaults to the participant's `strict`. */
+  readonly strict?: boolean | undefined;
   /**
    * The key that operators must send to use the outbox routes (`Authorization: Bearer <key>`). If it is not set, requests to these routes
    * are rejected in production.
@@ -56,6 +72,8 @@ export function checkOutboxOptions(options: OutboxOptions, owner = 'OutboxModule
     nats: nullOr(optionGroup),
     publish: { allowed: 'a function', accepts: (value) => typeof value === 'function', isSecret: true },
     publishTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
+    ordered: trueOrFalse,
+    strict: trueOrFalse,
   });
   if (nats !== null && options.publish !== undefined) throw new OptionError(`${owner}: set either nats or publish, but not both`);
   if (nats !== null) checkNatsAddress(owner, nats);
@@ -93,10 +111,12 @@ export class OutboxService<Tx = unknown> {
   private readonly transactionRelay: TransactionRelay | null;
   private readonly eventRelay: EventRelay | null;
   private readonly publisher: FunctionPublisher | null;
+  private readonly links: EventLinks | undefined;
+  private readonly isStrict: boolean;
   private isRunning = false;
   private stream: EventStream | null = null;
   private readonly purging: CleanupTask = new CleanupTask({
-    round: () => this.messages.purge(this.purging.batches),
+    round: (kind) => this.purge(kind),
     everyMs: PURGE_INTERVAL_MS,
     onFailure: (error) => this.logger.warn(`Purge of the outbox failed, will retry: ${String(error)}`),
   });
@@ -113,7 +133,10 @@ export class OutboxService<Tx = unknown> {
     this.transactions = storage.transactions;
     const { now = Date.now, failpoints = noFailpoints } = participant;
     this.now = now;
-    this.messages = new MessageRows(this.transactions, now);
+    this.isStrict = options.strict ?? participant.strict ?? false;
+    const hasEvents = (options.nats ?? options.publish) !== undefined;
+    this.links = hasEvents && (options.ordered ?? this.isStrict) ? new EventLinks(this.transactions, now) : undefined;
+    this.messages = new MessageRows(this.transactions, now, this.links === undefined ? 'unlinked' : 'linked');
     this.metrics = new OutboxMetrics(
       participant.name,
       () => this.messages.backlog(),
@@ -123,7 +146,6 @@ export class OutboxService<Tx = unknown> {
     const { publish, publishTimeoutMs = PUBLISH_TIMEOUT_MS } = options;
     const sender = { service: participant.name, source: participant.formerly?.[0] };
     this.publisher = publish === undefined ? null : new FunctionPublisher(publish, sender, clock, publishTimeoutMs);
-    const hasEvents = (options.nats ?? this.publisher) !== null;
     this.transactionRelay = hasCoordinator ? this.openTransactionRelay() : null;
     this.eventRelay = hasEvents ? this.openEventRelay() : null;
     const commits = storage.watchCommits((appended) => {
@@ -133,9 +155,14 @@ export class OutboxService<Tx = unknown> {
     this.outbox = new Outbox({ dialect: this.transactions.dialect, commits, now, hasCoordinator, hasEvents, failpoints });
   }
 
-  /** Starts the relays. Throws if the outbox tables are missing. */
+  /** Starts the relays. Throws if the outbox tables are missing or, with `strict`, belong to another publisher. */
   async start(): Promise<void> {
     await this.parts.storage.requireTables('outbox');
+    if (this.links !== undefined) await this.parts.storage.requireTables('links');
+    // The database may be temporarily read-only. The check is repeated with the next purge.
+    const conflict = await this.claimTables().catch(() => null);
+    if (conflict !== null && this.isStrict) throw new Error(conflict);
+    if (conflict !== null) this.logger.warn(conflict);
     await this.openStream();
     this.isRunning = true;
     this.transactionRelay?.start();
@@ -157,6 +184,25 @@ export class OutboxService<Tx = unknown> {
     await Promise.all([this.transactionRelay?.stop(withinMs), this.eventRelay?.stop(withinMs)]);
     deadline.cancel();
     await (this.publisher ?? this.stream)?.close();
+  }
+
+  private async purge(kind: 'whole' | 'follow-up'): Promise<void> {
+    const conflict = kind === 'whole' ? await this.claimTables() : null;
+    if (conflict !== null) this.logger.warn(conflict);
+    await this.messages.purge(this.purging.batches);
+    await this.links?.purge(this.purging.batches);
+  }
+
+  /** Records that this service publishes from these tables. Returns a description of the conflict if another service does. */
+  private async claimTables(): Promise<string | null> {
+    if (this.eventRelay === null) return null;
+    const { name, formerly = [] } = this.parts.participant;
+    const other = await otherPublisher(this.transactions, [...formerly, name], this.now());
+    if (other === null) return null;
+    return (
+      `The service ${other} publishes events from the same outbox tables as ${name}, so each would send the other's events under its own ` +
+      `name. Give each service a schema of its own. If ${other} was renamed, add that name to the option "formerly".`
+    );
   }
 
   private async openStream(): Promise<void> {
@@ -197,6 +243,7 @@ export class OutboxService<Tx = unknown> {
     return new EventRelay({
       holder: randomUUID(),
       rows: new EventRows(transactions, now),
+      links: this.links,
       publish: (event) => (this.publisher ?? this.stream)?.publish(event) ?? Promise.resolve({ kind: 'away', problem: 'not started' }),
       clock,
       log: this.logOf('Events are waiting in the outbox'),

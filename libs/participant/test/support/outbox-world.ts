@@ -149,10 +149,11 @@ export class OutboxWorld {
           return isFree;
         }),
       releaseLease: () => ask(() => undefined),
-      read: (limit, except = []) =>
+      read: (limit, except = [], exceptKeys = []) =>
         ask(() => {
           const waiting = rows
             .filter(({ event, state }) => state === 'waiting' && except.every(({ seq }) => seq !== event.seq))
+            .filter(({ event }) => !exceptKeys.includes(event.key ?? ''))
             .slice(0, limit);
           return waiting.map(({ event }) => ({ ...event, isBehind: isBehind(event) }));
         }),

@@ -5,6 +5,8 @@
  */
 
 import { chainsOf, type LoopClock, type LoopOptions, Outage, RelayLoop, type RoundEnd } from '@assent/runtime/tasks';
+import { BusyKeys, TURN_MS } from './busy-keys.js';
+import type { EventLinks } from './event-links.js';
 import type { EventRows, OutboxEvent, PublishedEvent } from './event-rows.js';
 import { FailingEvents } from './failing-events.js';
 import type { Delivery, RelayLog } from './message.js';
@@ -34,6 +36,8 @@ export interface EventRelayParts {
   /** Identifies this instance in the lease. */
   readonly holder: string;
   readonly rows: Pick<EventRows, 'takeLease' | 'releaseLease' | 'read' | 'readAhead' | 'storeOutcomes' | 'offerAgain' | 'unblockKeys'>;
+  /** Present if the events name their predecessors. */
+  readonly links?: Pick<EventLinks, 'link'> | undefined;
   /** Publishes one event, and reports failures in its result instead of throwing. */
   readonly publish: (event: OutboxEvent) => Promise<Delivery>;
   readonly clock: LoopClock;
@@ -52,6 +56,7 @@ export class EventRelay {
   private isStopping = false;
   private readonly outage: Outage;
   private readonly failing = new FailingEvents();
+  private readonly busy: BusyKeys;
   /** While a whole batch keeps failing, the `seq` after which the relay looks for events of other keys. Otherwise `null`. */
   private aheadOfSeq: number | null = null;
 
@@ -61,6 +66,7 @@ export class EventRelay {
   ) {
     this.loop = new RelayLoop(parts.clock, () => this.round(), options);
     this.outage = new Outage(parts.log);
+    this.busy = new BusyKeys(parts.rows, parts.clock, options.maxOutstanding);
   }
 
   start(): void {
@@ -95,7 +101,7 @@ export class EventRelay {
     try {
       if (!(await this.renewLease())) return 'nothing';
       await this.unblockKeys();
-      const events = await this.read();
+      const events = await this.linked(this.read());
       if (events.length === 0) return 'nothing';
       return await this.publishBatches(events);
     } catch (error) {
@@ -105,7 +111,7 @@ export class EventRelay {
   }
 
   /**
-   * Publishes a batch, and continues with a backlog until an event fails or the lease needs renewing. While the broker works on one batch,
+   * Publishes a batch, and continues with a backlog until an event fails, a key is busy or the lease needs renewing. While the broker works on one batch,
    * the database marks the previous one and reads the next (see `npm run bench -- --scenario brokers`).
    */
   private async publishBatches(first: readonly OutboxEvent[]): Promise<RoundEnd> {
@@ -116,10 +122,11 @@ export class EventRelay {
     let storing = Promise.resolve<RoundEnd>('nothing');
     while (events.length > 0) {
       const startedAtMs = clock.monotonicMs();
-      const continues = events.length === maxOutstanding && startedAtMs < this.renewAtMs && !this.isStopping;
+      const mayContinue = startedAtMs < this.renewAtMs && !this.isStopping && !this.busy.isSearchDue(events);
+      const continues = events.length === maxOutstanding && mayContinue;
       const [chains, next] = await Promise.all([
-        Promise.all(chainsOf(events, ({ key }) => key).map((chain) => this.publishChain(chain))),
-        continues ? rows.read(maxOutstanding, [...previous, ...events]).catch(() => []) : [],
+        Promise.all(chainsOf(events, ({ key }) => key).map((chain) => this.publishChain(chain, startedAtMs + TURN_MS))),
+        continues ? this.linked(rows.read(maxOutstanding, [...previous, ...events])).catch(() => []) : [],
         storing.catch(() => undefined),
       ]);
       await storing;
@@ -131,13 +138,19 @@ export class EventRelay {
     return storing;
   }
 
+  private async linked(reading: Promise<readonly OutboxEvent[]>): Promise<readonly OutboxEvent[]> {
+    const { links, holder } = this.parts;
+    return links === undefined ? reading : links.link(holder, await reading);
+  }
+
   private async read(): Promise<readonly OutboxEvent[]> {
     const { rows } = this.parts;
     const { maxOutstanding } = this.options;
     const events = await rows.read(maxOutstanding);
     this.hasBacklog = events.length === maxOutstanding;
     if (events.length === 0) this.failing.clear();
-    if (!this.hasBacklog || this.aheadOfSeq === null) return events;
+    if (!this.hasBacklog) return events;
+    if (this.aheadOfSeq === null) return this.busy.isSearchDue(events) ? this.busy.withOthers(events) : events;
     const ahead = await rows.readAhead(Math.max(this.aheadOfSeq, events.at(-1)?.seq ?? 0), maxOutstanding);
     this.aheadOfSeq = ahead.at(-1)?.seq ?? 0;
     return [...events, ...ahead];
@@ -167,8 +180,8 @@ export class EventRelay {
     this.unblockAtMs = nowMs + this.options.unblockEveryMs;
   }
 
-  /** Publishes one key's events in order, stopping if the broker or the lease is lost. Events after a failed one are marked `behind`. */
-  private async publishChain(chain: readonly OutboxEvent[]): Promise<readonly PublishedEvent[]> {
+  /** Publishes one key's events in order, until its turn ends or the broker or the lease is lost. Those after a failed one are `behind`. */
+  private async publishChain(chain: readonly OutboxEvent[], turnEndsAtMs: number): Promise<readonly PublishedEvent[]> {
     const published: PublishedEvent[] = [];
     for (const [at, event] of chain.entries()) {
       if (event.isBehind) return [...published, ...chain.slice(at).map(waitingBehind)];
@@ -176,7 +189,7 @@ export class EventRelay {
       const delivery = await this.parts.publish(event);
       published.push({ event, delivery });
       if (delivery.kind === 'failed' || delivery.kind === 'held') return [...published, ...chain.slice(at + 1).map(waitingBehind)];
-      if (delivery.kind !== 'sent') return published;
+      if (delivery.kind !== 'sent' || this.parts.clock.monotonicMs() >= turnEndsAtMs) return published;
     }
     return published;
   }

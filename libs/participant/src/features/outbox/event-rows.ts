@@ -3,13 +3,15 @@
 import { SERVER_NOW_MS } from '@assent/database/mysql';
 import { chainsOf } from '@assent/runtime/tasks';
 import { changedOwnRows, queryOwn, type Transactions } from '../../core/local/index.js';
-import { type Delivery, messageState, type OutboxMessage } from './message.js';
+import { type Delivery, type EventLink, messageState, type OutboxMessage } from './message.js';
 
 export interface OutboxEvent extends OutboxMessage {
   /** Events with the same key are published in order. */
   readonly key: string | null;
   /** True if an older event with the same key has failed, or is itself blocked by a failed event. */
   readonly isBehind: boolean;
+  /** The predecessors, once `EventLinks` has added them. */
+  readonly after?: readonly EventLink[] | undefined;
 }
 
 /** An event with the result of its publish attempt, or with `behind` if a failed event blocked it. */
@@ -83,9 +85,11 @@ export class EventRows {
   }
 
   /** The oldest waiting events, in order. A cursor could not replace `except`, because an event with a lower `seq` may commit later. */
-  async read(limit: number, except: readonly OutboxEvent[] = []): Promise<readonly OutboxEvent[]> {
-    const sql = `${READ}${except.length === 0 ? '' : ` AND seq NOT IN (${except.map(() => '?').join(', ')})`} ORDER BY seq LIMIT ?`;
-    const values = [...except.map(({ seq }) => seq), limit];
+  async read(limit: number, except: readonly OutboxEvent[] = [], exceptKeys: readonly string[] = []): Promise<readonly OutboxEvent[]> {
+    const otherSeq = except.length === 0 ? '' : ` AND seq NOT IN (${except.map(() => '?').join(', ')})`;
+    const otherKey = exceptKeys.length === 0 ? '' : ` AND COALESCE(order_key, '') NOT IN (${exceptKeys.map(() => '?').join(', ')})`;
+    const sql = `${READ}${otherSeq}${otherKey} ORDER BY seq LIMIT ?`;
+    const values = [...except.map(({ seq }) => seq), ...exceptKeys, limit];
     return (await this.transactions.execute((statements) => queryOwn<Row[]>(statements, sql, values))).map(eventOf);
   }
 

@@ -1,11 +1,14 @@
 /** The transactional outbox: a service appends messages in a local transaction, and they are sent if and only if it commits. */
 
 export { type Appended, type Commits, LentCommits } from './commits.js';
+export { EventLinks } from './event-links.js';
 export { EventRelay } from './event-relay.js';
 export { EventRows, type OutboxEvent } from './event-rows.js';
 export {
   type Delivery,
   EVENT_KEY_HEADER,
+  type EventLink,
+  MAX_LINKS,
   type MessageState,
   messageState,
   type RelayLog,
@@ -24,5 +27,6 @@ export {
   type PublishOptions,
 } from './outbox.js';
 export { EventRejectedError, FunctionPublisher, type OutgoingEvent, outgoingEventOf, type Publish } from './publish.js';
+export { otherPublisher } from './publisher-claim.js';
 export { outboxRoutes } from './routes.js';
 export { beginTransaction, TransactionRelay, TransactionRows } from './transaction-relay.js';

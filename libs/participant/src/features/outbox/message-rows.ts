@@ -43,7 +43,9 @@ const COLUMNS =
   'seq, kind, topic, id, order_key AS "orderKey", state, attempts, problem, payload, created_at AS "createdAtMs", ended_at AS "endedAtMs"';
 /** Lists both kinds explicitly, so that the database can use the index (kind, state, seq). */
 const OF_STATE = "kind IN ('transaction', 'event') AND state";
-const REPUBLISH = `UPDATE outbox_message SET state = ${waiting}, problem = NULL, ended_at = NULL`;
+const REQUEUE = `state = ${waiting}, problem = NULL, ended_at = NULL`;
+/** An event that was sent without links must not get any, or it would become its key's newest. MySQL assigns columns from left to right. */
+const KEEP_UNLINKED = `after_events = CASE WHEN state = ${sent} THEN COALESCE(after_events, 'null') ELSE after_events END`;
 const DISCARD = `UPDATE outbox_message SET state = ${discarded}, problem = ?, ended_at = ? WHERE topic = ? AND id = ? AND state = ${failed}`;
 /** Reads only the first waiting row of each kind. */
 const OLDEST = `SELECT MIN(created_at) AS oldest FROM (
@@ -81,10 +83,15 @@ type Row = Omit<StoredMessage, 'state' | 'key'> & { readonly state: number | str
 type EndedRow = Readonly<Record<'seq' | 'created_at' | 'ended_at', number | string>>;
 
 export class MessageRows {
+  private readonly requeue: string;
+
   constructor(
     private readonly transactions: Transactions,
     private readonly now: () => number,
-  ) {}
+    events: 'linked' | 'unlinked' = 'unlinked',
+  ) {
+    this.requeue = `UPDATE outbox_message SET ${events === 'linked' ? `${KEEP_UNLINKED}, ` : ''}${REQUEUE}`;
+  }
 
   /** Lists the messages in this state after `afterSeq`, in order. Index: (kind, state, seq). */
   async list(state: MessageState, afterSeq: number, limit: number): Promise<readonly StoredMessage[]> {
@@ -103,7 +110,7 @@ export class MessageRows {
   /** Requeues a failed or sent message with the same id. Returns false if the message is in another state. */
   async republish(topic: string, id: string): Promise<boolean> {
     if (!isAscii(topic, id)) return false;
-    const sql = `${REPUBLISH} WHERE topic = ? AND id = ? AND state IN (${failed}, ${sent})`;
+    const sql = `${this.requeue} WHERE topic = ? AND id = ? AND state IN (${failed}, ${sent})`;
     return (await this.transactions.execute((statements) => changedOwnRows(statements, sql, [topic, id]))) === 1;
   }
 
@@ -111,7 +118,7 @@ export class MessageRows {
   async republishFailed(): Promise<number> {
     const seqs = await this.seqs(OLDEST_FAILED, [MAX_AT_ONCE]);
     if (seqs.length === 0) return 0;
-    const sql = `${REPUBLISH} WHERE state = ${failed} AND seq IN (${seqs.map(() => '?').join(', ')})`;
+    const sql = `${this.requeue} WHERE state = ${failed} AND seq IN (${seqs.map(() => '?').join(', ')})`;
     return this.transactions.execute((statements) => changedOwnRows(statements, sql, seqs));
   }
 
@@ -133,7 +140,7 @@ export class MessageRows {
       const seqs = await this.seqs(SENT_BETWEEN, [kind, lastSeq, sinceMs, untilMs, MAX_AT_ONCE]);
       if (seqs.length === 0) return resent;
       lastSeq = seqs.at(-1) ?? lastSeq;
-      const sql = `${REPUBLISH} WHERE state = ${sent} AND seq IN (${seqs.map(() => '?').join(', ')})`;
+      const sql = `${this.requeue} WHERE state = ${sent} AND seq IN (${seqs.map(() => '?').join(', ')})`;
       resent += await this.transactions.execute((statements) => changedOwnRows(statements, sql, seqs));
     }
   }

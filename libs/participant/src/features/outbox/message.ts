@@ -70,8 +70,16 @@ export interface ServiceEvent<Payload = unknown> {
   readonly atMs: number;
   /** The W3C `traceparent` of the code that appended it. */
   readonly trace?: string;
+  /** The key's last earlier event on this topic and on other topics. It is present if the publisher's outbox is `ordered`. */
+  readonly after?: readonly EventLink[];
   readonly payload: Payload;
 }
+
+/** Names an earlier event with the same publisher and key. */
+export type EventLink = Pick<ServiceEvent, 'topic' | 'id' | 'seq' | 'atMs'>;
+
+/** An event names its predecessor on its own topic and on seven others, which takes at most 2 kB. */
+export const MAX_LINKS = 8;
 
 /** A topic consists of dot-separated words, as in `order.placed`. `transaction` is reserved for messages that start transactions. */
 export const topicRule = textLike(

@@ -51,11 +51,11 @@ interface Sender {
 }
 
 export function outgoingEventOf({ service, source }: Sender, event: OutboxEvent): OutgoingEvent {
-  const { topic, id, key, seq, createdAtMs, trace, payload } = event;
+  const { topic, id, key, seq, createdAtMs, trace, after, payload } = event;
   const headers: Record<string, string> = {};
   if (key !== null) headers[EVENT_KEY_HEADER] = key;
   if (trace !== null) headers.traceparent = trace;
-  const body = writeServiceEvent({ topic, id, service, source, key, seq, atMs: createdAtMs, trace: trace ?? undefined }, payload);
+  const body = writeServiceEvent({ topic, id, service, source, key, seq, atMs: createdAtMs, trace: trace ?? undefined, after }, payload);
   return { topic, messageId: `${source ?? service}/${topic}/${id}`, key, body, headers };
 }
 
