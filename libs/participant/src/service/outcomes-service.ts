@@ -6,22 +6,19 @@ import type { NatsAddress } from '../core/nats-options.js';
 import { loadWith, natsPackages } from '../core/optional-packages.js';
 import type { ServiceEvent } from '../features/outbox/index.js';
 import {
-  ConsumerRecords,
+  type ConsumerParts,
+  consumerPartsOf,
   DEFAULT_INBOX_RETENTION_MS,
-  DeadLetterService,
-  DeadLetters,
+  type DeadLetterService,
   type DeclaredConsumer,
-  DeliveryMetrics,
   defaultNameOf,
+  type HeldEvents,
   handlerOf,
-  InboxRows,
   idOf,
   type OutcomeHandler,
   OutcomeMetrics,
-  OutcomeProcessor,
   type OutcomesOptions,
-  Receiver,
-  unhandledConsumerOf,
+  type Receiver,
 } from '../features/outcomes/index.js';
 import type { Log, Storage } from './ports.js';
 import type { OutcomeSubscription } from './stream/subscription.js';
@@ -45,12 +42,10 @@ export interface OutcomesParts {
 export class OutcomesService {
   readonly deadLetters: DeadLetterService;
   readonly receiver: Receiver;
+  readonly held: HeldEvents;
   readonly metrics: OutcomeMetrics;
   private readonly logger: Log;
-  private readonly deliveries: DeliveryMetrics;
-  private readonly inbox: InboxRows;
-  private readonly records: ConsumerRecords;
-  private readonly processor: OutcomeProcessor;
+  private readonly consumers: ConsumerParts;
   private handlers: OutcomeHandler[] = [];
   private nats: NatsClient | null = null;
   private subscriptions: readonly OutcomeSubscription[] = [];
@@ -68,28 +63,22 @@ export class OutcomesService {
     private readonly options: OutcomesOptions,
     private readonly parts: OutcomesParts,
   ) {
-    const { name: service, now = Date.now } = options;
-    const { transactions } = parts.storage;
     this.logger = parts.logger;
-    const letters = new DeadLetters(transactions.dialect);
-    this.inbox = new InboxRows(transactions, now, (...reuse) => this.logReuse(...reuse));
-    this.records = new ConsumerRecords(transactions, now);
-    this.deliveries = new DeliveryMetrics(service);
-    this.processor = new OutcomeProcessor(transactions, this.inbox, letters, this.deliveries, now, (...restart) =>
-      this.logRestart(...restart),
-    );
-    const { inbox, deliveries, processor, records, logger } = this;
-    const shared = { transactions, letters, processor, handlers: () => this.handlers, now };
-    const unhandled = [service, ...(options.formerly ?? [])].map(unhandledConsumerOf);
-    this.deadLetters = new DeadLetterService({ ...shared, inbox, unhandled });
-    this.receiver = new Receiver(options, { ...shared, records, metrics: deliveries, logger });
+    this.consumers = consumerPartsOf(options, {
+      transactions: parts.storage.transactions,
+      handlers: () => this.handlers,
+      logger: this.logger,
+      onReuse: (...reuse) => this.logReuse(...reuse),
+      onRestart: (...restart) => this.logRestart(...restart),
+    });
+    this.deadLetters = this.consumers.deadLetters;
+    this.receiver = this.consumers.receiver;
+    this.held = this.consumers.held;
     this.metrics = new OutcomeMetrics({
-      service,
-      deliveries,
-      purgeLagMs: () => this.inbox.purgeLagMs(this.keptSinceMs),
-      // Report 0 for consumers that have no dead letters.
-      waitingLetters: async () =>
-        new Map([...this.handlers.map(({ consumer }) => [consumer, 0] as const), ...(await letters.countWaiting())]),
+      service: options.name,
+      deliveries: this.consumers.deliveries,
+      purgeLagMs: () => this.consumers.inbox.purgeLagMs(this.keptSinceMs),
+      waitingLetters: () => this.waitingLetters(),
       lagsMs: async () => new Map((await this.lags()).map(({ consumer, lagMs }) => [consumer, lagMs])),
     });
   }
@@ -119,12 +108,17 @@ export class OutcomesService {
   /** Starts the consumers without waiting for NATS. Throws if a handler is invalid, two have the same name, or the tables are missing. */
   async start(consumers: readonly DeclaredConsumer[]): Promise<void> {
     this.handlers = this.handlersOf(consumers);
-    for (const { consumer, name } of this.handlers) if (name.isNamed) this.deliveries.begin(consumer);
+    for (const { consumer, name } of this.handlers) if (name.isNamed) this.consumers.deliveries.begin(consumer);
     await this.parts.storage.requireTables('outcomes');
+    const isHolding = this.handlers.some(({ order }) => order === 'hold');
+    if (isHolding) await this.parts.storage.requireTables('holds');
     const declared = this.handlers;
     this.handlers = await this.underStoredNames(declared);
+    await this.consumers.check.start();
     const { nats: address } = this.options;
     if (address !== null && this.handlers.length > 0) await this.subscribe(address, declared);
+    if (address === null) this.reportShortRetries();
+    if (isHolding) this.held.start();
     this.receiver.start();
     // The database may be temporarily read-only. The check is repeated with the next purge.
     await this.reportSharedNames().catch(() => undefined);
@@ -135,15 +129,31 @@ export class OutcomesService {
   async stop(): Promise<void> {
     // Do not wait for a purge, which may take a long time. The next purge continues its work.
     void this.purging.stop();
-    const stopping = Promise.all([this.receiver, ...this.subscriptions].map((source) => source.stop()));
+    const stopping = Promise.all([this.receiver, this.held, ...this.subscriptions].map((source) => source.stop()));
     // A subscription that is still waiting to connect ends only when the client closes. Connected ones need it to send acknowledgements.
     if (this.nats?.connected !== true) await this.nats?.close();
     await stopping;
     await this.nats?.close();
   }
 
+  /** Includes the consumers that have no dead letters. */
+  private async waitingLetters(): Promise<ReadonlyMap<string, number>> {
+    const waiting = new Map(this.handlers.map(({ consumer }) => [consumer, 0]));
+    for (const { consumer, failed, held } of await this.deadLetters.counts()) waiting.set(consumer, failed + held);
+    return waiting;
+  }
+
+  private reportShortRetries(): void {
+    const consumers = this.receiver.shortOfTime();
+    if (consumers.length === 0) return;
+    this.logger.warn(
+      `${consumers.join(', ')}: the retries do not fit into half of receiveTimeoutMs, so a failing event becomes a dead letter before its last ` +
+        'attempt, and later events pass it. Set "strict" to keep all attempts and the order, or shorten "retry".',
+    );
+  }
+
   private handlersOf(consumers: readonly DeclaredConsumer[]): OutcomeHandler[] {
-    const service = { name: this.options.name, formerly: this.options.formerly, retry: this.options.retry ?? {} };
+    const service = { ...this.options, retry: this.options.retry ?? {} };
     const found = consumers.map((declaration) => {
       const defaultName = declaration.options.consumer === undefined ? defaultNameOf(service.name, declaration) : null;
       return { declaration, defaultName };
@@ -167,9 +177,9 @@ export class OutcomesService {
   private async underStoredNames(handlers: readonly OutcomeHandler[]): Promise<OutcomeHandler[]> {
     const storedNameOf = async ({ consumer, name, topic }: OutcomeHandler) => {
       if (name.isNamed || topic === null) return consumer;
-      const inherited = await this.records.inheritedNames();
+      const inherited = await this.consumers.records.inheritedNames();
       for (const one of [consumer, ...name.formerly])
-        if (inherited.has(one) || (await this.records.hasEvents(one))) return inherited.get(one) ?? one;
+        if (inherited.has(one) || (await this.consumers.records.hasEvents(one))) return inherited.get(one) ?? one;
       return consumer;
     };
     const named: OutcomeHandler[] = [];
@@ -194,14 +204,14 @@ export class OutcomesService {
       const subscription = new OutcomeSubscription({
         nats,
         handler,
-        process: (delivery) => this.processor.process(handler, delivery),
+        process: (delivery) => this.consumers.slots.run(handler, () => this.consumers.processor.process(handler, delivery)),
         onNamed: (consumer) => {
           handler = { ...handler, consumer };
           this.handlers[at] = handler;
-          this.deliveries.begin(consumer);
+          this.consumers.deliveries.begin(consumer);
         },
         watch: {
-          records: this.records,
+          records: this.consumers.records,
           now,
           retentionMs,
           warn: (detail) => this.logger.error(`${handler.consumer}: ${detail}`),
@@ -218,7 +228,7 @@ export class OutcomesService {
     if (this.options.nats === null && !this.receiver.isUsed) return;
     const services = [this.options.name, ...(this.options.formerly ?? [])];
     for (const { consumer, name } of this.handlers) {
-      const other = name.isNamed ? await this.records.otherOwner(consumer, services) : null;
+      const other = name.isNamed ? await this.consumers.records.otherOwner(consumer, services) : null;
       if (other === null) continue;
       this.logger.error(
         `${consumer}: the service ${other} uses this consumer name in the same database, so an event that both get takes effect in only one of ` +
@@ -251,7 +261,7 @@ export class OutcomesService {
 
   private async purge(kind: 'whole' | 'follow-up'): Promise<void> {
     if (kind === 'whole') await this.reportSharedNames();
-    this.purged += await this.inbox.purge(this.keptSinceMs, this.purging.batches);
+    this.purged += await this.consumers.inbox.purge(this.keptSinceMs, this.purging.batches);
     if (kind !== 'whole' || this.purged === 0) return;
     this.logger.log(`${this.purged} handled events purged from the inbox`);
     this.purged = 0;

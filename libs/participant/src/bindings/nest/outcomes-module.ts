@@ -20,10 +20,12 @@ import {
   OutcomeMetrics,
   type OutcomesOptions,
 } from '../../features/outcomes/index.js';
+import type { ParticipantSetup } from '../../service/options.js';
 import { OutcomeLags, OutcomesService } from '../../service/outcomes-service.js';
 import type { Storage } from '../../service/ports.js';
 import { findConsumers } from './on-event.js';
 import { controllerOf, guardProviders } from './operators.js';
+import { PARTICIPANT_OPTIONS } from './participant-module.js';
 import { type AsyncOptions, checkedOptions } from './providers.js';
 import { ShutdownOrder, ShutdownOrderModule } from './shutdown-order.js';
 
@@ -48,7 +50,11 @@ export function outcomesModule(
       checkedOptions(OUTCOMES_OPTIONS, options, checkOutcomesOptions),
       ...guardProviders(OUTCOMES_OPTIONS),
       { ...storage, provide: STORAGE },
-      { provide: OutcomesService, inject: [OUTCOMES_OPTIONS, STORAGE], useFactory: openService },
+      {
+        provide: OutcomesService,
+        inject: [OUTCOMES_OPTIONS, STORAGE, { token: PARTICIPANT_OPTIONS, optional: true }],
+        useFactory: openService,
+      },
       { provide: DeadLetterService, inject: [OutcomesService], useFactory: ({ deadLetters }: OutcomesService) => deadLetters },
       { provide: Inbox, inject: [OutcomesService], useFactory: ({ receiver }: OutcomesService): Inbox => receiver },
       { provide: OutcomeLags, inject: [OutcomesService], useFactory: (service: OutcomesService) => new OutcomeLags(service) },
@@ -58,8 +64,9 @@ export function outcomesModule(
   };
 }
 
-function openService(options: OutcomesOptions, storage: Storage): OutcomesService {
-  return new OutcomesService(options, { owner: 'OutcomesModule', storage, logger: new Logger('Outcomes') });
+function openService(options: OutcomesOptions, storage: Storage, participant: ParticipantSetup | undefined): OutcomesService {
+  const strict = options.strict ?? participant?.strict;
+  return new OutcomesService({ ...options, strict }, { owner: 'OutcomesModule', storage, logger: new Logger('Outcomes') });
 }
 
 export class OutcomesLifecycle implements OnApplicationBootstrap, OnModuleDestroy {

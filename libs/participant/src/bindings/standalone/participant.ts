@@ -143,7 +143,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
       logger,
     });
     this.service.flushOutboxWith(() => this.outboxService.flush());
-    const consuming = checkOutcomesOptions({ now, ...outcomes, name, formerly }, ofOutcomes);
+    const consuming = checkOutcomesOptions({ now, ...outcomes, name, formerly, strict: outcomes.strict ?? options.strict }, ofOutcomes);
     this.outcomesService = new OutcomesService(consuming, { owner: ofOutcomes, storage, logger });
     this.storage = storage;
     this.mover = movements;

@@ -11,4 +11,5 @@ export {
   operatorProblem,
   reasonIn,
   sinceIn,
+  timeIn,
 } from './requests.js';

@@ -28,6 +28,8 @@ const problems = {
   operator_only: { status: 403, title: 'Operator key required' },
   letter_unknown: { status: 404, title: 'Dead letter not found' },
   not_waiting: { status: 409, title: 'The dead letter is already replayed or discarded' },
+  held: { status: 409, title: 'The event waits for an earlier one' },
+  not_held: { status: 409, title: 'The event is not held' },
   no_handler: { status: 409, title: 'Unknown consumer' },
   no_event: { status: 409, title: 'The message is not an event' },
   replay_failed: { status: 422, title: 'The handler failed again' },
@@ -60,9 +62,14 @@ const ISO_TIME = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,9})?)?(Z|[+-]\d{2
 
 /** Parses the `since` field into milliseconds since the epoch. Throws `OperatorError` if it is invalid. */
 export function sinceIn(body: { readonly since?: unknown } | undefined): number {
-  const sinceMs = typeof body?.since === 'string' && ISO_TIME.test(body.since) ? Date.parse(body.since) : Number.NaN;
-  if (!Number.isNaN(sinceMs)) return sinceMs;
-  throw operatorProblem('request_invalid', '"since" must be an ISO 8601 time with its zone, such as "2026-01-31T02:00:00Z".');
+  return timeIn('since', body?.since);
+}
+
+/** Parses the field `name` into milliseconds since the epoch. Throws `OperatorError` if it is invalid. */
+export function timeIn(name: string, given: unknown): number {
+  const timeMs = typeof given === 'string' && ISO_TIME.test(given) ? Date.parse(given) : Number.NaN;
+  if (!Number.isNaN(timeMs)) return timeMs;
+  throw operatorProblem('request_invalid', `"${name}" must be an ISO 8601 time with its zone, such as "2026-01-31T02:00:00Z".`);
 }
 
 const MAX_REASON_LENGTH = 1_000;

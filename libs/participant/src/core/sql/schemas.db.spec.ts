@@ -12,7 +12,7 @@ import { CreateOutbox1767000000000 } from '../../databases/migrations/outbox.mig
 import { CreateOutcomeTables1764000000100 } from '../../databases/migrations/outcomes.migration.js';
 import { statementsOn } from '../../databases/typeorm/tables.js';
 import { MessageRows } from '../../features/outbox/message-rows.js';
-import { DeadLetters, InboxRows } from '../../features/outcomes/inbox.js';
+import { DeadLetters, InboxRows } from '../../features/outcomes/index.js';
 import {
   Barrier,
   CreateBranchBarrier1764000000000,

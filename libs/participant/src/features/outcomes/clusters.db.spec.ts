@@ -6,7 +6,8 @@ import { recordEffect } from '../../../test/support/test-service.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { statementsOn } from '../../databases/typeorm/tables.js';
 import { LocalTransactions } from '../../index.js';
-import { DeadLetters, InboxRows } from './inbox.js';
+import { InboxRows } from './inbox.js';
+import { DeadLetters } from './letter-rows.js';
 
 const EVENTS = 40;
 const consumer = 'books';

@@ -1,17 +1,37 @@
 /**
- * Dead letters are events whose handler has failed too often. `DeadLetterService` lists, replays and discards them.
+ * Dead letters are events whose handler has failed too often, or that are held. `DeadLetterService` lists and resolves them.
  */
 import type { Transactions } from '../../core/local/index.js';
+import type { EventOrder } from './event-order.js';
 import { matches, type OutcomeHandler } from './handler.js';
-import type { DeadLetter, DeadLetterKey, DeadLetterState, DeadLetters, InboxRows } from './inbox.js';
+import type { HeldEvents } from './held-events.js';
+import { CLOCKS_DIFFER_MS, type InboxRows } from './inbox.js';
+import type { DeadLetter, DeadLetterKey, DeadLetterState, DeadLetters, LetterCount } from './letter-rows.js';
+import type { Gap } from './order-check.js';
 import { causeOf, type Handling, type OutcomeProcessor } from './processor.js';
-import { readEvent } from './read-event.js';
+import { type AnyEvent, isServiceEvent, readEvent } from './read-event.js';
 
 /** The result of a replay. `refused` means that the dead letter could not be replayed, so its handler did not run. */
-export type Replay =
-  | { readonly kind: Handling }
-  | { readonly kind: 'failed'; readonly cause: string }
-  | { readonly kind: 'refused'; readonly code: 'not_waiting' | 'no_handler' | 'no_event'; readonly detail: string };
+export type Replay = { readonly kind: Handling } | { readonly kind: 'failed'; readonly cause: string } | Refusal;
+
+interface Refusal {
+  readonly kind: 'refused';
+  readonly code: 'not_waiting' | 'no_handler' | 'no_event' | 'held' | 'not_held' | 'request_invalid';
+  readonly detail: string;
+  /** The predecessor that keeps the event from being replayed. */
+  readonly awaits?: DeadLetterKey;
+}
+
+interface Skip {
+  readonly kind: 'skipped';
+  /** The events that were given up. */
+  readonly skipped: readonly DeadLetterKey[];
+}
+
+interface Target {
+  readonly handlers: readonly OutcomeHandler[];
+  readonly event: AnyEvent;
+}
 
 export interface ReplayReport {
   readonly replayed: number;
@@ -34,6 +54,7 @@ interface DeadLetterServiceParts {
   readonly handlers: () => readonly OutcomeHandler[];
   /** The consumer names under which this service stores the messages that belong to no handler. */
   readonly unhandled?: readonly string[];
+  readonly holds?: { readonly order: EventOrder; readonly events: HeldEvents };
   readonly now: () => number;
 }
 
@@ -41,7 +62,7 @@ interface DeadLetterServiceParts {
 const MAX_AT_ONCE = 1_000;
 
 /**
- * Replays and discards dead letters, which are the events that a handler failed to process.
+ * Replays, skips and discards dead letters, which are the events that a handler failed to process or is holding.
  *
  * @example
  * ```ts
@@ -61,33 +82,136 @@ export class DeadLetterService {
     return this.parts.letters.find(key);
   }
 
+  /** Counts each consumer's dead letters and held events that need an operator. Consumers without any are left out. */
+  counts(): Promise<readonly LetterCount[]> {
+    return this.parts.letters.counts(this.parts.now());
+  }
+
   /** Runs the handler for a dead letter again. Returns `null` if the dead letter does not exist. */
   async replay(key: DeadLetterKey): Promise<Replay | null> {
     const letter = await this.find(key);
     if (letter === null) return null;
+    const target = this.targetOf(letter);
+    if ('code' in target) return target;
+    const { handlers, event } = target;
+    const { holds } = this.parts;
+    if (letter.awaits !== undefined) return held(letter.cause, letter.awaits);
+    const obstacle = letter.state === 'waiting' && isServiceEvent(event) ? await holds?.order.obstacleToReplay(handlers, event) : null;
+    if (obstacle?.awaits) return held(obstacle.cause, obstacle.awaits);
+    const replay = await this.run(letter, target);
+    await this.releaseAfter(event);
+    return replay;
+  }
+
+  /**
+   * Replays up to 1,000 dead letters, oldest failure first, so that the events of a transaction stay in order. If one fails, the others are
+   * still replayed. Held events are left out, because they follow by themselves.
+   */
+  async replayAll(consumer: string | undefined): Promise<ReplayReport> {
+    const waiting = await this.parts.letters.waitingKeys(consumer, MAX_AT_ONCE);
+    // The letters that came before their predecessor, by its id.
+    const early = new Map<string, DeadLetterKey[]>();
+    const queue = [...waiting];
+    let replayed = 0;
+    for (const key of queue) {
+      const replay = await this.replay(key);
+      if (replay?.kind === 'refused' && replay.awaits !== undefined)
+        early.set(replay.awaits.id, [...(early.get(replay.awaits.id) ?? []), key]);
+      if (replay === null || replay.kind === 'failed' || replay.kind === 'refused') continue;
+      replayed += 1;
+      queue.push(...(early.get(key.id) ?? []));
+      early.delete(key.id);
+    }
+    return { replayed, failed: waiting.length - replayed, more: waiting.length === MAX_AT_ONCE };
+  }
+
+  /**
+   * Gives up the missing events that a held event waits for, and lets it run. If one of them arrives later, it becomes a dead letter.
+   * Returns `null` if the dead letter does not exist.
+   */
+  async skip(key: DeadLetterKey, reason: string): Promise<Skip | Refusal | null> {
+    const { transactions, holds } = this.parts;
+    const letter = await this.find(key);
+    if (letter === null) return null;
+    if (letter.state !== 'waiting') return notWaiting(letter);
+    const gaps = await this.gapsOf(letter);
+    if ('code' in gaps) return gaps;
+    if (holds === undefined || (gaps.length === 0 && letter.awaits === undefined))
+      return refused('not_held', 'The event does not wait for an earlier one. Replay or discard it.');
+    await transactions.execute((statements) => holds.order.skip(statements, gaps));
+    const skipped = holds.order.skipped(gaps, reason);
+    await holds.events.release(key);
+    return { kind: 'skipped', skipped };
+  }
+
+  /** Gives up all events from before this time that a holding consumer has not received. Its held events then continue by themselves. */
+  async skipBefore(consumer: string, before: Date): Promise<{ readonly kind: 'skipped' } | Refusal> {
+    const { handlers, holds, now } = this.parts;
+    if (holds === undefined || !handlers().some((handler) => handler.consumer === consumer && handler.order === 'hold'))
+      return refused('no_handler', `This service has no consumer "${consumer}" that holds events.`);
+    const isPast = before.getTime() <= now() + CLOCKS_DIFFER_MS;
+    if (!isPast)
+      return refused('request_invalid', '"before" must be a time in the past, or events that are lost later would be skipped too.');
+    await holds.order.skipBefore(consumer, before.getTime());
+    return { kind: 'skipped' };
+  }
+
+  /**
+   * Discards a dead letter without handling it, and records the reason. The successors of a held event then continue, so the events that it
+   * waits for are skipped too. Returns `null` if the dead letter does not exist.
+   */
+  async discard(key: DeadLetterKey, reason: string): Promise<Replay | { readonly kind: 'discarded' } | null> {
+    const { transactions, letters, inbox, holds, now } = this.parts;
+    const found = await this.find(key);
+    if (found === null) return null;
+    const gaps = found.awaits === undefined ? [] : await this.gapsOf(found);
+    if ('code' in gaps) return gaps;
+    const read = readEvent(found.body);
+    const refusal = await transactions.execute(async (statements) => {
+      const letter = await letters.lock(statements, key);
+      if (letter?.state !== 'waiting') return notWaiting(letter);
+      await holds?.order.skip(statements, gaps);
+      if ('event' in read) await inbox.enter(statements, key.consumer, read.event, letter.failedAtMs);
+      await letters.end(statements, key, 'discarded', reason, now());
+      return null;
+    });
+    if (refusal !== null) return refusal;
+    holds?.order.skipped(gaps, reason);
+    if ('event' in read) await this.releaseAfter(read.event);
+    return { kind: 'discarded' };
+  }
+
+  /** Returns the event of a dead letter with the handlers that would replay it. */
+  private targetOf(letter: DeadLetter): Target | Refusal {
     const handlers = this.parts.handlers();
     const handler =
-      handlers.find(({ consumer }) => consumer === key.consumer) ?? handlers.find(({ name }) => name.continues(key.consumer, ''));
-    const isUnhandled = this.parts.unhandled?.includes(key.consumer) === true;
+      handlers.find(({ consumer }) => consumer === letter.consumer) ?? handlers.find(({ name }) => name.continues(letter.consumer, ''));
+    const isUnhandled = this.parts.unhandled?.includes(letter.consumer) === true;
     if (handler === undefined && !isUnhandled)
-      return refused('no_handler', `This service has no consumer "${key.consumer}". Discard the dead letter.`);
+      return refused('no_handler', `This service has no consumer "${letter.consumer}". Discard the dead letter.`);
     const read = readEvent(letter.body);
-    if ('problem' in read) return refused('no_event', `The dead letter cannot be handled, because ${read.problem}. Discard it.`);
+    // The body of a foreign message may be encoded or truncated, so only its stored cause is true.
+    if ('problem' in read)
+      return refused('no_event', `The dead letter cannot be handled, because ${isUnhandled ? letter.cause : read.problem}. Discard it.`);
     const chosen = handler === undefined ? handlers.filter((one) => matches(one, read.event)) : [handler];
     if (chosen.length === 0)
       return refused('no_handler', `No handler subscribes to "${letter.subject}". Deploy one, or discard the dead letter.`);
+    return { handlers: chosen, event: read.event };
+  }
+
+  private async run(letter: DeadLetter, { handlers, event }: Target): Promise<Replay> {
     const { transactions, letters, processor, now } = this.parts;
     try {
       return await transactions.inTransaction<Replay>(async (transaction) => {
-        const present = await letters.lock(transaction.statements, key);
+        const present = await letters.lock(transaction.statements, letter);
         if (present?.state !== 'waiting') return { end: 'commit', value: notWaiting(present) };
         let kind: Handling = 'repeated';
-        for (const one of chosen) {
+        for (const handler of handlers) {
           // The attempt 0 tells the handler that this is a replay.
-          const handling = await processor.handle(transaction, one, read.event, { attempt: 0 });
+          const handling = await processor.handle(transaction, handler, event, { attempt: 0 });
           if (kind !== 'handled') kind = handling;
         }
-        await letters.end(transaction.statements, key, 'replayed', kind, now());
+        await letters.end(transaction.statements, letter, 'replayed', kind, now());
         return { end: 'commit', value: { kind } };
       });
     } catch (error) {
@@ -99,39 +223,31 @@ export class DeadLetterService {
     }
   }
 
-  /**
-   * Replays up to 1,000 dead letters, oldest failure first, so that the events of a transaction stay in order. If one fails, the others are
-   * still replayed.
-   */
-  async replayAll(consumer: string | undefined): Promise<ReplayReport> {
-    const waiting = await this.parts.letters.waitingKeys(consumer, MAX_AT_ONCE);
-    let replayed = 0;
-    for (const key of waiting) {
-      const { kind } = (await this.replay(key)) ?? { kind: 'refused' };
-      if (kind !== 'failed' && kind !== 'refused') replayed += 1;
-    }
-    return { replayed, failed: waiting.length - replayed, more: waiting.length === MAX_AT_ONCE };
+  /** Returns the missing predecessors of a letter. One that is a dead letter is not missing, so it cannot be skipped. */
+  private async gapsOf(letter: DeadLetter): Promise<readonly Gap[] | Refusal> {
+    const target = this.targetOf(letter);
+    if ('code' in target || !isServiceEvent(target.event)) return [];
+    const gaps = (await this.parts.holds?.order.gapsOf(target.handlers, target.event)) ?? [];
+    const [stored] = gaps.flatMap((gap) => gap.letter ?? []);
+    return stored === undefined
+      ? gaps
+      : refused('held', `The event follows ${stored.id}. Resolve that dead letter of ${stored.consumer} first.`);
   }
 
-  /** Discards a dead letter without handling it, and records the reason. Returns `null` if the dead letter does not exist. */
-  async discard(key: DeadLetterKey, reason: string): Promise<Replay | { readonly kind: 'discarded' } | null> {
-    const { transactions, letters, inbox, now } = this.parts;
-    return transactions.execute(async (statements) => {
-      const letter = await letters.lock(statements, key);
-      if (letter === null) return null;
-      if (letter.state !== 'waiting') return notWaiting(letter);
-      const read = readEvent(letter.body);
-      if ('event' in read) await inbox.enter(statements, key.consumer, read.event, letter.failedAtMs);
-      await letters.end(statements, key, 'discarded', reason, now());
-      return { kind: 'discarded' as const };
-    });
+  private async releaseAfter(event: AnyEvent): Promise<void> {
+    const { handlers, holds } = this.parts;
+    if (isServiceEvent(event) && handlers().some(({ order }) => order === 'hold')) await holds?.events.releaseAfter(event);
   }
 }
 
-function refused(code: 'not_waiting' | 'no_handler' | 'no_event', detail: string): Replay {
+function refused(code: Refusal['code'], detail: string): Refusal {
   return { kind: 'refused', code, detail };
 }
 
-function notWaiting(letter: DeadLetter | null): Replay {
+function held(cause: string, awaits: DeadLetterKey): Refusal {
+  return { ...refused('held', `The event cannot run yet, because ${cause}. Resolve or skip that event first.`), awaits };
+}
+
+function notWaiting(letter: DeadLetter | null): Refusal {
   return refused('not_waiting', `The dead letter is already ${letter?.state ?? 'deleted'}.`);
 }

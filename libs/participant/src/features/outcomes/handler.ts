@@ -2,10 +2,12 @@
  * A service's event handlers. `@OnOutcome` and `@OnMessage` declare them, and `handlerOf` turns each one into a named consumer with
  * validated options.
  */
-import { checkOptions, listOf, oneOf, type Status, wholeNumberFrom, withDefaults } from '@assent/protocol';
+import { checkOptions, listOf, OptionError, oneOf, type Status, wholeNumberFrom, withDefaults } from '@assent/protocol';
 import { topicRule } from '../outbox/index.js';
 import { defaultRetryRule, type FormerRetryRule, type RetryRule, readRetryRule } from './options.js';
 import { type AnyEvent, digestOf, isServiceEvent } from './read-event.js';
+
+type EventOrdering = 'report' | 'hold' | 'ignore';
 
 export interface OnMessageOptions {
   /**
@@ -17,16 +19,21 @@ export interface OnMessageOptions {
    */
   readonly consumer?: string;
   /**
-   * With `every` (the default), each event is handled once, in any order. With `newest`, an event is skipped if a newer event for the same
-   * transaction or key has already been handled.
+   * With `every` (the default), each event is handled once. With `newest`, an event is skipped if a newer event for the same transaction or
+   * key has already been handled.
    */
   readonly takes?: 'every' | 'newest';
+  /**
+   * What happens to an event whose predecessor has not taken effect: `report` handles it and logs a warning, `hold` stores it until the
+   * predecessor has, and `ignore` suits a broker that filters events. Defaults to `hold` with `strict`, and otherwise to `report`.
+   */
+  readonly order?: EventOrdering | undefined;
   readonly retry?: Partial<RetryRule> & FormerRetryRule;
   /** How many events this instance handles concurrently. Events with the same transaction or key never run concurrently. Defaults to 8. */
   readonly concurrency?: number;
 }
 
-export interface OnOutcomeOptions extends OnMessageOptions {
+export interface OnOutcomeOptions extends Omit<OnMessageOptions, 'order'> {
   /** Limits the handler to events that report one of these transaction statuses. By default, it receives all events. */
   readonly statuses?: readonly Status[];
 }
@@ -49,7 +56,7 @@ export interface OutcomeDeclaration {
   readonly transaction?: string;
   /** For `@OnMessage`, the topic to subscribe to. */
   readonly topic?: string;
-  readonly options: OnOutcomeOptions;
+  readonly options: OnOutcomeOptions & OnMessageOptions;
 }
 
 /** A declaration with the function that handles its events. */
@@ -72,6 +79,7 @@ export interface OutcomeHandler {
   readonly statuses: ReadonlySet<Status> | null;
   /** With `newest`, an event is skipped if a newer one for the same transaction or key has already been handled. */
   readonly takes: 'every' | 'newest';
+  readonly order: EventOrdering;
   readonly retry: RetryRule;
   readonly concurrency: number;
   readonly handle: (event: AnyEvent, context: EventContext) => unknown;
@@ -86,7 +94,7 @@ const MAX_CONCURRENCY = 1_000;
 
 /** Builds a handler, and throws if an option is invalid. `isAlone` means that no other class has a same-named method for these events. */
 export function handlerOf(
-  service: ServiceNames & { readonly retry: Partial<RetryRule> },
+  service: ServiceNames & { readonly retry: Partial<RetryRule>; readonly strict?: boolean | undefined },
   declaration: DeclaredConsumer,
   isAlone = true,
 ): OutcomeHandler {
@@ -108,10 +116,14 @@ export function handlerOf(
       topic: topicRule,
       statuses: listOf(oneOf(...statuses), 1),
       takes: oneOf('every', 'newest'),
+      order: oneOf('report', 'hold', 'ignore'),
       concurrency: wholeNumberFrom(1, MAX_CONCURRENCY),
     },
   );
   const retry = readRetryRule(`retry of ${type}.${method}`, options.retry ?? {});
+  const needsEveryEvent = topic !== undefined && options.takes !== 'newest';
+  if (!needsEveryEvent && (options.order ?? 'ignore') !== 'ignore')
+    throw new OptionError(`${type}.${method}: order "${options.order}" applies only to @OnMessage handlers that take every event`);
   return {
     consumer,
     name,
@@ -119,6 +131,7 @@ export function handlerOf(
     topic: topic ?? null,
     statuses: options.statuses === undefined ? null : new Set(options.statuses),
     takes: options.takes ?? 'every',
+    order: needsEveryEvent ? (options.order ?? (service.strict === true ? 'hold' : 'report')) : 'ignore',
     retry: withDefaults(withDefaults(defaultRetryRule, service.retry), retry),
     concurrency: options.concurrency ?? DEFAULT_CONCURRENCY,
     handle,

@@ -1,11 +1,11 @@
 /**
- * The event consumers' state in the service's database. `InboxRows` stores the events that each consumer has handled, `DeadLetters` stores
- * those that it failed to handle, and `ConsumerRecords` stores its position in the stream.
+ * The event consumers' state in the service's database. `InboxRows` stores the events that each consumer has handled, and
+ * `ConsumerRecords` stores its position in the stream.
  */
 
 import { type Batches, withoutPauses } from '@assent/runtime/tasks';
-import { changedOwnRows, type Dialect, queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
-import { isAscii, isInserted } from '../../core/sql/index.js';
+import { changedOwnRows, queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
+import { isInserted } from '../../core/sql/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import { type AnyEvent, digestOf, idOf, isServiceEvent, sourceOf } from './read-event.js';
 
@@ -32,7 +32,7 @@ const ROW_ID = { mysql: null, postgres: 'ctid', sqlite: 'rowid' } as const;
 /** A locking read, which sees the latest committed row. The lock is shared, because a duplicate insert already holds a shared lock. */
 const LATEST = { mysql: ' LOCK IN SHARE MODE', postgres: ' FOR SHARE', sqlite: '' } as const;
 /** How far the clocks of both the sender and NATS may be ahead of this service's clock. */
-const CLOCKS_DIFFER_MS = 30_000;
+export const CLOCKS_DIFFER_MS = 30_000;
 /** Rows purged in one transaction. */
 const PURGE_BATCH = 1_000;
 
@@ -163,134 +163,6 @@ export class InboxRows {
   }
 }
 
-export type DeadLetterState = 'waiting' | 'replayed' | 'discarded';
-
-export interface DeadLetterKey {
-  readonly consumer: string;
-  /**
-   * Identifies the event. It is `gid:version` for a transaction's event, `service:topic:id` for an event that a service published (`id:0`
-   * in earlier releases), and the position in the stream for any other message.
-   */
-  readonly id: string;
-}
-
-export interface DeadLetter extends DeadLetterKey {
-  readonly subject: string;
-  /** The message as received. */
-  readonly body: string;
-  readonly attempts: number;
-  /** The error of the last attempt. */
-  readonly cause: string;
-  readonly state: DeadLetterState;
-  /** The reason why the dead letter was discarded, or the result of replaying it. */
-  readonly note: string;
-  readonly failedAtMs: number;
-  readonly endedAtMs: number | null;
-}
-
-/** Lengths of the columns, in characters. */
-const MAX_CAUSE_LENGTH = 4_096;
-const MAX_NOTE_LENGTH = 1_024;
-
-const COLUMNS = 'consumer, id, subject, body, attempts, cause, state, note, failed_at AS "failedAtMs", ended_at AS "endedAtMs"';
-
-type Row = Omit<DeadLetter, 'failedAtMs' | 'endedAtMs'> & {
-  readonly failedAtMs: number | string;
-  readonly endedAtMs: number | string | null;
-};
-
-/** The table `dead_letter`, which holds the events that a consumer failed to handle until an operator replays or discards them. */
-export class DeadLetters {
-  constructor(private readonly dialect: Pick<Dialect, 'name' | 'outside'>) {}
-
-  /** Inserts a dead letter, or records another failure for one that is still waiting. Index: primary. */
-  async store(statements: Statements, letter: Omit<DeadLetter, 'state' | 'note' | 'endedAtMs'>): Promise<void> {
-    const { consumer, id, subject, body, attempts, cause, failedAtMs } = letter;
-    if ((await this.lock(statements, letter)) !== null) {
-      const sql = "UPDATE dead_letter SET attempts = ?, cause = ?, failed_at = ? WHERE consumer = ? AND id = ? AND state = 'waiting'";
-      await queryOwn(statements, sql, [attempts, cut(cause, MAX_CAUSE_LENGTH), failedAtMs, consumer, id]);
-      return;
-    }
-    const sql =
-      'INSERT INTO dead_letter (consumer, id, subject, body, attempts, cause, state, note, failed_at, ended_at) ' +
-      "VALUES (?, ?, ?, ?, ?, ?, 'waiting', '', ?, NULL)";
-    await queryOwn(statements, sql, [consumer, id, subject, cut(body), attempts, cut(cause, MAX_CAUSE_LENGTH), failedAtMs]);
-  }
-
-  /** Marks a waiting dead letter as replayed or discarded. Index: primary. */
-  async end(statements: Statements, key: DeadLetterKey, state: DeadLetterState, note: string, endedAtMs: number): Promise<void> {
-    const sql = "UPDATE dead_letter SET state = ?, note = ?, ended_at = ? WHERE consumer = ? AND id = ? AND state = 'waiting'";
-    await queryOwn(statements, sql, [state, cut(note, MAX_NOTE_LENGTH), endedAtMs, key.consumer, key.id]);
-  }
-
-  /** Reads a dead letter, and locks it until the local transaction ends. Index: primary. */
-  async lock(statements: Statements, key: DeadLetterKey): Promise<DeadLetter | null> {
-    if (!isAscii(key.consumer, key.id)) return null;
-    const suffix = this.dialect.name === 'sqlite' ? '' : ' FOR UPDATE';
-    const sql = `SELECT ${COLUMNS} FROM dead_letter WHERE consumer = ? AND id = ?${suffix}`;
-    return first(await queryOwn<Row[]>(statements, sql, [key.consumer, key.id]));
-  }
-
-  /** Index: primary. */
-  async find({ consumer, id }: DeadLetterKey): Promise<DeadLetter | null> {
-    if (!isAscii(consumer, id)) return null;
-    return first(
-      await queryOwn<Row[]>(this.dialect.outside, `SELECT ${COLUMNS} FROM dead_letter WHERE consumer = ? AND id = ?`, [consumer, id]),
-    );
-  }
-
-  /** Counts the waiting dead letters per consumer, omitting consumers that have none. Index: (state, consumer, id), covering. */
-  async countWaiting(): Promise<ReadonlyMap<string, number>> {
-    const sql = "SELECT consumer, COUNT(*) AS n FROM dead_letter WHERE state = 'waiting' GROUP BY consumer";
-    const rows = await queryOwn<{ readonly consumer: string; readonly n: number | string }[]>(this.dialect.outside, sql);
-    return new Map(rows.map(({ consumer, n }) => [consumer, Number(n)]));
-  }
-
-  /**
-   * Returns the keys of the first `limit` waiting dead letters by consumer and id, sorted by failure time. It does not read the bodies,
-   * which could total 1 GiB. Index: (state, consumer, id).
-   */
-  async waitingKeys(consumer: string | undefined, limit: number): Promise<readonly DeadLetterKey[]> {
-    if (!isAscii(consumer ?? '')) return [];
-    const ofConsumer = consumer === undefined ? '' : ' AND consumer = ?';
-    const sql =
-      `SELECT consumer, id FROM (SELECT consumer, id, failed_at FROM dead_letter WHERE state = 'waiting'${ofConsumer} ` +
-      'ORDER BY consumer, id LIMIT ?) letter ORDER BY failed_at, consumer, id';
-    return queryOwn<DeadLetterKey[]>(this.dialect.outside, sql, consumer === undefined ? [limit] : [consumer, limit]);
-  }
-
-  /** Lists the dead letters after the cursor `after`, sorted by consumer and id. Index: (state, consumer, id). */
-  async list(
-    state: DeadLetterState,
-    { consumer, after, limit }: { readonly consumer?: string | undefined; readonly after: DeadLetterKey; readonly limit: number },
-  ): Promise<readonly DeadLetter[]> {
-    if (!isAscii(consumer ?? '', after.consumer, after.id)) return [];
-    const ofConsumer = consumer === undefined ? '' : ' AND consumer = ?';
-    const sql =
-      `SELECT ${COLUMNS} FROM dead_letter WHERE state = ?${ofConsumer} AND (consumer > ? OR (consumer = ? AND id > ?)) ` +
-      'ORDER BY consumer, id LIMIT ?';
-    const own = consumer === undefined ? [] : [consumer];
-    const rows = await queryOwn<Row[]>(this.dialect.outside, sql, [state, ...own, after.consumer, after.consumer, after.id, limit]);
-    return rows.map(letterOf);
-  }
-}
-
-function first(rows: readonly Row[]): DeadLetter | null {
-  return rows[0] === undefined ? null : letterOf(rows[0]);
-}
-
-/** Copies the columns one by one, because drivers return BIGINT as text and libsql adds extra properties to rows. */
-function letterOf(row: Row): DeadLetter {
-  const { consumer, id, subject, body, attempts, cause, state, note, failedAtMs, endedAtMs } = row;
-  const times = { failedAtMs: Number(failedAtMs), endedAtMs: endedAtMs === null ? null : Number(endedAtMs) };
-  return { consumer, id, subject, body, attempts: Number(attempts), cause, state, note, ...times };
-}
-
-/** Truncates a string, and replaces the characters that databases reject: lone surrogates, and NUL on PostgreSQL. */
-function cut(text: string, length = text.length): string {
-  return Buffer.from(text.slice(0, length), 'utf8').toString('utf8').replaceAll('\0', '\uFFFD');
-}
-
 interface StreamPosition {
   /** The stream sequence number up to which the consumer has handled its events. */
   readonly seq: number;
@@ -310,7 +182,7 @@ const READ_OWNER = 'SELECT source FROM outcome_newest WHERE consumer = ? AND gid
 const ABANDONED_MS = 10_800_000;
 /** The key of the row that records a consumer's inherited name. Its timestamp is `FOREVER`, so that no release purges it. */
 const INHERITED = ' name';
-const FOREVER = Number.MAX_SAFE_INTEGER;
+export const FOREVER = Number.MAX_SAFE_INTEGER;
 const READ_INHERITED = 'SELECT consumer, source FROM outcome_newest WHERE handled_at = ? AND gid = ?';
 const HANDLED = 'SELECT 1 FROM outcome_inbox WHERE consumer = ? AND gid IN (?, ?) AND version = ? AND (event_id IS NULL OR event_id = ?)';
 const LETTER = 'SELECT 1 FROM dead_letter WHERE consumer = ? AND id IN (?, ?)';
@@ -385,11 +257,16 @@ export class ConsumerRecords {
 
   /** True if the consumer has handled or discarded the event, or has a dead letter about it. Indexes: primary. */
   async knows(consumer: string, event: AnyEvent): Promise<boolean> {
+    if (await this.hasHandled(consumer, event)) return true;
     const id = idOf(event);
-    const [gid, version, formerId] = isServiceEvent(event) ? [event.id, 0, `${event.id}:0`] : [event.gid, event.version, id];
-    const handled = await queryOwn<unknown[]>(this.transactions.dialect.outside, HANDLED, [consumer, gid, digestOf(id), version, id]);
-    return (
-      handled.length > 0 || (await queryOwn<unknown[]>(this.transactions.dialect.outside, LETTER, [consumer, id, formerId])).length > 0
-    );
+    const formerId = isServiceEvent(event) ? `${event.id}:0` : id;
+    return (await queryOwn<unknown[]>(this.transactions.dialect.outside, LETTER, [consumer, id, formerId])).length > 0;
+  }
+
+  /** True if the consumer has handled or discarded the event. Index: primary. */
+  async hasHandled(consumer: string, event: AnyEvent): Promise<boolean> {
+    const id = idOf(event);
+    const [gid, version] = isServiceEvent(event) ? [event.id, 0] : [event.gid, event.version];
+    return (await queryOwn<unknown[]>(this.transactions.dialect.outside, HANDLED, [consumer, gid, digestOf(id), version, id])).length > 0;
   }
 }

@@ -1,5 +1,6 @@
 /** Event consumers (docs/events.md). Each event either takes effect once, in a local transaction, or becomes a dead letter. */
 
+export { type ConsumerParts, consumerPartsOf } from './consumer-parts.js';
 export { DeadLetterService, type Replay, type ReplayReport } from './dead-letters.js';
 export {
   type DeclaredConsumer,
@@ -12,7 +13,9 @@ export {
   type OutcomeHandler,
   unhandledConsumerOf,
 } from './handler.js';
-export { ConsumerRecords, type DeadLetter, type DeadLetterKey, type DeadLetterState, DeadLetters, InboxRows } from './inbox.js';
+export type { HeldEvents } from './held-events.js';
+export { ConsumerRecords, InboxRows } from './inbox.js';
+export { type DeadLetter, type DeadLetterKey, type DeadLetterState, DeadLetters, type LetterCount } from './letter-rows.js';
 export { DeliveryMetrics, OutcomeMetrics } from './metrics.js';
 export { checkOutcomesOptions, DEFAULT_INBOX_RETENTION_MS, type FormerRetryRule, type OutcomesOptions, type RetryRule } from './options.js';
 export { causeOf, type DeliveryVerdict, type EventDelivery, OutcomeProcessor } from './processor.js';

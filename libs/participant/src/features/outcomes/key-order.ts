@@ -13,6 +13,8 @@ const SWEEP_KEYS = 10_000;
 interface KeyOrderParts {
   /** True if the database shows that some instance has processed the event. */
   readonly isProcessed: (event: ServiceEvent) => Promise<boolean>;
+  /** True if all handlers of this event hold it until its predecessors have taken effect. */
+  readonly isHeldInOrder: (event: ServiceEvent) => boolean;
   readonly onMissing: (event: ServiceEvent) => void;
   readonly now: () => number;
 }
@@ -56,10 +58,13 @@ export class KeyOrder {
   }
 
   private async requireEarlier(key: string, event: ServiceEvent): Promise<void> {
-    const { isProcessed, onMissing, now } = this.parts;
+    const { isProcessed, isHeldInOrder, onMissing, now } = this.parts;
     for (const [id, { event: earlier, untilMs }] of this.returned.get(key) ?? []) {
       if (earlier.seq >= event.seq) continue;
-      if (!(await isProcessed(earlier))) {
+      // Holding is safer than giving back, which uses up the broker's delivery limit.
+      if (isHeldInOrder(event) && isHeldInOrder(earlier)) {
+        if (now() < untilMs) continue;
+      } else if (!(await isProcessed(earlier))) {
         // A duplicate must pass, because the missing event may be behind it in a partition.
         if (await isProcessed(event)) return;
         if (now() < untilMs) throw new Error(`the earlier event ${id} has the same key, and must be delivered again first`);

@@ -53,11 +53,12 @@ export class OutcomeMetrics {
 
 /**
  * The outcome of an event's delivery. `repeated` is a duplicate, `stale` is older than an event that was already handled, `unwanted` has a
- * status that the handler does not subscribe to, and `failed` will be redelivered.
+ * status that the handler does not subscribe to, `failed` will be redelivered, and `held` waits for a predecessor. `out_of_order` is counted in
+ * addition to `handled`.
  */
 export type DeliveryEnd = (typeof ENDS)[number];
 
-const ENDS = ['handled', 'repeated', 'stale', 'unwanted', 'failed', 'dead_letter'] as const;
+const ENDS = ['handled', 'repeated', 'stale', 'unwanted', 'failed', 'dead_letter', 'held', 'out_of_order'] as const;
 
 type Series = ReturnType<typeof seriesIn>;
 

@@ -11,6 +11,7 @@ import {
   optionGroup,
   required,
   textLike,
+  trueOrFalse,
   underPresentNames,
   wholeNumberFrom,
 } from '@assent/protocol';
@@ -47,6 +48,11 @@ export interface OutcomesOptions {
   /** What `inbox.receive` does with an event that no handler subscribes to. Defaults to `dead-letter`. */
   readonly unhandled?: 'dead-letter' | 'ignore' | undefined;
   /**
+   * Makes `order: 'hold'` the default of `@OnMessage` handlers, and turns an event that keeps crashing the process into a dead letter.
+   * Defaults to the participant's `strict`.
+   */
+  readonly strict?: boolean | undefined;
+  /**
    * The key that operators must send to use the dead letter routes (`Authorization: Bearer <key>`). If it is not set, requests to these
    * routes are rejected in production.
    */
@@ -80,6 +86,7 @@ export function checkOutcomesOptions(options: OutcomesOptions, owner = 'Outcomes
     retry: optionGroup,
     receiveTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
     unhandled: oneOf('dead-letter', 'ignore'),
+    strict: trueOrFalse,
   });
   if (nats !== null) checkNatsAddress(owner, nats);
   return retry === undefined ? options : { ...options, retry: readRetryRule(`retry of ${owner}`, retry) };

@@ -11,7 +11,8 @@ import type { OutcomeContext } from '../../databases/typeorm/contexts.js';
 import { LocalTransactions } from '../../index.js';
 import { DeadLetterService } from './dead-letters.js';
 import { handlerOf, type OnOutcomeOptions, type OutcomeHandler } from './handler.js';
-import { DeadLetters, InboxRows } from './inbox.js';
+import { InboxRows } from './inbox.js';
+import { DeadLetters } from './letter-rows.js';
 import { DeliveryMetrics } from './metrics.js';
 import { type EventDelivery, OutcomeProcessor } from './processor.js';
 

@@ -6,18 +6,25 @@
 import { errorOf, isErrorOf, runInContext } from '@assent/context';
 import { bothNames, type LocalTransaction, TransactionLostError, type Transactions } from '../../core/local/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
+import { type CrashGuard, EventCrashError } from './crash-guard.js';
 import { matches, type OutcomeHandler } from './handler.js';
-import type { DeadLetters, InboxRows } from './inbox.js';
+import type { InboxRows } from './inbox.js';
+import type { DeadLetters } from './letter-rows.js';
 import type { DeliveryEnd, DeliveryMetrics } from './metrics.js';
 import { retryDelayMs } from './options.js';
 import { type AnyEvent, idOf, isServiceEvent, readEvent } from './read-event.js';
+import { foreignMessageOf } from './read-message.js';
 
 /** One message as delivered by a broker. */
 export interface EventDelivery {
   readonly subject: string;
   readonly body: string;
+  /** The body before it was decoded, which a dead letter keeps if it is not text. */
+  readonly bytes?: Uint8Array;
   /** Counts deliveries of this message to this consumer; 1 is the first. */
   readonly attempt: number;
+  /** True if the broker cannot wait for another attempt, even if the handler has some left. */
+  readonly isLastInTime?: boolean;
   /** The time at which the broker stored the message, on the broker's clock. Defaults to the current time. */
   readonly publishedAtMs?: number;
   /** The message's position, as `stream:sequence:milliseconds`. It serves as the dead letter id if the message is not a valid event. */
@@ -33,7 +40,29 @@ export type DeliveryVerdict =
 /** Whether the handler ran. It is skipped if it has already handled this event (`repeated`) or a newer one (`stale`). */
 export type Handling = 'handled' | 'repeated' | 'stale';
 
+/** Either the handler may run, despite a `disorder` if it only reports, or the event is in the table of dead letters. */
+export type Admission =
+  | { readonly kind: 'run'; readonly disorder: string | null }
+  | { readonly kind: 'stored'; readonly end: 'held' | 'dead_letter' | 'repeated' };
+
+/** Applies a handler's option `order`. */
+export interface Ordering {
+  /** Rejects if a holding handler's event can be neither checked nor stored. */
+  admit(handler: OutcomeHandler, event: ServiceEvent, delivery: EventDelivery): Promise<Admission>;
+  /** Called after the handler's transaction has committed. Never rejects. */
+  committed(handler: OutcomeHandler, event: ServiceEvent, handling: Handling, disorder: string | null): Promise<void>;
+  /** Stores a holding handler's failed event, so that its remaining attempts run without the broker. */
+  postpone(handler: OutcomeHandler, event: ServiceEvent, delivery: EventDelivery, cause: string): Promise<void>;
+}
+
+interface Result {
+  readonly verdict: DeliveryVerdict;
+  readonly end: DeliveryEnd;
+}
+
 const DONE: DeliveryVerdict = { kind: 'done' };
+/** A holding handler stores a failed event that has to wait for longer than this. Otherwise, its successors would take it for lost. */
+const LONGEST_UNSTORED_MS = 10_000;
 
 export class OutcomeProcessor {
   constructor(
@@ -44,6 +73,7 @@ export class OutcomeProcessor {
     private readonly now: () => number,
     /** Called when a publisher's sequence numbers restart from a lower value. */
     private readonly onRestart: (consumer: string, event: ServiceEvent) => void = () => undefined,
+    private readonly safeguards: { readonly ordering?: Ordering; readonly crashes?: CrashGuard | undefined } = {},
   ) {}
 
   /** Processes one delivery, and returns only after the COMMIT or ROLLBACK has completed. Never throws. */
@@ -53,29 +83,60 @@ export class OutcomeProcessor {
     return verdict;
   }
 
-  private async work(
-    handler: OutcomeHandler,
-    delivery: EventDelivery,
-  ): Promise<{ readonly verdict: DeliveryVerdict; readonly end: DeliveryEnd }> {
+  private async work(handler: OutcomeHandler, delivery: EventDelivery): Promise<Result> {
     const read = readEvent(delivery.body);
-    if ('problem' in read) return this.storeDeadLetter(handler, delivery, delivery.streamPosition, read.problem);
+    if ('problem' in read) {
+      const { body, problem } = foreignMessageOf(delivery.bytes === undefined ? delivery.body : Buffer.from(delivery.bytes), read.problem);
+      return this.storeDeadLetter(handler, { ...delivery, body }, delivery.streamPosition, problem);
+    }
     const { event } = read;
     if (!matches(handler, event)) return { verdict: DONE, end: 'unwanted' };
+    const { ordering } = this.safeguards;
+    if (ordering === undefined || !isServiceEvent(event)) return this.attempt(handler, event, delivery);
+    let admission: Admission;
     try {
-      const end = await this.transactions.inTransaction(async (transaction) => ({
-        end: 'commit',
-        value: await this.handle(transaction, handler, event, delivery),
-      }));
+      admission = await ordering.admit(handler, event, delivery);
+    } catch (error) {
+      // The handler has not failed, so this never makes a dead letter.
+      return again(handler, delivery, `its order cannot be checked: ${causeOf(error)}`);
+    }
+    if (admission.kind === 'stored') return { verdict: DONE, end: admission.end };
+    const result = await this.attempt(handler, event, delivery);
+    if (result.end === 'handled' || result.end === 'repeated') await ordering.committed(handler, event, result.end, admission.disorder);
+    return result;
+  }
+
+  private async attempt(handler: OutcomeHandler, event: AnyEvent, delivery: EventDelivery): Promise<Result> {
+    try {
+      const end = await this.guarded(handler, event, () =>
+        this.transactions.inTransaction(async (transaction) => ({
+          end: 'commit',
+          value: await this.handle(transaction, handler, event, delivery),
+        })),
+      );
       // A service that does not use this library may publish events without a timestamp.
       if (end === 'handled' && Number.isFinite(event.atMs)) this.metrics.handledAfter(handler.consumer, this.now() - event.atMs);
       return { verdict: DONE, end };
     } catch (error) {
-      const cause = causeOf(error);
-      // The handler called a procedure that committed the inbox row, so a redelivery would be dropped as a duplicate.
-      const isHalfDone = isErrorOf(TransactionLostError, error);
-      if (isHalfDone || delivery.attempt >= handler.retry.attempts) return this.storeDeadLetter(handler, delivery, idOf(event), cause);
-      return { verdict: { kind: 'again', delayMs: retryDelayMs(handler.retry, delivery.attempt), cause }, end: 'failed' };
+      return this.afterFailure(handler, event, delivery, error);
     }
+  }
+
+  private async afterFailure(handler: OutcomeHandler, event: AnyEvent, delivery: EventDelivery, error: unknown): Promise<Result> {
+    const { ordering } = this.safeguards;
+    const cause = causeOf(error);
+    const hasAttemptsLeft = !isFinal(error) && delivery.attempt < handler.retry.attempts;
+    const isLastInTime = delivery.isLastInTime === true;
+    const isLongWait = isLastInTime || retryDelayMs(handler.retry, delivery.attempt) > LONGEST_UNSTORED_MS;
+    if (hasAttemptsLeft && isLongWait && handler.order === 'hold' && ordering !== undefined && isServiceEvent(event))
+      return stored(handler, cause, ordering.postpone(handler, event, delivery, cause), { verdict: DONE, end: 'failed' });
+    if (hasAttemptsLeft && !isLastInTime) return again(handler, delivery, cause);
+    return this.storeDeadLetter(handler, delivery, idOf(event), cause);
+  }
+
+  /** Runs one attempt to handle an event. With `strict`, it throws instead if the event keeps crashing the process. */
+  guarded<T>(handler: OutcomeHandler, event: AnyEvent, attempt: () => Promise<T>): Promise<T> {
+    return this.safeguards.crashes?.run(handler, event, attempt) ?? attempt();
   }
 
   /** Inserts the inbox row and runs the handler, in the caller's local transaction. Throws the handler's error. */
@@ -105,25 +166,37 @@ export class OutcomeProcessor {
     return 'handled';
   }
 
-  /** Stores a dead letter. If that fails, for example because the database is unavailable, the event is redelivered. */
-  private async storeDeadLetter(
-    handler: OutcomeHandler,
-    delivery: EventDelivery,
-    id: string,
-    cause: string,
-  ): Promise<{ readonly verdict: DeliveryVerdict; readonly end: DeliveryEnd }> {
+  private storeDeadLetter(handler: OutcomeHandler, delivery: EventDelivery, id: string, cause: string): Promise<Result> {
     const { consumer } = handler;
     const { subject, body, attempt: attempts } = delivery;
-    try {
-      await this.transactions.execute((statements) =>
-        this.letters.store(statements, { consumer, id, subject, body, attempts, cause, failedAtMs: this.now() }),
-      );
-      return { verdict: { kind: 'dead_letter', cause }, end: 'dead_letter' };
-    } catch (error) {
-      const both = `${cause}; the dead letter could not be stored: ${causeOf(error)}`;
-      return { verdict: { kind: 'again', delayMs: handler.retry.maxIntervalMs, cause: both }, end: 'failed' };
-    }
+    const storing = this.transactions.execute((statements) =>
+      this.letters.store(statements, { consumer, id, subject, body, attempts, cause, failedAtMs: this.now() }),
+    );
+    return stored(handler, cause, storing, { verdict: { kind: 'dead_letter', cause }, end: 'dead_letter' });
   }
+}
+
+function again({ retry }: OutcomeHandler, { attempt }: EventDelivery, cause: string): Result {
+  return { verdict: { kind: 'again', delayMs: retryDelayMs(retry, attempt), cause }, end: 'failed' };
+}
+
+/** Returns `result` once a failed event is stored. If that fails, for example because the database is unavailable, it is redelivered. */
+async function stored({ retry }: OutcomeHandler, cause: string, storing: Promise<void>, result: Result): Promise<Result> {
+  try {
+    await storing;
+    return result;
+  } catch (error) {
+    const both = `${cause}; the dead letter could not be stored: ${causeOf(error)}`;
+    return { verdict: { kind: 'again', delayMs: retry.maxIntervalMs, cause: both }, end: 'failed' };
+  }
+}
+
+/**
+ * True if an event must not be attempted again. After a `TransactionLostError`, the handler has called a procedure that committed the inbox
+ * row, so a redelivery would be dropped as a duplicate.
+ */
+export function isFinal(error: unknown): boolean {
+  return isErrorOf(TransactionLostError, error) || error instanceof EventCrashError;
 }
 
 /** The error's name and message, without a stack. */

@@ -1,9 +1,11 @@
 /** Parses a NATS message into a transaction event or a service event, and derives the event's identifiers. */
 import { createHash } from 'node:crypto';
 import { eventId, harmfulContentIn, isLegalId, type TransactionEvent } from '@assent/protocol';
-import type { ServiceEvent } from '../outbox/index.js';
+import { type EventLink, MAX_LINKS, type ServiceEvent, topicRule } from '../outbox/index.js';
 
 export type AnyEvent = TransactionEvent | ServiceEvent;
+
+const NO_EVENT = 'the message is JSON, but not an event from an outbox or a coordinator';
 
 /** Parses a message. If it is not a valid event, returns the reason as `problem`. */
 export function readEvent(text: string): { readonly event: AnyEvent } | { readonly problem: string } {
@@ -16,6 +18,7 @@ export function readEvent(text: string): { readonly event: AnyEvent } | { readon
   if (typeof value !== 'object' || value === null) return { problem: 'the message is not an object' };
   const harm = harmfulContentIn(text);
   if (harm !== null) return { problem: `the message has ${harm}` };
+  if (!('topic' in value) && !('gid' in value)) return { problem: NO_EVENT };
   const problem = 'topic' in value ? problemOfServiceEvent(value) : problemOfTransactionEvent(value);
   return problem === null ? { event: value as AnyEvent } : { problem };
 }
@@ -34,6 +37,24 @@ function problemOfServiceEvent({ topic, id, key, seq }: Partial<Record<keyof Ser
 
 export function isServiceEvent(event: AnyEvent): event is ServiceEvent {
   return 'topic' in event;
+}
+
+/** Returns the service event that a stored message contains, or `null`. */
+export function serviceEventIn(text: string): ServiceEvent | null {
+  const read = readEvent(text);
+  return 'event' in read && isServiceEvent(read.event) ? read.event : null;
+}
+
+/** Returns the predecessors that an event names, or `null` if it has no key or no valid links. */
+export function linksOf({ key, after }: ServiceEvent): readonly EventLink[] | null {
+  const links: unknown = after;
+  return key !== null && Array.isArray(links) && links.length <= MAX_LINKS && links.every(isLink) ? links : null;
+}
+
+function isLink(link: unknown): link is EventLink {
+  const { topic, id, seq, atMs } = Object(link) as Partial<Record<keyof EventLink, unknown>>;
+  const isCount = (value: unknown) => Number.isSafeInteger(value) && Number(value) >= 0;
+  return topicRule.accepts(topic) && typeof id === 'string' && isLegalId(id) && isCount(seq) && isCount(atMs);
 }
 
 /** Returns `gid:version` for a transaction event, and `service:topic:id` for a service event, as each service chooses its own ids. */

@@ -8,13 +8,15 @@ import { errorOf } from '@assent/context';
 import type { Transactions } from '../../core/local/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import { matches, type OutcomeHandler, unhandledConsumerOf } from './handler.js';
-import type { ConsumerRecords, DeadLetters } from './inbox.js';
+import type { ConsumerRecords } from './inbox.js';
 import { KeyOrder } from './key-order.js';
+import type { DeadLetters } from './letter-rows.js';
 import type { DeliveryMetrics } from './metrics.js';
 import { type OutcomesOptions, retryDelayMs } from './options.js';
 import type { OutcomeProcessor } from './processor.js';
-import { idOf } from './read-event.js';
+import { idOf, linksOf } from './read-event.js';
 import { type ReceivedMessage, readMessage } from './read-message.js';
+import type { Slots } from './slots.js';
 
 /**
  * Passes messages from Kafka, RabbitMQ or any other broker to the service's `@OnMessage` handlers. `OutcomesModule` provides it for
@@ -27,8 +29,8 @@ import { type ReceivedMessage, readMessage } from './read-message.js';
  */
 export abstract class Inbox {
   /**
-   * Takes the body of a message as text, bytes or parsed JSON. Resolves when the event has been handled, recognized as a duplicate, or
-   * stored as a dead letter, so acknowledge the message then. If it rejects, the broker must deliver the message again. Events with the
+   * Takes the body of a message as text, bytes or parsed JSON. Resolves when the event has been handled, recognized as a duplicate, held,
+   * or stored as a dead letter, so acknowledge the message then. If it rejects, the broker must deliver the message again. Events with the
    * same key are handled in the order of the calls.
    */
   abstract receive(body: unknown): Promise<void>;
@@ -39,6 +41,7 @@ interface ReceiverParts {
   readonly processor: OutcomeProcessor;
   readonly letters: DeadLetters;
   readonly records: ConsumerRecords;
+  readonly slots: Slots;
   readonly metrics: DeliveryMetrics;
   readonly handlers: () => readonly OutcomeHandler[];
   readonly logger: { warn(message: string): void; error(message: string): void };
@@ -58,7 +61,6 @@ export class Receiver implements Inbox {
   private readonly unhandled: string;
   private readonly order: KeyOrder;
   private readonly inProgress = new Map<Promise<void>, ReceivedMessage>();
-  private readonly slots = new Map<string, { running: number; readonly waiting: (() => void)[] }>();
   private readonly stopping = new AbortController();
   /** Call it when the handlers are known. Until then, messages wait, because Nest may start its microservices first. */
   start: () => void = () => undefined;
@@ -75,6 +77,7 @@ export class Receiver implements Inbox {
     setMaxListeners(0, this.stopping.signal);
     this.order = new KeyOrder({
       isProcessed: (event) => this.isProcessed(event),
+      isHeldInOrder: (event) => this.isHeldInOrder(event),
       onMissing: (event) => parts.logger.error(`The broker has not redelivered ${idOf(event)}, so its key continues without it.`),
       now: parts.now,
     });
@@ -106,6 +109,18 @@ export class Receiver implements Inbox {
     const agesOf = (handler: OutcomeHandler) =>
       events.filter((event) => matches(handler, event) && Number.isFinite(event.atMs)).map(({ atMs }) => this.parts.now() - atMs);
     return new Map(handlers.map((handler) => [handler.consumer, Math.max(0, ...agesOf(handler))]));
+  }
+
+  /** The consumers whose events become dead letters before all their attempts are used, because the delays do not fit into `receive`. */
+  shortOfTime(): string[] {
+    const fits = ({ retry }: OutcomeHandler) => {
+      let spentMs = 0;
+      for (let attempt = 1; attempt < retry.attempts && spentMs <= this.timeoutMs / 2; attempt += 1)
+        spentMs += retryDelayMs(retry, attempt);
+      return spentMs <= this.timeoutMs / 2;
+    };
+    const limited = this.parts.handlers().filter(({ topic, order }) => topic !== null && order !== 'hold');
+    return limited.filter((handler) => !fits(handler)).map(({ consumer }) => consumer);
   }
 
   /** Waits for running handlers, and gives all other messages back. */
@@ -146,16 +161,17 @@ export class Receiver implements Inbox {
     const { consumer, retry } = handler;
     const id = idOf(event);
     metrics.begin(consumer);
-    // Later events have passed a dead letter, so only an operator may decide to handle it.
-    if ((await this.inSlot(handler, () => letters.find({ consumer, id }))) !== null) return metrics.ended(consumer, 'repeated', 1);
+    // Later events have passed a dead letter, so only an operator may decide to handle it. The check of the order looks for one itself.
+    const isChecked = handler.order === 'hold' && linksOf(event) !== null;
+    const letter = isChecked ? null : await this.inSlot(handler, () => letters.find({ consumer, id }));
+    if (letter !== null) return metrics.ended(consumer, 'repeated', 1);
     let spentMs = 0;
     for (let attempt = 1; ; attempt += 1) {
       const delayMs = retryDelayMs(retry, attempt);
       const isLast = attempt >= retry.attempts || spentMs + delayMs > this.timeoutMs / 2;
-      const limited = isLast ? { ...handler, retry: { ...retry, attempts: attempt } } : handler;
       const verdict = await this.inSlot(handler, async () => {
         const startedAtMs = performance.now();
-        const result = await processor.process(limited, { subject: event.topic, body, attempt, streamPosition: id });
+        const result = await processor.process(handler, { subject: event.topic, body, attempt, isLastInTime: isLast, streamPosition: id });
         spentMs += performance.now() - startedAtMs + delayMs;
         return result;
       });
@@ -168,19 +184,11 @@ export class Receiver implements Inbox {
   }
 
   /** Applies the handler's `concurrency`. An event that waits for its next attempt holds no slot. */
-  private async inSlot<T>({ consumer, concurrency }: OutcomeHandler, work: () => Promise<T>): Promise<T> {
-    const slots = this.slots.get(consumer) ?? { running: 0, waiting: [] };
-    this.slots.set(consumer, slots);
-    if (slots.running < concurrency) slots.running += 1;
-    else await new Promise<void>((resolve) => slots.waiting.push(resolve));
-    try {
+  private inSlot<T>(handler: OutcomeHandler, work: () => Promise<T>): Promise<T> {
+    return this.parts.slots.run(handler, () => {
       this.stopping.signal.throwIfAborted();
-      return await work();
-    } finally {
-      const next = slots.waiting.shift();
-      if (next === undefined) slots.running -= 1;
-      else next();
-    }
+      return work();
+    });
   }
 
   private async storeUnhandled(id: string, subject: string, body: string, cause: string): Promise<void> {
@@ -198,6 +206,11 @@ export class Receiver implements Inbox {
     const { records } = this.parts;
     const known = await Promise.all(this.handlersOf(event).map(({ consumer }) => records.knows(consumer, event)));
     return (known.length > 0 && known.every(Boolean)) || records.knows(this.unhandled, event);
+  }
+
+  private isHeldInOrder(event: ServiceEvent): boolean {
+    const handlers = this.handlersOf(event);
+    return linksOf(event) !== null && handlers.length > 0 && handlers.every(({ order }) => order === 'hold');
   }
 
   private handlersOf(event: ServiceEvent): readonly OutcomeHandler[] {

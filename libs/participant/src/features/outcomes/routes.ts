@@ -1,19 +1,26 @@
-/** The REST API with which operators list, replay and discard dead letters, and request the redelivery of events (docs/events.md). */
+/** The REST API with which operators list, replay, skip and discard dead letters, and request the redelivery of events (docs/events.md). */
 
-import { limitIn, type OperatorRequest, type OperatorRoutes, operatorProblem, reasonIn, sinceIn } from '../../core/operators/index.js';
+import {
+  limitIn,
+  type OperatorRequest,
+  type OperatorRoutes,
+  operatorProblem,
+  reasonIn,
+  sinceIn,
+  timeIn,
+} from '../../core/operators/index.js';
 import type { DeadLetterService, Replay } from './dead-letters.js';
-import type { DeadLetter, DeadLetterKey, DeadLetterState } from './inbox.js';
+import { type DeadLetter, type DeadLetterKey, type DeadLetterState, FIRST_KEY } from './letter-rows.js';
 
 /** A dead letter in a response. Times are ISO 8601. */
-interface LetterBody extends Omit<DeadLetter, 'failedAtMs' | 'endedAtMs' | 'body'> {
+interface LetterBody extends Omit<DeadLetter, 'failedAtMs' | 'endedAtMs' | 'dueAtMs' | 'body'> {
   /** The message body, parsed if it is JSON. */
   readonly event: unknown;
   readonly failedAt: string;
   readonly endedAt: string | null;
+  readonly dueAt?: string;
 }
 
-/** The value of `after` for the first page. */
-const LIST_START: DeadLetterKey = { consumer: '', id: '' };
 const STATES: readonly string[] = ['waiting', 'replayed', 'discarded'] satisfies DeadLetterState[];
 /** Separates the consumer from the id in the `after` parameter. Consumer names cannot contain it. */
 const KEY_SEPARATOR = '/';
@@ -25,6 +32,8 @@ export const deadLetterRoutes: OperatorRoutes<DeadLetterService> = {
     inspect: { method: 'GET', path: ':consumer/:id', answer: (service, request) => inspect(service, keyIn(request)) },
     replayAll: { method: 'POST', path: 'replay', answer: (service, { body }) => service.replayAll(consumerIn(body)) },
     replay: { method: 'POST', path: ':consumer/:id/replay', answer: replay },
+    skipBefore: { method: 'POST', path: 'skip', answer: skipBefore },
+    skip: { method: 'POST', path: ':consumer/:id/skip', answer: skip },
     discard: { method: 'POST', path: ':consumer/:id/discard', answer: discard },
   },
 };
@@ -72,6 +81,23 @@ async function discard(service: DeadLetterService, request: OperatorRequest) {
   return report(service, key, (await service.discard(key, reasonIn(request.body))) ?? notFound(key));
 }
 
+/** The letter is `null` if the event has been handled, because a released letter is deleted. */
+async function skip(service: DeadLetterService, request: OperatorRequest) {
+  const key = keyIn(request);
+  const end = (await service.skip(key, reasonIn(request.body))) ?? notFound(key);
+  if (end.kind === 'refused') throw operatorProblem(end.code, end.detail);
+  const letter = await service.find(key);
+  return { outcome: end.kind, skipped: end.skipped, letter: letter && letterBodyOf(letter) };
+}
+
+async function skipBefore(service: DeadLetterService, { body }: OperatorRequest) {
+  const [consumer, before] = [consumerIn(body), new Date(timeIn('before', body?.before))];
+  if (consumer === undefined) throw operatorProblem('request_invalid', '"consumer" must be a string.');
+  const end = await service.skipBefore(consumer, before);
+  if (end.kind === 'refused') throw operatorProblem(end.code, end.detail);
+  return { consumer, before: before.toISOString() };
+}
+
 async function report(service: DeadLetterService, key: DeadLetterKey, end: Replay | { readonly kind: 'discarded' }) {
   if (end.kind === 'refused') throw operatorProblem(end.code, end.detail);
   if (end.kind === 'failed') throw operatorProblem('replay_failed', end.cause);
@@ -96,15 +122,16 @@ function consumerIn(request: { readonly consumer?: unknown } | undefined): strin
 
 /** Parses the cursor `consumer/id`, which the previous page returned as `next`. */
 function keyOf(after: string | undefined): DeadLetterKey {
-  if (after === undefined) return LIST_START;
+  if (after === undefined) return FIRST_KEY;
   const at = after.indexOf(KEY_SEPARATOR);
   if (at < 0) throw operatorProblem('request_invalid', '"after" must be the "next" value of the previous page.');
   return { consumer: after.slice(0, at), id: after.slice(at + 1) };
 }
 
-function letterBodyOf({ failedAtMs, endedAtMs, body, ...letter }: DeadLetter): LetterBody {
+function letterBodyOf({ failedAtMs, endedAtMs, dueAtMs, body, ...letter }: DeadLetter): LetterBody {
   const endedAt = endedAtMs === null ? null : new Date(endedAtMs).toISOString();
-  return { ...letter, event: parsed(body), failedAt: new Date(failedAtMs).toISOString(), endedAt };
+  const due = dueAtMs === undefined ? {} : { dueAt: new Date(dueAtMs).toISOString() };
+  return { ...letter, event: parsed(body), failedAt: new Date(failedAtMs).toISOString(), endedAt, ...due };
 }
 
 function parsed(body: string): unknown {

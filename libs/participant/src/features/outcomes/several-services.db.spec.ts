@@ -8,7 +8,8 @@ import { LocalTransactions } from '../../index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import { DeadLetterService } from './dead-letters.js';
 import { handlerOf, type OnMessageOptions, type OutcomeHandler } from './handler.js';
-import { ConsumerRecords, DeadLetters, InboxRows } from './inbox.js';
+import { ConsumerRecords, InboxRows } from './inbox.js';
+import { DeadLetters } from './letter-rows.js';
 import { DeliveryMetrics } from './metrics.js';
 import { type EventDelivery, OutcomeProcessor } from './processor.js';
 

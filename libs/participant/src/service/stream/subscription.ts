@@ -164,6 +164,7 @@ export class OutcomeSubscription {
     const verdict = await this.parts.process({
       subject,
       body: message.string(),
+      bytes: message.data,
       attempt: deliveryCount,
       publishedAtMs: message.time.getTime(),
       // Include the time, because a stream that lost its disk restarts its sequence numbers at 1.

@@ -1,0 +1,64 @@
+/** Connects the parts that process the events of a service's consumers. It does not depend on a broker or a framework. */
+import type { Transactions } from '../../core/local/index.js';
+import type { ServiceEvent } from '../outbox/index.js';
+import { CrashGuard } from './crash-guard.js';
+import { DeadLetterService } from './dead-letters.js';
+import { EventOrder } from './event-order.js';
+import { type OutcomeHandler, unhandledConsumerOf } from './handler.js';
+import { HeldEvents } from './held-events.js';
+import { HeldRows } from './held-rows.js';
+import { ConsumerRecords, InboxRows } from './inbox.js';
+import { DeadLetters } from './letter-rows.js';
+import { DeliveryMetrics } from './metrics.js';
+import { DEFAULT_INBOX_RETENTION_MS, type OutcomesOptions } from './options.js';
+import { OrderCheck } from './order-check.js';
+import { type ConsumerLog, OrderLog } from './order-log.js';
+import { OrderRows } from './order-rows.js';
+import { OutcomeProcessor } from './processor.js';
+import { Receiver } from './receiver.js';
+import { Slots } from './slots.js';
+
+interface Surroundings {
+  readonly transactions: Transactions;
+  readonly handlers: () => readonly OutcomeHandler[];
+  readonly logger: ConsumerLog;
+  readonly onReuse: (consumer: string, event: ServiceEvent) => void;
+  readonly onRestart: (consumer: string, event: ServiceEvent) => void;
+}
+
+export interface ConsumerParts {
+  readonly inbox: InboxRows;
+  readonly records: ConsumerRecords;
+  readonly deliveries: DeliveryMetrics;
+  readonly slots: Slots;
+  readonly check: OrderCheck;
+  readonly held: HeldEvents;
+  readonly processor: OutcomeProcessor;
+  readonly deadLetters: DeadLetterService;
+  readonly receiver: Receiver;
+}
+
+export function consumerPartsOf(options: OutcomesOptions, surroundings: Surroundings): ConsumerParts {
+  const { name, formerly = [], strict = false, retentionMs = DEFAULT_INBOX_RETENTION_MS, now = Date.now } = options;
+  const { transactions, handlers, logger, onReuse, onRestart } = surroundings;
+  const unhandled = [name, ...formerly].map(unhandledConsumerOf);
+  const holding = () => handlers().flatMap(({ consumer, order }) => (order === 'hold' ? consumer : []));
+
+  const inbox = new InboxRows(transactions, now, onReuse);
+  const records = new ConsumerRecords(transactions, now);
+  const letters = new DeadLetters(transactions.dialect, holding);
+  const orderRows = new OrderRows(transactions, now, unhandled);
+  const heldRows = new HeldRows(transactions);
+
+  const metrics = new DeliveryMetrics(name);
+  const slots = new Slots();
+  const shared = { transactions, handlers, letters, metrics, slots, log: new OrderLog(logger, now), now };
+  const check = new OrderCheck({ ...shared, rows: orderRows, retentionMs });
+  const held: HeldEvents = new HeldEvents({ ...shared, rows: heldRows, check, processor: () => processor });
+  const ordering = new EventOrder({ ...shared, rows: orderRows, heldRows, check, held });
+  const crashes = strict ? new CrashGuard(transactions, (...delivered) => records.hasHandled(...delivered), now) : undefined;
+  const processor = new OutcomeProcessor(transactions, inbox, letters, metrics, now, onRestart, { ordering, crashes });
+  const deadLetters = new DeadLetterService({ ...shared, inbox, processor, unhandled, holds: { order: ordering, events: held } });
+  const receiver = new Receiver(options, { ...shared, processor, records, logger });
+  return { inbox, records, deliveries: metrics, slots, check, held, processor, deadLetters, receiver };
+}

@@ -1,0 +1,77 @@
+/** The log messages about the order of events. One disturbance can affect thousands of events, so repeated messages are suppressed. */
+import type { ServiceEvent } from '../outbox/index.js';
+import type { DeadLetterKey } from './letter-rows.js';
+import { idOf } from './read-event.js';
+
+export interface ConsumerLog {
+  warn(message: string): void;
+  error(message: string): void;
+}
+
+const REPEAT_MS = 60_000;
+/** The names of publishers come from messages, so their number needs a limit. */
+const MAX_PUBLISHERS = 1_000;
+const MANUAL = 'See "Keep events in order" in docs/events.md.';
+
+export class OrderLog {
+  private readonly loggedAtMs = new Map<string, number>();
+  private readonly unlinkedPublishers = new Set<string>();
+
+  constructor(
+    private readonly logger: ConsumerLog,
+    private readonly now: () => number,
+  ) {}
+
+  outOfOrder(consumer: string, event: ServiceEvent, cause: string): void {
+    if (this.isDue(consumer, 'out of order')) this.logger.warn(`${consumer}: ${idOf(event)} was handled out of order: ${cause}. ${MANUAL}`);
+  }
+
+  forgotten(consumer: string, event: ServiceEvent, cause: string): void {
+    if (this.isDue(consumer, 'forgotten')) this.logger.warn(`${consumer}: ${idOf(event)} was handled, although ${cause}. ${MANUAL}`);
+  }
+
+  unlinked(consumer: string, { service }: ServiceEvent): void {
+    if (this.unlinkedPublishers.has(service) || this.unlinkedPublishers.size >= MAX_PUBLISHERS) return;
+    this.unlinkedPublishers.add(service);
+    this.logger.warn(
+      `${consumer}: the events of ${service} do not name their predecessors, so their order cannot be checked. Set "strict" or "ordered" in its outbox.`,
+    );
+  }
+
+  joined(consumer: string, missing: ServiceEvent): void {
+    if (!this.isDue(consumer, 'joined')) return;
+    this.logger.warn(`${consumer}: the key "${missing.key}" continues without ${idOf(missing)}, which is older than this consumer`);
+  }
+
+  skipped({ consumer, id }: DeadLetterKey, reason: string): void {
+    this.logger.warn(`${consumer}: ${id} is skipped: ${reason}`);
+  }
+
+  skippedBefore(consumer: string, beforeMs: number): void {
+    this.logger.warn(`${consumer}: missing events from before ${new Date(beforeMs).toISOString()} are skipped`);
+  }
+
+  stored({ consumer, id }: DeadLetterKey, cause: string): void {
+    this.logger.warn(`${consumer}: ${id} is stored as a dead letter: ${cause}`);
+  }
+
+  failed({ consumer, id }: DeadLetterKey, delayMs: number, cause: string): void {
+    this.logger.warn(`${consumer}: ${id} failed, next attempt in ${delayMs} ms: ${cause}`);
+  }
+
+  lasting(consumer: string, count: number): void {
+    if (!this.isDue(consumer, 'lasting')) return;
+    this.logger.error(`${consumer}: ${count} events have been held for over a minute, because earlier ones are missing. ${MANUAL}`);
+  }
+
+  notReleased(cause: string): void {
+    if (this.isDue('', 'not released')) this.logger.warn(`Held events cannot be released now, will retry: ${cause}`);
+  }
+
+  private isDue(consumer: string, kind: string): boolean {
+    const [name, nowMs] = [`${consumer} ${kind}`, this.now()];
+    if (nowMs < (this.loggedAtMs.get(name) ?? Number.NEGATIVE_INFINITY) + REPEAT_MS) return false;
+    this.loggedAtMs.set(name, nowMs);
+    return true;
+  }
+}
