@@ -114,7 +114,7 @@ export async function inventoryWith(options: InventoryOptions): Promise<DynamicM
       }),
       TypeOrmModule.forFeature([StockItem]),
       ParticipantModule.forRoot({ name, dataSource: 'default', keys: key, failpoints, ...serving }),
-      OutboxModule.forRoot({ nats, operatorKey, mode }),
+      OutboxModule.forRoot({ nats, operatorKey, mode, strict: true }),
     ],
   };
 }

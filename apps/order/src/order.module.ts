@@ -124,8 +124,8 @@ export function orderWith(options: OrderOptions): DynamicModule {
         coordinator: { urls: [coordinatorUrl], key: coordinatorKey },
         failpoints,
       }),
-      OutboxModule.forRoot({ operatorKey, mode }),
-      OutcomesModule.forRoot({ name: 'order', nats, operatorKey, mode }),
+      OutboxModule.forRoot({ operatorKey, mode, strict: true }),
+      OutcomesModule.forRoot({ name: 'order', nats, operatorKey, mode, strict: true }),
       AssentModule.forRoot({ baseUrl: coordinatorUrl, connections, ...(coordinatorKey !== undefined && { key: coordinatorKey }) }),
     ],
     providers: [

@@ -69,7 +69,7 @@ export function shippingWith(options: CallerOptions): DynamicModule {
         coordinator: { urls: [coordinatorUrl], key: coordinatorKey },
         failpoints,
       }),
-      OutboxModule.forRoot({ operatorKey, mode }),
+      OutboxModule.forRoot({ operatorKey, mode, strict: true }),
       AssentModule.forRoot({ baseUrl: coordinatorUrl, ...(coordinatorKey !== undefined && { key: coordinatorKey }) }),
     ],
   };

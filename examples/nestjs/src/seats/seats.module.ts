@@ -22,7 +22,7 @@ const coordinator = process.env.ASSENT_URL ?? 'http://localhost:4100';
     }),
     ParticipantModule.forRoot({ name: 'seats', keys: process.env.SEATS_KEY ?? '', coordinator: { urls: [coordinator] } }),
     AssentModule.forRoot({ baseUrl: coordinator }),
-    OutboxModule.forRoot({}),
+    OutboxModule.forRoot({ strict: true }),
   ],
   controllers: [BookingsController],
   providers: [SellSeats, ExpireBooking, Mailer],
