@@ -1,0 +1,92 @@
+/** The refusals of `strict` that depend on the body of a call or on the runtime. */
+import { checkHistory, readHistory, replay, type SagaContext, type SagaOptions } from './index.js';
+
+const call = { gid: 'g', begunAtMs: 0, remainingMs: 20_000 };
+const DECIMAL = '1234567.123456789012345678';
+
+async function respond(code: (saga: SagaContext) => unknown, body: string, options: SagaOptions, run = replay) {
+  const warn = jest.fn();
+  const answer = await run((_, saga) => code(saga), readHistory(body, options), { ...call, ...options, warn });
+  return { answer, warnings: warn.mock.calls.flat() };
+}
+
+describe('a decimal that is rounded', () => {
+  const first = `{"payload":{"rate":${DECIMAL}},"steps":{},"journal":[],"open":{},"maxRules":2}`;
+  const afterSleep = (seen: number) =>
+    `{"payload":{},"input":{"kind":"unchanged"},"rules":2,"steps":{"sleep":{"result":${DECIMAL}}},"journal":["sleep"],"seen":${seen}}`;
+  const code = (saga: SagaContext) => saga.sleep(0);
+
+  it.each([first, afterSleep(0)])('is refused when the function first sees it', async (body) => {
+    await expect(respond(code, body, { strict: true })).rejects.toThrow('outdated code: strict: a decimal was rounded');
+  });
+
+  it('is only logged once the function has responded to it', async () => {
+    expect((await respond(code, afterSleep(1), { strict: true })).warnings).toEqual([expect.stringContaining('a decimal was rounded')]);
+  });
+
+  it.each(['numbers', 'strings'] as const)('is accepted with decimals: %s', async (decimals) => {
+    expect((await respond(code, first, { strict: true, decimals })).warnings).toEqual([]);
+  });
+
+  it('does not fail the check of a history', async () => {
+    expect((await respond(code, afterSleep(0), { strict: true }, checkHistory)).answer.kind).toBe('succeeded');
+  });
+});
+
+describe('a race that should abandon a step', () => {
+  const code = (saga: SagaContext) =>
+    saga.race(
+      {
+        think: (scope) => scope.step('model.think', {}, { id: 'think', compensate: 'none' }),
+        late: (scope) => scope.sleep(1, { id: 'late' }),
+      },
+      { unfinished: 'abandon' },
+    );
+
+  async function responseWith(offers: string[] | undefined) {
+    const { answer } = await respond(code, '{"payload":{},"steps":{},"journal":[],"maxRules":2}', {});
+    const { check } = JSON.parse(`{${(answer as { members: string }).members}}`).steps.think;
+    const history = {
+      payload: {},
+      input: { kind: 'unchanged' },
+      rules: 2,
+      steps: { late: {} },
+      journal: ['late'],
+      open: { think: { check } },
+    };
+    return respond(code, JSON.stringify({ ...history, offers }), { strict: true });
+  }
+
+  it('asks a coordinator that offers it', async () => {
+    expect(await responseWith(['abandon'])).toEqual({
+      answer: { kind: 'next', members: expect.stringContaining('_lost.think') },
+      warnings: [],
+    });
+  });
+
+  it('waits with a hint on an older coordinator, which would abort the saga', async () => {
+    expect(await responseWith(undefined)).toEqual({
+      answer: { kind: 'next', members: expect.stringContaining('"steps":{}') },
+      warnings: [expect.stringContaining('upgraded')],
+    });
+  });
+});
+
+it('warns or refuses in every run on a runtime without promise hooks', async () => {
+  await jest.isolateModulesAsync(async () => {
+    const createHook = () => {
+      throw new Error('node:v8 createHook is not yet implemented');
+    };
+    jest.doMock('node:v8', () => ({ promiseHooks: { createHook } }));
+    const library = await import('./index.js');
+    jest.dontMock('node:v8');
+    const code = (saga: SagaContext) => saga.step('shop.op', {});
+    const body = '{"payload":{},"steps":{},"journal":[],"maxRules":2}';
+    expect(library.missingHooksWarning()).toContain('Run saga functions on Node.js');
+    expect(await respond(code, body, {}, library.replay)).toMatchObject({
+      answer: { kind: 'next' },
+      warnings: [library.missingHooksWarning()],
+    });
+    await expect(respond(code, body, { strict: true }, library.replay)).rejects.toThrow('promise hooks');
+  });
+});
