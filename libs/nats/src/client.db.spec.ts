@@ -127,14 +127,25 @@ describeOnNats('a connection to NATS', () => {
 });
 
 describeOnNats('a cluster of three servers', () => {
-  it('gets the replicas that the coordinator wants, also for streams that others have created', async () => {
+  let servers: readonly NatsServer[];
+  let client: NatsClient;
+  beforeAll(async () => {
     const routes = await Promise.all([1, 2, 3].map(async () => `nats://127.0.0.1:${await freePort()}`));
     const cluster = (url: string, nth: number) =>
       startNats({ args: ['--server_name', `n${nth}`, '--cluster_name', 'c', '--cluster', url, '--routes', routes.join(',')] });
-    const servers = await Promise.all(routes.map(cluster));
-    const client = NatsClient.open({ address: { servers: servers.map(({ port }) => `127.0.0.1:${port}`) }, name: 'test' });
-    const manager = await untilDone('the cluster has a leader', async () => {
+    servers = await Promise.all(routes.map(cluster));
+    client = NatsClient.open({ address: { servers: servers.map(({ port }) => `127.0.0.1:${port}`) }, name: 'test' });
+  });
+  afterAll(async () => {
+    await client.close();
+    for (const server of servers) await server.stop();
+  });
+
+  it('gets the replicas that the coordinator wants, also for streams that others have created', async () => {
+    // Two servers can elect a leader before the third has joined them.
+    const manager = await untilDone('the cluster can place three replicas', async () => {
       const ready = await jetstreamManager(await client.connection());
+      await ready.streams.add({ name: 'PROBE', subjects: ['probe'], num_replicas: 3 });
       await ensureEventStream(ready);
       return ready;
     });
@@ -143,8 +154,6 @@ describeOnNats('a cluster of three servers', () => {
     expect(await correctEventStream(manager, { replicas: 3 })).toBeNull();
     expect(await replicasOf(transactionEvents.name)).toBe(3);
     expect(await replicasOf(await ensureEventStream(manager, {}, serviceEvents))).toBe(3);
-    await client.close();
-    for (const server of servers) await server.stop();
   });
 });
 
