@@ -1,7 +1,7 @@
 /** Installs the packages in test/clients, which only the system tests and the fault campaign need, and generates their Prisma clients. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { provideNode } from './commands/test-node.mjs';
 import { root } from './root.mjs';
@@ -11,6 +11,8 @@ const folder = join(root, 'test/clients');
 const SCHEMAS = ['prisma/postgresql.prisma', 'prisma/mysql.prisma'];
 /** The clients in `latest` do not run on the oldest Node that Assent supports, so their suite starts this one. */
 const LATEST_NODE = '24.11.0';
+const latest = join(folder, 'latest/node_modules');
+const NPM_CI = ['ci', '--no-audit', '--no-fund', '--loglevel=error'];
 /** npm deletes it with the folder. */
 const stamp = join(folder, 'node_modules/.assent-installed');
 
@@ -25,11 +27,19 @@ export function databaseClientsAreInstalled() {
 export function provideDatabaseClients(name) {
   if (databaseClientsAreInstalled()) return;
   say(name, 'installing Prisma, Drizzle and other database clients in test/clients (first start only)');
-  for (const prefix of ['.', 'latest']) run(name, 'npm', ['ci', '--prefix', prefix, '--no-audit', '--no-fund', '--loglevel=error']);
-  const latest = join(folder, 'latest/node_modules');
-  symlinkSync(provideNode(LATEST_NODE, join(latest, '.node')), join(latest, '.bin/node'));
+  run(name, 'npm', [...NPM_CI, '--prefix', '.']);
+  // The stamp also covers its lock file.
+  rmSync(latest, { recursive: true, force: true });
   for (const schema of SCHEMAS) run(name, process.execPath, ['node_modules/prisma/build/index.js', 'generate', '--schema', schema]);
   writeFileSync(stamp, stampWanted());
+}
+
+/** Installs the next major versions of some clients, which only the full matrix tests. Call it after `provideDatabaseClients`. */
+export function provideLatestClients(name) {
+  if (existsSync(join(latest, '.bin/node'))) return;
+  say(name, 'installing the latest database clients in test/clients/latest (first start only)');
+  run(name, 'npm', [...NPM_CI, '--prefix', 'latest']);
+  symlinkSync(provideNode(LATEST_NODE, join(latest, '.node')), join(latest, '.bin/node'));
 }
 
 function run(name, program, args) {

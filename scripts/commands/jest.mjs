@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { provideBrokerClients } from '../broker-clients.mjs';
 import { build } from '../build.mjs';
-import { provideDatabaseClients } from '../database-clients.mjs';
+import { provideDatabaseClients, provideLatestClients } from '../database-clients.mjs';
 import { installPackages } from '../packages.mjs';
 import { catalogue } from '../programs/catalogue.mjs';
 import { pathOf, programsForTests, provideForTests } from '../programs/provide.mjs';
@@ -34,8 +34,10 @@ export async function run(given) {
   const programs = programsForTests().filter((name) => catalogue[name].usedBy.some(isUsed));
   provideForTests(programs);
   if (programs.includes('chromium')) process.env.ASSENT_BROWSER = pathOf('chromium') ?? '';
-  if (chosen.some((suite) => suite.startsWith(join(root, 'test/clients'))) || isUsed('test/clients/support/stack.ts'))
+  if (chosen.some((suite) => suite.startsWith(join(root, 'test/clients'))) || isUsed('test/clients/support/stack.ts')) {
     provideDatabaseClients('test');
+    if (process.env.ASSENT_TEST_DATABASES === 'all') provideLatestClients('test');
+  }
   if (isUsed('test/support/brokers.ts')) provideBrokerClients('test');
   if (hasSystemSuite) {
     provideSqliteDriver('test');

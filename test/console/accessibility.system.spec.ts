@@ -1,5 +1,6 @@
 /** Every screen of the console and every dialog: judged by axe, and without a complaint of the browser. */
 import type { Page } from 'playwright-core';
+import { itInMatrix } from '../support/databases.js';
 import { expectAccessible, WIDTHS, windowFor } from './support/axe.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
@@ -26,7 +27,7 @@ describeInBrowser('The screens of the console', () => {
     await page.locator('.skeleton').first().waitFor({ state: 'detached' });
   };
 
-  it.each(WIDTHS)('have no accessibility problem that axe finds, and do not scroll sideways, at %i pixels', async (width) => {
+  const expectAllAccessible = async (width: number) => {
     const { page, context } = await stage.signedIn(stage.keys.root, windowFor(width));
     for (const path of screens) {
       await open(page, path);
@@ -41,7 +42,15 @@ describeInBrowser('The screens of the console', () => {
       }
     }
     await context.close();
-  });
+  };
+
+  // Every run checks the widest and the narrowest window.
+  for (const width of WIDTHS) {
+    const itThere = width === 1280 ? itInMatrix : it;
+    itThere(`have no accessibility problem that axe finds, and do not scroll sideways, at ${width} pixels`, () =>
+      expectAllAccessible(width),
+    );
+  }
 
   it('cause no error in the browser, no violation of their policy, and no request to another origin', async () => {
     const { page, context, complaints } = await stage.signedIn(stage.keys.root);

@@ -1,12 +1,12 @@
 import { StoreUnavailableError } from '@assent/engine';
 import { type OpenedStore, openTransactionStore } from '@assent/store';
 import mysql from 'mysql2/promise';
-import { describeOnEachServer, type TestDatabase } from '../support/databases.js';
+import { describeOnFurtherServersInMatrix, type TestDatabase } from '../support/databases.js';
 import { DatabaseProxy } from './support/proxy.js';
 import { aBegin, anAudit, anImage, anUpdate, bits63, Node } from './support/rows.js';
 import { until } from './support/until.js';
 
-describeOnEachServer('two connections', (server) => {
+describeOnFurtherServersInMatrix('two connections', (server) => {
   let database: TestDatabase;
   let proxy: DatabaseProxy;
   let opened: OpenedStore;

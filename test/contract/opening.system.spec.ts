@@ -9,7 +9,7 @@ import { databaseOptions } from '@assent/service';
 import { MigrationBlockedError, migrations, openTransactionStore } from '@assent/store';
 import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { describeOnEachServer, describeOnMysql, type TestDatabase } from '../support/databases.js';
+import { describeOnFurtherServersInMatrix, describeOnMysql, type TestDatabase } from '../support/databases.js';
 import { startTcpProxy } from '../support/tcp-proxy.js';
 import { aBegin, Node } from './support/rows.js';
 import { until } from './support/until.js';
@@ -111,7 +111,7 @@ describe('opening a store on SQLite', () => {
   });
 });
 
-describeOnEachServer('opening a store', (server) => {
+describeOnFurtherServersInMatrix('opening a store', (server) => {
   let database: TestDatabase;
   let admin: mysql.Connection;
 

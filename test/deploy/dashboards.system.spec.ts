@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
+import { describeInMatrix } from '../support/databases.js';
 import { natsIsInstalled } from '../support/nats.js';
 import { freePortsInARow } from '../support/ports.js';
 import { type PrometheusServer, prometheusIsInstalled, queryRange, startPrometheus } from '../support/prometheus.js';
@@ -59,7 +60,7 @@ describe('the dashboards', () => {
   });
 });
 
-const describeOnPrometheus = prometheusIsInstalled() && natsIsInstalled() ? describe : describe.skip;
+const describeOnPrometheus = prometheusIsInstalled() && natsIsInstalled() ? describeInMatrix : describe.skip;
 
 describeOnPrometheus('the dashboards, on a running demo', () => {
   let folder: string;

@@ -4,7 +4,13 @@ import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { AssentClient } from '@assent/client';
 import { accountsOf, type BankSettings } from '../support/bank.js';
-import { describeOnPostgres, describeOnStoreServers, type TestDatabase } from '../support/databases.js';
+import {
+  describeOnFurtherServersInMatrix,
+  describeOnPostgres,
+  storeServers,
+  type TestDatabase,
+  type TestServer,
+} from '../support/databases.js';
 import { freePort, isFree } from '../support/ports.js';
 import { administer } from '../support/postgres-client.js';
 import { startCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
@@ -33,7 +39,7 @@ function withDatabase(create: () => Promise<TestDatabase>): void {
 const start = (handlers: Readonly<Record<string, Handler>>, options = {}) =>
   instances.start(handlers, { database: database.url, ...options });
 
-describeOnStoreServers('An application with an embedded coordinator', (server) => {
+function movingOut(server: TestServer): void {
   withDatabase(() => server.createDatabase());
 
   it('keeps its open transactions, and recognizes repeated start requests, after it has moved to a separate coordinator', async () => {
@@ -60,7 +66,9 @@ describeOnStoreServers('An application with an embedded coordinator', (server) =
       await Promise.all([assent.close(), separate.stop(), shop.stop()]);
     }
   });
-});
+}
+
+describeOnFurtherServersInMatrix('An application with an embedded coordinator', movingOut, storeServers);
 
 describeOnPostgres('Two versions of an application with embedded coordinators', (server) => {
   withDatabase(() => server.createDatabase());

@@ -29,7 +29,13 @@ import { DataSource } from 'typeorm';
 import * as plain from '../../libs/participant/src/bindings/nest-pool/index.js';
 import { createParticipant } from '../../libs/participant/src/bindings/standalone/index.js';
 import { openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
-import { describeOnMysql, describeOnStoreServers, type TestDatabase } from '../support/databases.js';
+import {
+  describeOnFurtherServersInMatrix,
+  describeOnMysql,
+  storeServers,
+  type TestDatabase,
+  type TestServer,
+} from '../support/databases.js';
 import { type TestFolder, testFolder, until } from './support/coordinators.js';
 import { sqliteIn, untilFinal, variablesIn } from './support/embedded.js';
 
@@ -205,7 +211,7 @@ it('A standalone participant without a database starts its embedded coordinator 
   }
 });
 
-describeOnStoreServers('A Nest application on a plain pool with an embedded coordinator', (server) => {
+function onPlainPool(server: TestServer): void {
   @plain.SagaStep('shop.effect')
   class WriteEffect {
     @plain.Action()
@@ -252,7 +258,9 @@ describeOnStoreServers('A Nest application on a plain pool with an embedded coor
     const { gid, status } = await app.get(AssentClient).saga('review').code('shop.review', { isApproved }).run(untilFinal);
     expect([status, await pool.effects(gid)]).toEqual([expected, effects]);
   });
-});
+}
+
+describeOnFurtherServersInMatrix('A Nest application on a plain pool with an embedded coordinator', onPlainPool, storeServers);
 
 describeOnMysql('An XA transaction of an embedded coordinator', (server) => {
   let database: TestDatabase;

@@ -6,7 +6,7 @@ import { openTransactionStore } from '@assent/store';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { type TestCoordinator, until } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { describeOnServerFirst } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const SECRET = 'ada@example.com';
@@ -24,7 +24,7 @@ const steps = {
 };
 const last = { steps: { go: { signal: 'go' } }, end: { rejected: { code: 'GONE', message: SECRET } } };
 
-describeOnEveryDatabase('erasing a transaction', (ground) => {
+describeOnServerFirst('erasing a transaction', (ground) => {
   let assent: TestCoordinator;
   let shop: ScriptedParticipant;
   const post = (path: string, body: object, key = keys.root) => assent.post(`/v1/${path}`, body, { 'x-api-key': key });

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { send, type TestCoordinator, until } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { describeOnServerFirst } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const keys = {
@@ -10,7 +10,7 @@ const keys = {
   ...{ order: makeApiKey(), eve: makeApiKey() },
 };
 
-describeOnEveryDatabase('An action that needs an approval', (ground) => {
+describeOnServerFirst('An action that needs an approval', (ground) => {
   let shop: ScriptedParticipant;
   let assent: TestCoordinator;
 

@@ -1,6 +1,7 @@
-/** The participant in Go (examples/go) with its SQLite file. */
+/** The participant in Go (examples/go) with its SQLite file. Every run has the same tests for the one in Python. */
 import { join } from 'node:path';
 import { sqliteDriver } from '@assent/database/sqlite';
+import { describeInMatrix } from '../support/databases.js';
 import { canRunGo, prepareGo } from './support/hotel-process.js';
 import { type Example, hotelSuite } from './support/hotel-suite.js';
 
@@ -22,6 +23,6 @@ async function prepare(folder: string): Promise<Example> {
   return { command: await prepareGo(folder), environment: { DATABASE_FILE: file }, sql, stop: () => Promise.resolve() };
 }
 
-(canRunGo ? describe : describe.skip)('the example in Go', () => {
+(canRunGo ? describeInMatrix : describe.skip)('the example in Go', () => {
   hotelSuite(prepare, { age: "UPDATE branch_barrier SET written_at = unixepoch('now', '-40 days')" });
 });

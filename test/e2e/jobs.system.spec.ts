@@ -7,7 +7,7 @@ import { describeOnCoordinatorServer } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
 import { type Answer, type TestCoordinator, until } from './support/coordinators.js';
-import { describeOnEveryDatabase, Ground } from './support/databases.js';
+import { describeOnServerFirst, Ground } from './support/databases.js';
 
 interface Poster {
   get(path: string): Promise<Answer>;
@@ -36,7 +36,7 @@ const stateOf = async (assent: Poster, id: string) => String((await assent.get(`
 const countsOf = async (assent: Poster, id: string) =>
   (await assent.get(`/v1/jobs/${id}`)).body.counts as unknown as Record<string, number>;
 
-describeOnEveryDatabase('a job', (ground) => {
+describeOnServerFirst('a job', (ground) => {
   let assent: TestCoordinator;
 
   beforeAll(async () => {

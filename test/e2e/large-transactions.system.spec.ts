@@ -1,6 +1,6 @@
 /** Transactions whose participants answer more than a row of the database, or one packet to it, holds. */
 import { randomUUID } from 'node:crypto';
-import { describeOnMariadb, describeOnStoreServers, postgres, type TestServer, testServers } from '../support/databases.js';
+import { describeOnFurtherServersInMatrix, describeOnMariadb, postgres, type TestServer, testServers } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
 import { type Answer, runsOnPostgres, startCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
@@ -45,7 +45,11 @@ function twentyLargeSteps(server: TestServer): void {
   });
 }
 
-describeOnStoreServers('a saga of 20 steps that answer nearly 1 MB each', twentyLargeSteps, runsOnPostgres ? [postgres] : testServers);
+describeOnFurtherServersInMatrix(
+  'a saga of 20 steps that answer nearly 1 MB each',
+  twentyLargeSteps,
+  runsOnPostgres ? [postgres] : testServers,
+);
 
 (runsOnPostgres ? describe.skip : describeOnMariadb)('a server with a packet limit of 1 MiB', () => {
   it('stays within the row: 20 steps with results of 60 KB commit', async () => {

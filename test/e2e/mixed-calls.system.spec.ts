@@ -2,7 +2,7 @@
 import { type OpenDatabase, openOn, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { SimRandom } from '../sim/simulator/kernel/index.js';
-import { postgres, testServers } from '../support/databases.js';
+import { itInMatrix, postgres, testServers } from '../support/databases.js';
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 
 const BRANCHES = 150;
@@ -105,7 +105,7 @@ describe('mixed calls', () => {
     seen.sqlite = fixed(outcome);
     expect(outcome.wrong).toEqual([]);
   });
-  (postgres.url === null ? it.skip : it)('have the same on PostgreSQL', async () => {
+  (postgres.url === null ? it.skip : itInMatrix)('have the same on PostgreSQL', async () => {
     const outcome = await mix(openOn(postgres));
     expect(outcome.wrong).toEqual([]);
     expect(fixed(outcome)).toEqual(seen.sqlite);

@@ -5,7 +5,7 @@ import { openSqlite } from '../../libs/participant/test/support/data-sources.js'
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { HoldSeat, PrintTicket } from '../../libs/participant/test/support/test-service.js';
 import { type TestCoordinator, until } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { describeOnServerFirst } from './support/databases.js';
 
 class Books {
   @Invariant('no seat is sold twice')
@@ -22,7 +22,7 @@ interface RunBody {
   readonly repairs: readonly { readonly class: string; readonly state: string; readonly repaired: number; readonly failed: number }[];
 }
 
-describeOnEveryDatabase('reconciliation', (ground) => {
+describeOnServerFirst('reconciliation', (ground) => {
   let service: RunningService;
   let assent: TestCoordinator;
 

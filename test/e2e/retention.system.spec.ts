@@ -4,11 +4,11 @@ import { v7 as uuidv7 } from 'uuid';
 import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { anAudit } from '../contract/support/rows.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { describeOnServerFirst } from './support/databases.js';
 
 const DAY_MS = 86_400_000;
 
-describeOnEveryDatabase('retention', (ground) => {
+describeOnServerFirst('retention', (ground) => {
   let assent: TestCoordinator;
 
   beforeAll(async () => {

@@ -34,13 +34,11 @@ describe('the packages', () => {
     expect(components).toEqual(expect.arrayContaining(['fastify', 'mysql2', 'pg'].map((name) => expect.objectContaining({ name }))));
   });
 
-  it.each(['assent', ...libraries])(
-    'pass publint: %s',
-    async (name) => {
-      await runCommand('npx', ['--yes', 'publint@0.3.25', 'run', join('dist/staging', name), '--strict', '--pack', 'false']);
-    },
-    COMMAND_WITHIN_MS,
-  );
+  const publint = async (name: string) => {
+    await runCommand('npx', ['--yes', 'publint@0.3.25', 'run', join('dist/staging', name), '--strict', '--pack', 'false']);
+  };
+  it('pass publint: assent', () => publint('assent'), COMMAND_WITHIN_MS);
+  itInMatrix.each(libraries)('pass publint: %s', publint, COMMAND_WITHIN_MS);
 
   itInMatrix.each(['assent', ...libraries])(
     'have types for every way of importing them: %s',
@@ -209,7 +207,7 @@ it('getting started has at most 35 lines of code for NestJS, including the impor
 
 describe('getting started with NestJS 12 and SQLite, installed from the folder', () => {
   const project = itFollowsThePage(() => openProject('nest-12', repository), sourceFilesFor('better-sqlite3'));
-  itRunsTheCinema(project);
+  describeInMatrix('a further application', () => itRunsTheCinema(project));
 });
 
 const describeOnMariadbInMatrix = mariadb.url === null ? describe.skip : describeInMatrix;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { processes } from '../../scripts/processes.mjs';
-import { describeOnMariadb } from '../support/databases.js';
+import { describeInMatrixWith, itInMatrix, mariadb } from '../support/databases.js';
 
 const WITHIN_MS = 240_000;
 const repository = process.cwd();
@@ -99,26 +99,29 @@ function withoutMysql(installer: string): void {
 const script = () => left().find(({ environment, parent }) => parent === running?.pid && environment.includes('npm_pid'))?.pid ?? 0;
 
 describe('npm test leaves no process and no file', () => {
-  it.each([
-    ['npm is terminated', () => running?.kill('SIGTERM')],
-    ['npm is killed', () => running?.kill('SIGKILL')],
-    ['its script is killed', () => process.kill(script(), 'SIGKILL')],
-    ['the terminal is closed', () => process.kill(-(running?.pid ?? 0), 'SIGHUP')],
-  ])('when %s during a suite', async (_, end) => {
+  const endsDuringASuite = async (end: () => void) => {
     const { told } = test(ENDLESS);
     await until('the suite runs', () => existsSync(join(folder, 'runs')), told);
     end();
     await nothingIsLeft(told);
-  });
+  };
 
-  it('when npm is killed before its script runs', async () => {
+  it('when npm is killed during a suite', () => endsDuringASuite(() => running?.kill('SIGKILL')));
+
+  itInMatrix.each([
+    ['npm is terminated', () => running?.kill('SIGTERM')],
+    ['its script is killed', () => process.kill(script(), 'SIGKILL')],
+    ['the terminal is closed', () => process.kill(-(running?.pid ?? 0), 'SIGHUP')],
+  ])('when %s during a suite', (_, end) => endsDuringASuite(end));
+
+  itInMatrix('when npm is killed before its script runs', async () => {
     const { npm, told } = test(ENDLESS);
     await until('the script starts', () => left().some(({ pid }) => pid !== npm.pid), told);
     npm.kill('SIGKILL');
     await nothingIsLeft(told);
   });
 
-  it('when npm is killed while a server is downloaded', async () => {
+  itInMatrix('when npm is killed while a server is downloaded', async () => {
     withoutMysql(`touch '${join(folder, 'installs')}'; sleep 1000`);
     const { npm, told } = test(`import '${repository}/test/support/databases'; it('runs', () => undefined);`);
     await until('it installs', () => existsSync(join(folder, 'installs')), told);
@@ -145,7 +148,7 @@ describe('npm test of a suite without databases', () => {
   });
 });
 
-describeOnMariadb('npm test of one test on MariaDB', () => {
+describeInMatrixWith(mariadb)('npm test of one test on MariaDB', () => {
   const suite = `
     import { connect } from 'node:net';
     import { describeOnEachServer, testServers } from '${repository}/test/support/databases';

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
+import { describeInMatrix } from '../support/databases.js';
 
 const repository = process.cwd();
 
@@ -191,7 +192,7 @@ const planted: readonly Planted[] = [
   ...habits.map(([name, code, rule], n) => ({ detail: `it finds ${name}`, file: `libs/transport/src/habit-${n}.ts`, code, rule })),
 ];
 
-describe('the linter', () => {
+describeInMatrix('the linter', () => {
   let copy: string;
   let found: ReadonlyMap<string, readonly string[]>;
 

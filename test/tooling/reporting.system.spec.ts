@@ -6,7 +6,7 @@ import { project } from '../../jest.config.mjs';
 const root = join(__dirname, '../..');
 
 /** Runs planted suites one after another in a single worker. */
-function runPlanted(...names: string[]): string {
+function runPlanted(names: readonly string[], variables: NodeJS.ProcessEnv = {}): string {
   const suites = names.map((name) => join(__dirname, 'planted', `${name}.planted.ts`));
   const options = [
     `--config=${JSON.stringify({ ...project, rootDir: root, roots: ['test/tooling'], testRegex: 'planted\\.ts$' })}`,
@@ -14,15 +14,21 @@ function runPlanted(...names: string[]): string {
     // Without a limit, Jest would use its own process instead of a worker.
     '--workerIdleMemoryLimit=1GB',
     '--no-cache',
-    '--forceExit',
+    '--reporters=default',
+    `--reporters=${join(root, 'test/support/run-reporter.mjs')}`,
   ];
   const args = ['node_modules/jest/bin/jest.js', ...options, '--runTestsByPath', ...suites];
-  const { stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8', timeout: 240_000 });
+  const { stderr } = spawnSync(process.execPath, args, {
+    cwd: root,
+    env: { ...process.env, ...variables },
+    encoding: 'utf8',
+    timeout: 240_000,
+  });
   return stderr;
 }
 
 it('reports every error with its test', () => {
-  const report = runPlanted('errors');
+  const report = runPlanted(['errors']);
   for (const [test, message] of [
     ['a false assertion', 'Expected: 2'],
     ['an unhandled rejection', 'a rejection that nothing handles'],
@@ -35,7 +41,21 @@ it('reports every error with its test', () => {
 });
 
 it('names the suite that leaves a server open, and restores what it has changed', () => {
-  const report = runPlanted('leaks', 'next');
+  const report = runPlanted(['leaks', 'next']);
   expect(report).toMatch(/leaks\.planted\.ts left open: a server on \{"address":"127\.0\.0\.1"/);
   expect(report).toContain('3 passed, 3 total');
+});
+
+it('says in the last line which tests belong to longer runs, and counts only the others as skipped', () => {
+  const report = runPlanted(['left-out'], { ASSENT_TEST_DATABASES: 'main', ASSENT_TEST_MYSQL_URL: undefined, CI: '' });
+  expect(report).toMatch(/^Tests: +1 skipped, 1 passed, 2 total$/m);
+  expect(report).toMatch(/Not run: 1 test on MySQL and Galera \(\.ci\/run\); 3 tests .* \(npm run test:matrix\)\.\n$/);
+  expect(report).not.toContain('Slowest');
+});
+
+it('leaves out nothing in the matrix, and lists the slowest suites in CI', () => {
+  const report = runPlanted(['left-out'], { ASSENT_TEST_DATABASES: 'all', ASSENT_TEST_MYSQL_URL: 'mysql://unused', CI: 'true' });
+  expect(report).toMatch(/^Tests: +1 skipped, 5 passed, 6 total$/m);
+  expect(report).not.toContain('Not run');
+  expect(report).toMatch(/Slowest suites:\n +[\d.]+ s 100\.0 % {2}test\/tooling\/planted\/left-out\.planted\.ts\n/);
 });

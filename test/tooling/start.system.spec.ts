@@ -150,7 +150,7 @@ describeInMatrix('npm start | head', () => {
   );
 });
 
-describe('npm start -- --once', () => {
+describeInMatrix('npm start -- --once', () => {
   it(
     'exits by itself, with an error if a total is wrong',
     async () => {

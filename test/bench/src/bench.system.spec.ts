@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { request } from 'undici';
-import { describeOnMariadb, itInMatrix } from '../../support/databases.js';
+import { describeInMatrixWith, mariadb } from '../../support/databases.js';
 import type { Report } from './report/index.js';
 
 const WITHIN_MS = 180_000;
@@ -49,7 +49,7 @@ async function otherServer(isHonest: boolean): Promise<{ readonly url: string; r
   return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-describeOnMariadb('npm run bench', () => {
+describeInMatrixWith(mariadb)('npm run bench', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'assent-bench-spec-'));
@@ -85,7 +85,7 @@ describeOnMariadb('npm run bench', () => {
     WITHIN_MS,
   );
 
-  itInMatrix(
+  it(
     'measures this coordinator over the wire of others',
     async () => {
       const file = join(folder, 'own.json');
@@ -97,7 +97,7 @@ describeOnMariadb('npm run bench', () => {
     WITHIN_MS,
   );
 
-  itInMatrix(
+  it(
     'detects a server that did not make the calls, and fails',
     async () => {
       const { server, url } = await otherServer(false);

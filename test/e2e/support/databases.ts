@@ -1,6 +1,6 @@
 /** The same tests through whole coordinators on SQLite and on MariaDB, or on PostgreSQL in `npm run test:postgres`. */
 import { join } from 'node:path';
-import { coordinatorServer, describeOnCoordinatorServer } from '../../support/databases.js';
+import { coordinatorServer, describeInMatrix, describeInMatrixWith, describeOnCoordinatorServer } from '../../support/databases.js';
 import { runsOnPostgres, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './coordinators.js';
 
 /** A folder and a database of one suite's own. */
@@ -36,13 +36,24 @@ export class Ground {
   }
 }
 
-/** Whatever `tests` opens it must close in hooks of its own; the ground is there before and after them. */
-export function describeOnEveryDatabase(subject: string, tests: (ground: () => Ground) => void): void {
+type Tests = (ground: () => Ground) => void;
+
+/**
+ * Runs the tests on SQLite, and in the full matrix also on the server. Whatever `tests` opens it must close in hooks of its own; the ground
+ * is there before and after them.
+ */
+export function describeOnEveryDatabase(subject: string, tests: Tests): void {
   if (!runsOnPostgres) describe('On SQLite', () => suiteOn(Ground.onSqlite, subject, tests));
+  describeInMatrixWith(coordinatorServer)(`On ${coordinatorServer.title}`, () => suiteOn(Ground.onServer, subject, tests));
+}
+
+/** The reverse, for features with much SQL of their own: runs the tests on the server, and in the full matrix also on SQLite. */
+export function describeOnServerFirst(subject: string, tests: Tests): void {
+  if (!runsOnPostgres) describeInMatrix('On SQLite', () => suiteOn(Ground.onSqlite, subject, tests));
   describeOnCoordinatorServer(`On ${coordinatorServer.title}`, () => suiteOn(Ground.onServer, subject, tests));
 }
 
-function suiteOn(open: () => Promise<Ground>, subject: string, tests: (ground: () => Ground) => void): void {
+function suiteOn(open: () => Promise<Ground>, subject: string, tests: Tests): void {
   let ground: Ground;
   beforeAll(async () => {
     ground = await open();

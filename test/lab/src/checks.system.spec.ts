@@ -1,5 +1,5 @@
 /** The lab judges its schemes rightly: on SQL by the quick checks, and the inventory of the example shop by all. */
-import { createTestDatabase, describeOnMariadb, itInMatrix } from '../../support/databases.js';
+import { createTestDatabase, describeInMatrixWith, mariadb } from '../../support/databases.js';
 import { checksOf, mistakeIn } from './checks.js';
 import { PrivateServers } from './private-servers.js';
 import type { Scheme } from './scheme.js';
@@ -9,7 +9,7 @@ import { sqlSchemes } from './schemes/sql.js';
 
 const SCALE = 0.1;
 
-describeOnMariadb('Every SQL scheme of the lab', () => {
+describeInMatrixWith(mariadb)('Every SQL scheme of the lab', () => {
   const stops = ['pause', 'late-commit', 'aba', 'together', 'repeat'] as const satisfies readonly CheckName[];
 
   const judged = async (scheme: Scheme) => {
@@ -23,12 +23,12 @@ describeOnMariadb('Every SQL scheme of the lab', () => {
     return mistakes.filter((mistake) => mistake !== null);
   };
 
-  itInMatrix('breaks exactly the checks that it names, when orders stop and are repeated', async () => {
+  it('breaks exactly the checks that it names, when orders stop and are repeated', async () => {
     expect((await Promise.all(sqlSchemes.map(judged))).flat()).toEqual([]);
   });
 });
 
-describeOnMariadb('The inventory', () => {
+describeInMatrixWith(mariadb)('The inventory', () => {
   let outage: PrivateServers;
   beforeAll(async () => {
     outage = await PrivateServers.start();

@@ -1,12 +1,12 @@
 /** A stock in Redis, whose log in SQL survives what Redis loses. */
 import { randomUUID } from 'node:crypto';
-import { createTestDatabase, mariadb, type TestDatabase } from '../../../support/databases.js';
+import { createTestDatabase, describeInMatrix, mariadb, type TestDatabase } from '../../../support/databases.js';
 import { type RedisServer, redisIsInstalled, startRedis } from '../../../support/redis.js';
 import { RedisLog } from './redis-log.js';
 
 const canRun = mariadb.url !== null && redisIsInstalled();
 
-(canRun ? describe : describe.skip)('A stock in Redis with a log in SQL', () => {
+(canRun ? describeInMatrix : describe.skip)('A stock in Redis with a log in SQL', () => {
   let database: TestDatabase;
   let redis: RedisServer;
   let stock: RedisLog;

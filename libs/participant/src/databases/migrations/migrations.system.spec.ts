@@ -1,5 +1,5 @@
 import { DataSource, type DataSourceOptions, type MigrationInterface, type QueryRunner } from 'typeorm';
-import { describeOnEachDatabase, type OpenedDatabase } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, type OpenedDatabase } from '../../../test/support/data-sources.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { openDataSource, outboxMigrations, participantMigrations, resumable } from '../../index.js';
 
@@ -18,7 +18,7 @@ class CreateWares1764000000009 implements MigrationInterface {
 
 const migrations = [...participantMigrations, ...outcomeMigrations, ...outboxMigrations, ...resumable([CreateWares1764000000009])];
 
-describeOnEachDatabase('migrations of a service', (open, databaseName) => {
+describeOnEachDialect('migrations of a service', (open, databaseName) => {
   let database: OpenedDatabase;
   beforeEach(async () => {
     database = await open({ migrations, migrationsRun: false });

@@ -1,7 +1,12 @@
 import { databaseConformance } from '@assent/testing';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
-import { describeOnEachServer, describeOnPostgres, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
+import {
+  describeOnFurtherServersInMatrix,
+  describeOnPostgres,
+  type TestDatabase,
+  type TestServer,
+} from '../../../../../test/support/databases.js';
 import { guardPool, poolDatabase } from './index.js';
 
 function urlOn(server: TestServer): () => string {
@@ -24,7 +29,7 @@ describeOnPostgres('a guarded pool of pg', (server) => {
   });
 });
 
-describeOnEachServer('a guarded pool of mysql2', (server) => {
+describeOnFurtherServersInMatrix('a guarded pool of mysql2', (server) => {
   const url = urlOn(server);
   databaseConformance({
     open() {

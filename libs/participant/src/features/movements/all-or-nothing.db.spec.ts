@@ -1,12 +1,12 @@
 /** `Movements.make` makes all moves or none, whatever its caller does with the error and with the transaction meanwhile. */
 import type { EntityManager } from 'typeorm';
-import { describeOnEachDatabase } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { available, journal, runTeaShop, StockItem, StockMovement, sold, type TeaShop } from '../../../test/support/tea-shop.js';
 import { BusinessRejection, move } from '../../index.js';
 
-describeOnEachDatabase('moves in a handler', (open) => {
+describeOnEachDialect('moves in a handler', (open) => {
   let shop: TeaShop;
   let gid: string;
 

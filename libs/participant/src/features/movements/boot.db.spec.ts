@@ -1,6 +1,6 @@
 import { Injectable, type Provider, Scope } from '@nestjs/common';
 import { Column, Entity, PrimaryColumn } from 'typeorm';
-import { describeOnEachDatabase, type OpenDatabase, openSqlite } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, type OpenDatabase, openSqlite } from '../../../test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { type Movement, move, OnMovement, placesOf, TccBranch, Try } from '../../index.js';
 import { type Countable, countables } from './places.js';
@@ -38,7 +38,7 @@ async function start(
   }
 }
 
-describeOnEachDatabase('the boot refuses', (open, database) => {
+describeOnEachDialect('the boot refuses', (open, database) => {
   const refusal = (entity: new () => object, declare: () => void) =>
     start(open, [entity], declare).then(
       () => 'started',

@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { DataSource, type EntityManager } from 'typeorm';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
-import { describeOnEachDatabase, describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, describeOnEachServerDialect } from '../../../test/support/data-sources.js';
 import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { inOneGroup, runSecondTeaShop, runTeaShop, StockItem, type TeaShop } from '../../../test/support/tea-shop.js';
@@ -9,7 +9,7 @@ import { BusinessRejection, type Movement, MovementMetrics, type ParticipantOpti
 
 type Line = readonly [sku: string, quantity: number];
 
-describeOnEachDatabase('calls that share a local transaction', (open) => {
+describeOnEachDialect('calls that share a local transaction', (open) => {
   let shop: TeaShop;
   let data: DataSource;
   let registry: Registry;
@@ -165,7 +165,7 @@ describeOnEachDatabase('calls that share a local transaction', (open) => {
   });
 });
 
-describeOnEachServerOfParticipants('a group', (open, database) => {
+describeOnEachServerDialect('a group', (open, database) => {
   let shop: TeaShop;
   /** Also after a failed expectation. */
   const closing: (() => Promise<void>)[] = [];

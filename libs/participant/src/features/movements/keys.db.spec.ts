@@ -1,7 +1,7 @@
 /** Rows are found by keys of every kind, one at a time and several at once. */
 import type { DiscoveryService } from '@nestjs/core';
 import { Column, type DataSource, Entity, PrimaryColumn } from 'typeorm';
-import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, openDataSource } from '../../../test/support/data-sources.js';
 import { LocalTransactions, Movements, move, type Place, placesOf } from '../../index.js';
 
 @Entity('key_text')
@@ -46,7 +46,7 @@ const kinds: [string, new () => object, (key: never) => Place, (n: number) => ob
   ['two columns', ByNight, placesOf(ByNight, { refuse }).units, (n) => ({ room: 7, night: `2027-01-0${n}` })],
 ];
 
-describeOnEachDatabase('moves between rows with a key of', (open, database) => {
+describeOnEachDialect('moves between rows with a key of', (open, database) => {
   // TypeORM has no CHAR on SQLite.
   const present = kinds.filter(([, entity]) => database !== 'sqlite' || entity !== ByCode);
   let dataSource: DataSource;

@@ -1,7 +1,7 @@
 /** A recorder that waits for a row of its own, which another program keeps locked. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Registry } from 'prom-client';
-import { describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
+import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
 import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { callers, type OrderLines, runTeaShop, StockItem, TeaAccount, type TeaShop, whileWritten } from '../../../test/support/tea-shop.js';
@@ -15,7 +15,7 @@ const totals: [string, (movement: Recorded) => readonly string[]][] = [
   ['the payload', ({ payload }) => payload.lines.map(({ quantity }) => (quantity === 2 ? 'cup' : 'tea'))],
 ];
 
-describeOnEachServerOfParticipants('a locked row that a recorder writes', (open) => {
+describeOnEachServerDialect('a locked row that a recorder writes', (open) => {
   let shop: TeaShop;
 
   beforeAll(async () => {

@@ -1,10 +1,10 @@
 import type { DataSource } from 'typeorm';
-import { describeOnEachDatabase } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { available, RoomNight, reserved, runTeaShop, StockItem, TeaAccount, type TeaShop } from '../../../test/support/tea-shop.js';
 import { move } from '../../index.js';
 
-describeOnEachDatabase('declared movements', (open) => {
+describeOnEachDialect('declared movements', (open) => {
   let shop: TeaShop;
   let data: DataSource;
   let gid: string;
