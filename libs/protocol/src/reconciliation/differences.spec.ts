@@ -4,6 +4,7 @@ import {
   differenceOf,
   expectedBranches,
   load,
+  lockOf,
   repairOps,
   type Status,
   shippedPolicies,
@@ -42,6 +43,14 @@ describe('the recheck of a branch', () => {
   ] as const)('finds %s', (difference, tx, held, ops) => {
     expect(differenceOf(tx, stock, held)).toBe(difference);
     expect(repairOps(tx, 'stock', difference)).toEqual(ops);
+  });
+
+  it('never undoes the effects of a transaction that has not got its lock, because an earlier run made them', () => {
+    const locked = (tx: typeof abortedSaga, more = {}) => ({ ...tx, definition: { ...tx.definition, lock: { ...lockOf('k'), ...more } } });
+    expect(differenceOf(locked(abortedSaga), stock, 'done')).toBe('contradiction');
+    expect(differenceOf(locked(abortedTcc), stock, 'held')).toBe('contradiction');
+    expect(differenceOf(locked(abortedSaga), stock, null)).toBeNull();
+    expect(differenceOf(locked(abortedSaga, { acquiredAtMs: 1_500 }), stock, 'done')).toBe('not_undone');
   });
 
   it('finds branches that the coordinator does not know', () => {

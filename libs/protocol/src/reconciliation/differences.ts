@@ -4,6 +4,7 @@
  */
 import type { BranchId, EpochMs } from '../model/definition.js';
 import { endOpOf, forwardOpOf, hasBarrier, isCode, isFinal, patternOf } from '../model/facts.js';
+import { lacksLock } from '../model/lock.js';
 import { isByHand } from '../model/op-states.js';
 import type { BranchState, Transaction } from '../model/transaction.js';
 import type { Op } from '../patterns.js';
@@ -80,6 +81,8 @@ export function differenceOf(
   const expected = expectedBranches(tx).find((one) => one.branch === id && one.participant === participant);
   if (expected === undefined) return hasEffect ? 'unknown' : null;
   if (expected.state === 'not_compared') return null;
+  // Nothing was called without the lock, so the effect is from a run that a restored backup has lost, and that may have committed.
+  if (lacksLock(tx)) return hasEffect ? 'contradiction' : null;
   return expected.state === 'done' ? differenceFromDone(recorded) : differenceFromNothing(tx, id, recorded);
 }
 
