@@ -1,15 +1,16 @@
 /** The routes by which services send signals to sagas as code (docs/design.md#signals), and find them by business key. */
 import { EngineError, everyTransaction, type FoundTransaction, type SearchPosition } from '@assent/engine';
-import { type Definition, isFinal, type WaitedView } from '@assent/protocol';
+import { type Definition, isFinal, lacksLock, type WaitedView } from '@assent/protocol';
 import {
+  chooseSaga,
   endOfWait,
   type MatchingSaga,
+  matchingSagaOf,
   nameSchema,
   payloadOf,
   readSignal,
   readTarget,
   readTargeted,
-  requireOneOpen,
   type SignalBody,
   type SignalTarget,
   signalSchema,
@@ -108,11 +109,14 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
     const { target, ...body } = readTargeted(raw);
     const caller = principalOf(reply).name;
     const sagas = await this.find(target, caller === LOCAL_PRINCIPAL.name ? null : (target.createdBy ?? caller));
-    const [newest] = sagas;
+    const [newest, ...older] = sagas;
     const sender = newest === undefined ? null : await this.ownership.checkSender(reply, newest.gid, body.name, this.engine.get());
     if (newest === undefined || sender === null) throw noSuchSaga(target);
-    requireOneOpen(target, sagas);
-    await this.send(newest.gid, body, sender, reply);
+    // Only those who may signal the newest saga learn that the key is ambiguous.
+    const { gid } = chooseSaga(target, [newest, ...older]);
+    const allowed = gid === newest.gid ? sender : await this.ownership.checkSender(reply, gid, body.name, this.engine.get());
+    if (allowed === null) throw noSuchSaga(target);
+    await this.send(gid, body, allowed, reply);
   }
 
   @Route('GET /v1/sagas', {
@@ -135,9 +139,9 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
     const own = creatorFilterOf(principal);
     const createdBy = principal.name === LOCAL_PRINCIPAL.name ? null : (target.createdBy ?? own);
     const sagas = own === null || own === createdBy ? await this.find(target, createdBy) : [];
-    if (sagas[0] === undefined) throw noSuchSaga(target);
-    requireOneOpen(target, sagas);
-    const view = await this.engine.get().getCurrent(sagas[0].gid);
+    const [newest, ...older] = sagas;
+    if (newest === undefined) throw noSuchSaga(target);
+    const view = await this.engine.get().getCurrent(chooseSaga(target, [newest, ...older]).gid);
     sendTransaction(reply, 200, viewFor(principal.role, view, this.configuration.plainFields));
   }
 
@@ -150,8 +154,8 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
       const { items, next } = await this.store.get().search.page({ filter, order: 'newest', after, limit: PAGE });
       for (const found of items) {
         if (found.businessKey !== key || (sagas.length > 0 && isFinal(found.status))) continue;
-        const { contract, chain } = await this.codeOf(found);
-        if (contract === saga) sagas.push({ gid: found.gid, status: found.status, chain });
+        const { contract, ...matching } = await this.sagaOf(found);
+        if (contract === saga) sagas.push(matching);
       }
       if (next === null) break;
       after = next;
@@ -159,14 +163,17 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
     return sagas;
   }
 
-  /** Returns the function and the chain of a saga. Asks the engine for a large transaction, whose definition the search omits. */
-  private async codeOf({ gid, definition, branchesLeftOut }: FoundTransaction) {
-    if (branchesLeftOut !== null) {
-      const { code, chain } = await this.engine.get().get(gid, []);
-      return { contract: code?.contract, chain };
+  /** Describes a saga, with its function. Asks the engine for a large transaction, whose definition the search omits. */
+  private async sagaOf(found: FoundTransaction): Promise<MatchingSaga & { readonly contract: string | undefined }> {
+    const { gid, status } = found;
+    if (found.branchesLeftOut !== null) {
+      const view = await this.engine.get().get(gid, []);
+      return { ...matchingSagaOf(view), contract: view.code?.contract };
     }
-    const { endpoint, chain } = (JSON.parse(definition) as Definition).code ?? {};
-    return { contract: endpoint !== undefined && 'contract' in endpoint ? endpoint.contract : undefined, chain };
+    const definition = JSON.parse(found.definition) as Definition;
+    const { endpoint, chain } = definition.code ?? {};
+    const contract = endpoint !== undefined && 'contract' in endpoint ? endpoint.contract : undefined;
+    return { gid, status, chain, lacksLock: lacksLock({ definition }), contract };
   }
 
   /** A sender that is only `listed` must not see the saga, not even as part of an error. */

@@ -22,12 +22,14 @@ import {
   apiErrorOf,
   branchToRegister,
   canonicalText,
+  chooseSaga,
   contentHash,
   DEFAULT_POLICIES,
   DEFAULT_WAIT_MS,
   definitionOf,
   endOfWait,
   isoTime,
+  matchingSagaOf,
   NOT_REPEATABLE,
   parseBody,
   payloadOf,
@@ -43,7 +45,6 @@ import {
   readTimeout,
   reasonOf,
   registeredBranch,
-  requireOneOpen,
   type SignalBody,
   type SignalTarget,
   transactionBody,
@@ -190,14 +191,13 @@ export class Routes {
     return this.answerAfter(view, { ...body, id }, { duplicate: kind === 'repeated' || undefined });
   }
 
-  /** Returns the gid of the newest saga with this function and key. */
+  /** Returns the gid of the saga with this function and key. */
   private async find({ saga, key }: SignalTarget): Promise<string> {
     const rows = [...this.parts.database.transactions.values()].filter(({ businessKey }) => businessKey === key);
     const sagas = (await Promise.all(rows.map(({ gid }) => this.engine.get(gid, [])))).filter(({ code }) => code?.contract === saga);
-    const newest = sagas.at(-1);
+    const [newest, ...older] = sagas.map(matchingSagaOf).reverse();
     if (newest === undefined) throw new ApiError('not_found', `There is no saga ${saga} with the key "${key}".`);
-    requireOneOpen({ saga, key }, sagas);
-    return newest.gid;
+    return chooseSaga({ saga, key }, [newest, ...older]).gid;
   }
 
   private async poll({ gid, branch }: { readonly gid: string; readonly branch: string }): Promise<Answer> {

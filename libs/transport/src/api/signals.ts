@@ -28,7 +28,8 @@ export const targetedSchema = requestOf(['target', 'name'], {
       key: { ...nameSchema, description: 'The `key` with which the saga was started.' },
       createdBy: { ...nameSchema, description: 'Principal that started the saga. Default: the caller. Ignored without access control.' },
     },
-    description: 'Selects the saga that receives the signal: the newest one that matches `saga`, `key` and `createdBy`.',
+    description:
+      'Selects the saga that receives the signal: the newest one that matches `saga`, `key` and `createdBy`, unless that one has not got its lock and another is running.',
   },
   ...signalProperties,
 });
@@ -40,10 +41,28 @@ export const readSignal = validator<SignalBody>(signalSchema);
 export const readTargeted = validator<BodyOf<typeof targetedSchema>>(targetedSchema);
 export const readTarget = validator<SignalTarget>(targetedSchema.properties.target);
 
-/** Throws `key_ambiguous` if several of the sagas that match a target are unfinished. The sagas of one chain count as one. */
-export function requireOneOpen({ saga, key }: SignalTarget, sagas: readonly MatchingSaga[]): void {
-  const open = new Set(sagas.filter(({ status }) => !isFinal(status)).map(({ gid, chain }) => chain?.first ?? gid));
-  if (open.size > 1) throw new ApiError('key_ambiguous', `Several unfinished sagas ${saga} have the key "${key}".`);
+/**
+ * Chooses among the sagas that match a target, which are listed newest first. A saga that has not got its lock does not hide the one that is
+ * running. Throws `key_ambiguous` if there are several candidates. The sagas of one chain count as one.
+ */
+export function chooseSaga({ saga, key }: SignalTarget, sagas: readonly [MatchingSaga, ...MatchingSaga[]]): MatchingSaga {
+  const [newest] = sagas;
+  const open = sagas.filter(({ status }) => !isFinal(status));
+  const running = open.filter(({ lacksLock }) => !lacksLock);
+  const chains = new Set((running.length > 0 ? running : open).map(chainOf));
+  if (chains.size > 1) throw new ApiError('key_ambiguous', `Several unfinished sagas ${saga} have the key "${key}".`);
+  return (newest.lacksLock && open.find((one) => chains.has(chainOf(one)))) || newest;
 }
 
-export type MatchingSaga = Pick<TransactionView, 'gid' | 'status' | 'chain'>;
+function chainOf({ gid, chain }: MatchingSaga): string {
+  return chain?.first ?? gid;
+}
+
+export interface MatchingSaga extends Pick<TransactionView, 'gid' | 'status' | 'chain'> {
+  /** True if the saga waits for its lock, or was aborted before it got it. */
+  readonly lacksLock: boolean;
+}
+
+export function matchingSagaOf({ gid, status, chain, lock }: TransactionView): MatchingSaga {
+  return { gid, status, chain, lacksLock: lock?.state === 'waiting' || lock?.state === 'missed' };
+}
