@@ -1,6 +1,13 @@
 import { aCall, aView, monitorAt } from '../test/views.js';
 
 describe('the log of a coordinator', () => {
+  it.each([true, false])('warns once that locks are shared, if all services are one principal: %s', (hasOnePrincipal) => {
+    const { monitor, lines } = monitorAt('info', null, { hasOnePrincipal });
+    monitor.locking();
+    monitor.locking();
+    expect(lines).toMatchObject(hasOnePrincipal ? [{ level: 'warn', code: 'lock_scope' }] : []);
+  });
+
   it('has one line per finished transaction, with the reason of an abort', () => {
     const { monitor, lines } = monitorAt('info');
     monitor.finished(

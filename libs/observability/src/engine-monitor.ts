@@ -20,6 +20,8 @@ export interface MonitorParts {
   /** The tracer, or `null` if tracing is disabled. */
   readonly tracer: TransactionTracer | null;
   readonly watch?: CallWatch | undefined;
+  /** True if access control is off, so that all services are the same principal. */
+  readonly hasOnePrincipal?: boolean;
 }
 
 /** The position of the trace id within a `traceparent`, whose format is `version-traceid-spanid-flags`. */
@@ -31,9 +33,12 @@ const SIGNATURE_PROBLEMS: ReadonlySet<string> = new Set(['clock_differs', 'signa
 /** The minimum interval between two identical warnings about the same participant. */
 const WARN_EVERY_MS = 60_000;
 
+const LOCK_SCOPE = 'ASSENT_AUTH is off, so all services share their locks. Services with different API keys will not share them';
+
 export class EngineMonitor implements Monitor {
   /** When each warning was last logged, keyed by message and participant. */
   private readonly warnedAtMs = new Map<string, number>();
+  private hasSeenLock = false;
 
   constructor(private readonly parts: MonitorParts) {}
 
@@ -44,6 +49,11 @@ export class EngineMonitor implements Monitor {
   refused(participant: string | null, detail: string): void {
     this.parts.metrics.refused(participant);
     this.warnOncePerMinute('New transactions refused', participant, 'overloaded', detail);
+  }
+
+  locking(): void {
+    if (this.parts.hasOnePrincipal && !this.hasSeenLock) this.parts.logger.warn({ code: 'lock_scope' }, LOCK_SCOPE);
+    this.hasSeenLock = true;
   }
 
   finished(view: TransactionView, decidedAtMs: number | null): void {

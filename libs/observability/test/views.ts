@@ -54,9 +54,9 @@ export function recordingLogger(level: LevelWithSilent): { readonly logger: Logg
 }
 
 /** A monitor with its metrics and log lines. */
-export function monitorAt(level: 'info' | 'debug', tracer: TransactionTracer | null = null) {
+export function monitorAt(level: 'info' | 'debug', tracer: TransactionTracer | null = null, more: Partial<MonitorParts> = {}) {
   const metrics = new EngineMetrics();
   const { logger, lines } = recordingLogger(level);
-  const monitor = new EngineMonitor({ metrics, logger, tracer, traceIdOf: (gid) => `trace of ${gid}` });
+  const monitor = new EngineMonitor({ metrics, logger, tracer, traceIdOf: (gid) => `trace of ${gid}`, ...more });
   return { monitor, metrics, lines };
 }

@@ -39,6 +39,7 @@ export class Locks {
   /** Gets a stored transaction its lock, a ticket or a rejection, unless it has one. */
   request(active: ActiveTransaction): void {
     if (!mustRequestLock(active.current) || this.requests.has(active)) return;
+    this.ports.monitor.locking?.();
     const attempt = new Promise<void>((ended) => this.visitOf(lockIdOf(active.current)).requests.push({ active, ended }));
     this.requests.set(active, attempt);
     const retry = () => {
