@@ -26,6 +26,11 @@ describeInBrowser('A lock whose holder is parked', () => {
     await page.getByRole('region', { name: 'State' }).getByText('Waits for a lock').waitFor();
     await page.getByRole('link', { name: 'first', exact: true }).waitFor();
     expect(await assent('show', 'second')).toContain('Lock "account/<b>7": waiting, held by first\nWaiters (1): second');
+    expect(await assent('list', '--lock', 'account/<b>7', '--status', 'active')).toMatch(
+      /second .* \(waits for lock account\/<b>7\)\nfirst /,
+    );
+    await page.goto(`${stage.assent.url}/console/transactions?lock=${encodeURIComponent('account/<b>7')}`);
+    await page.getByRole('row').filter({ hasText: 'second' }).getByText('lock account/<b>7').waitFor();
     stage.payment.reset();
     await assent('retry', 'first', '--reason', 'repaired');
     await until('the waiter has committed', async () => (await stage.shown('second')).status === 'committed');

@@ -31,6 +31,23 @@ describeEveryStore('a search', (under) => {
   };
   const found = async (filter: Partial<SearchFilter>) => (await find(filter)).gids;
 
+  it('finds transactions by the exact name of their own lock', async () => {
+    const name = 'account/"Zoë" 🔑 100%\\';
+    const lock = (text: string) => ({ name: text, ifHeld: 'wait' });
+    const branches = [{ id: 'kid', isDetached: true, lock: lock(name) }];
+    const definitions = {
+      holder: { branches: [], lock: { ...lock(name), acquiredAtMs: 1 } },
+      both: { branches, lock: lock(name) },
+      parent: { branches, lock: lock('other') },
+      longer: { branches: [], lock: lock(`${name} `) },
+      upper: { branches: [], lock: lock(name.toUpperCase()) },
+      quoted: { branches: [{ payload: JSON.stringify({ lock: lock(name) }) }] },
+    };
+    await begin(Object.entries(definitions).map(([gid, definition]) => aBegin(gid, null, { definition: JSON.stringify(definition) })));
+    expect((await found({ lock: name })).toSorted()).toEqual(['both', 'holder']);
+    expect(await found({ lock: 'account/' })).toEqual([]);
+  });
+
   it('returns a transaction with its state and its attention rows', async () => {
     const begun = aBegin('g', null, { name: "it's \u2603", businessKey: 'order-7', createdBy: 'örtlich', status: 'active', paused: true });
     const attention = [anAttention({ code: 'http_500' }), anAttention({ branch: '', kind: 'paused', code: 'paused', participant: '' })];

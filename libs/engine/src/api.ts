@@ -133,6 +133,7 @@ export interface TransactionSummary {
   readonly nextAtMs: number | null;
   /** Only for sagas as code. */
   readonly waitsFor?: TransactionView['waitsFor'];
+  readonly lock?: Pick<NonNullable<TransactionView['lock']>, 'name' | 'state'> | undefined;
 }
 
 export interface EngineState {

@@ -46,6 +46,8 @@ export interface SearchFilter {
   readonly parent: string | null;
   readonly saga: string | null;
   readonly signal: string | null;
+  /** Only the transactions that were started with a lock of this name, by any principal. There is no index for it. */
+  readonly lock: string | null;
   /** Only these transactions. */
   readonly gids: readonly string[];
   readonly term: SearchTerm | null;
@@ -101,6 +103,7 @@ export const everyTransaction: SearchFilter = {
   parent: null,
   saga: null,
   signal: null,
+  lock: null,
   gids: [],
   term: null,
   traceId: null,
@@ -228,6 +231,7 @@ export async function summaryOf(
     deadlineAtMs: view.deadlineAtMs,
     nextAtMs: nextAtMs(view),
     waitsFor: view.waitsFor?.slice(0, MAX_BRANCHES),
+    lock: view.lock && { name: view.lock.name, state: view.lock.state },
   };
 }
 

@@ -2,7 +2,7 @@
 import type { BranchCall } from '@assent/engine';
 import type { BranchView, TransactionView } from '@assent/protocol';
 import type { LevelWithSilent, Logger } from 'pino';
-import { createLogger, EngineMetrics, EngineMonitor, type TransactionTracer } from '../src/index.js';
+import { createLogger, EngineMetrics, EngineMonitor, type MonitorParts, type TransactionTracer } from '../src/index.js';
 
 export function aView(of: Partial<TransactionView> = {}): TransactionView {
   return {

@@ -9,12 +9,15 @@ import type { Definition } from './model/definition.js';
  * - 4: dialects (dtm transactions), whose branches older nodes would call in the wrong format.
  * - 5: the journal of sagas as code, and a per-transaction deadline that overrides the policy's.
  * - 6: storage format 5, which includes the rules and versions of saga functions, races, and sagas that continue.
- * - 7: races that abandon a step without a compensation.
+ * - 7: races that abandon a step without a compensation, and jobs that select transactions by their lock.
  */
 export const stateMachineVersion = 7;
 
 /** The first version of the state machine that can abandon a step. Saga functions get that offer only if all live nodes have it. */
 export const ABANDON_VERSION = 7;
+
+/** The first version that knows the filter `lock`. An older node would run a job without it, on all other matching transactions. */
+export const LOCK_FILTER_VERSION = 7;
 
 /** The first version of the state machine that reads storage format 5. Data of that format is written only if all live nodes have it. */
 export const FORMAT_5_VERSION = 6;

@@ -526,6 +526,12 @@ export type ListedTransaction = {
   readonly nextAt: string | null;
   /** Only for sagas as code: the steps, sleeps and waits for signals that have not finished. */
   readonly waitsFor?: readonly Wait[];
+  /** Only for a transaction that was started with `lock`. */
+  readonly lock?: {
+    readonly name: string;
+    /** `missed`: aborted before it got the lock. */
+    readonly state: 'waiting' | 'held' | 'released' | 'missed';
+  };
   readonly attention: readonly Attention[];
   readonly links: {
     readonly self: string;

@@ -144,11 +144,13 @@ function signOf({ status, attention: [waits] }: ListedTransaction): Sign {
   return waits === undefined ? statusSigns[status] : { ...waitSign(waits), word: status };
 }
 
-/** Describes a wait that needs no attention: for a sleep, a signal, another saga, or a step that is still working. */
+/** Describes a wait that needs no attention: for a lock, a sleep, a signal, another saga, or a step that is still working. */
 function intendedWait({
+  lock,
   waitsFor = [],
   branches,
 }: ListedTransaction): { readonly words: string; readonly until?: string | undefined } | null {
+  if (lock?.state === 'waiting') return { words: `lock ${lock.name}` };
   const wait = waitsFor.find(({ kind }) => kind !== 'step' && kind !== 'held') ?? waitsFor[0];
   if (wait === undefined) {
     const pending = branches.find(({ outcome, end }) => (end ?? outcome) === 'pending');
@@ -175,7 +177,9 @@ function ReasonCells({ item, asOf }: { readonly item: ListedTransaction; readonl
   if (intended !== null)
     return (
       <>
-        <td className="soft why">{intended.words}</td>
+        <td className="soft why">
+          <IsolatedText>{intended.words}</IsolatedText>
+        </td>
         <td className="right soft">{intended.until !== undefined && `${duration(Date.parse(intended.until) - Date.parse(asOf))} left`}</td>
       </>
     );

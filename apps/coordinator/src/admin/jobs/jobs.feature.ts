@@ -120,6 +120,7 @@ class JobsController {
       selectionGone,
       'idempotency_conflict',
       'idempotency_in_progress',
+      'older_node_alive',
       ...actionRefusals.filter((code) => code === 'unknown_policy' || code === 'policy_retired' || code === 'payload_too_large'),
     ],
   })
@@ -133,6 +134,7 @@ class JobsController {
     await this.service.checkParameters(action, parameters);
     // Rejects an invalid query now, instead of creating a job that finds nothing.
     chosenBy(body.query);
+    await this.selections.requireKnownFilters(body);
     await this.requireNoApproval(action, parameters, by);
     if (body.dryRun === true) {
       reply.code(200);

@@ -3,6 +3,7 @@
  * the operator has decided. If too many match to store, the job instead skips transactions that started after the dry run.
  */
 import type { SearchFilter, SearchPosition } from '@assent/engine';
+import { LOCK_FILTER_VERSION } from '@assent/protocol';
 import { Injectable } from '@nestjs/common';
 import type { Principal } from '../../rest/access/index.js';
 import { ApiError, type ErrorDefinition } from '../../rest/errors.js';
@@ -47,6 +48,14 @@ export class JobSelections {
 
   private get jobs(): JobTable {
     return this.store.table(JobTable);
+  }
+
+  /** Throws `older_node_alive` if a node might run the job that would ignore one of its filters. */
+  async requireKnownFilters({ query }: JobBody): Promise<void> {
+    if (query.lock === undefined) return;
+    const nodes = await this.store.get().store.readNodes();
+    const older = nodes.find(({ state, stateMachineVersion }) => state === 'alive' && stateMachineVersion < LOCK_FILTER_VERSION);
+    if (older !== undefined) throw new ApiError('older_node_alive', `The coordinator ${older.name} cannot select transactions by "lock".`);
   }
 
   /** Stores the transactions that currently match the query. */

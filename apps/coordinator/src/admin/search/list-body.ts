@@ -73,6 +73,7 @@ function listItem(found: ListedMember, { moreBranches, ...summary }: Transaction
     ...(moreBranches === 0 ? {} : { moreBranches }),
     nextAt: isoTime(summary.nextAtMs),
     waitsFor: summary.waitsFor?.map(({ untilMs, ...wait }) => (untilMs === undefined ? wait : { ...wait, until: isoTime(untilMs) })),
+    lock: summary.lock,
     attention: attention.map(attentionBody),
     links: { self, timeline: `${self}/timeline`, actions: `${self}/actions` },
   };

@@ -3,6 +3,7 @@ import type { SearchRequest } from '@assent/engine';
 import { Controller, Query } from '@nestjs/common';
 import { Caller, creatorFilterOf, Ownership, openTo, type Principal } from '../../rest/access/index.js';
 import { codeStatusProperties } from '../../rest/api/code-schemas.js';
+import { listedLockSchema } from '../../rest/api/lock-schema.js';
 import type { QueryText } from '../../rest/api/requests.js';
 import { attentionKind, causeDetails, causeSchema, outcome, status, waitingSchema } from '../../rest/api/response-schemas.js';
 import { type Feature, Route } from '../../rest/api/route.js';
@@ -59,7 +60,7 @@ const decision = {
 
 const item = {
   title: 'ListedTransaction',
-  ...partialObject(['moreBranches', 'waitsFor', 'root'], {
+  ...partialObject(['moreBranches', 'waitsFor', 'lock', 'root'], {
     gid: text,
     name: text,
     pattern: text,
@@ -83,6 +84,7 @@ const item = {
     moreBranches: { ...count, description: 'Number of branches that are not in `branches`. Absent if there are none.' },
     nextAt: { ...timeOrNull, description: 'When the next call is due, or `null` if none is scheduled.' },
     waitsFor: codeStatusProperties.waitsFor,
+    lock: listedLockSchema,
     attention: { type: 'array', items: attention },
     links: { type: 'object', properties: { self: text, timeline: text, actions: text } },
   }),

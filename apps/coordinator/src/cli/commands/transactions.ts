@@ -38,6 +38,7 @@ export function withFilters(command: Command): Command {
     .option('--parent <gid>', 'child sagas of this saga')
     .option('--saga <function>', 'sagas as code that run this function')
     .option('--signal <name>', 'sagas as code that are waiting for this signal')
+    .option('--lock <name>', 'exact name of the lock with which the transaction was started')
     .option('--created-by <principal>', 'principal that started the transaction')
     .option('--older-than <duration>', 'started longer ago than this, such as 30s, 15m, 2h or 7d')
     .option('--from <time>', 'started at or after this time (ISO 8601)')

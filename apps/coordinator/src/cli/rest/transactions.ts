@@ -28,6 +28,7 @@ const unchanged = [
   'parent',
   'saga',
   'signal',
+  'lock',
   'createdBy',
   'from',
   'endedFrom',
@@ -56,8 +57,9 @@ export async function list(terminal: Terminal, options: ListOptions): Promise<vo
   const { body, json } = await api.get('/v1/transactions', { ...(await filterOf(options, api)), ...page });
   if (options.json) return terminal.print(json);
   const { items, next, counts, asOf } = body as Page;
-  const rows = items.map(({ gid, name, pattern, status, key, root, createdAt, attention, waitsFor: [wait] = [] }) => {
-    const why = shortAttention(attention) || (wait === undefined ? '' : `(waits for ${wait.kind} ${wait.name ?? wait.id})`);
+  const rows = items.map((item) => {
+    const { gid, name, pattern, status, key, root, createdAt, attention } = item;
+    const why = shortAttention(attention) || intendedWait(item);
     return [
       gid,
       name,
@@ -101,6 +103,11 @@ export async function filterOf(options: FilterOptions, api: CoordinatorApi): Pro
 export async function databaseTimeMs(api: CoordinatorApi): Promise<number> {
   const { body } = await api.get('/v1/transactions', { limit: '1', counts: 'no' });
   return Date.parse((body as { readonly asOf: string }).asOf);
+}
+
+function intendedWait({ lock, waitsFor: [wait] = [] }: Page['items'][number]): string {
+  if (lock?.state === 'waiting') return `(waits for lock ${lock.name})`;
+  return wait === undefined ? '' : `(waits for ${wait.kind} ${wait.name ?? wait.id})`;
 }
 
 /** Summarizes why a transaction needs attention, as in `parked payment INSUFFICIENT_FUNDS, 2 more`. */
