@@ -54,8 +54,11 @@ The services of the demo shop make this call.
 | \`unwanted\` | has a status that the consumer does not subscribe to |
 | \`failed\` | will be delivered again |
 | \`dead_letter\` | was stored as a dead letter |
+| \`held\` | waits for an earlier event with the same key |
+| \`out_of_order\` | was handled before such an event; it also counts as \`handled\` |
 
 - \`assent_consumer_dead_letters\` is read from the service's database, so all instances of the service report the same value.
+  It includes events that have been held for over a minute, but none that the service will continue by itself at a known time.
 - \`assent_consumer_lag_seconds\` is absent while NATS is unavailable.
 - \`assent_consumer_delay_seconds\` is the difference between timestamps from the event's producer and its consumer, so clock skew affects it.
 
