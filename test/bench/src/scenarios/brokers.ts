@@ -1,6 +1,10 @@
-/** The outbox relay on PostgreSQL against the broker's bare client. `test/brokers/throughput.mjs` describes the three loads. */
+/**
+ * The outbox relay on PostgreSQL against the broker's bare client, and a strict consumer against a plain one. `throughput.mjs` and
+ * `backlog.mjs` in `test/brokers` describe the loads.
+ */
 import { brokerKinds, runClient } from '../../../support/brokers.js';
-import type { Scenario } from './scenario.js';
+import { postgresIsInstalled } from '../../../support/postgres.js';
+import type { Bench, Scenario } from './scenario.js';
 
 type Round = Readonly<Record<'relay' | 'bare' | 'unordered', number>>;
 
@@ -30,5 +34,24 @@ export const brokers: Scenario = {
         );
       await broker.stop();
     }
+    await consumeBacklog(bench);
   },
 };
+
+async function consumeBacklog({ ground, settings, figures, say }: Bench): Promise<void> {
+  if (!postgresIsInstalled()) return say('the backlog of a consumer is skipped: it requires PostgreSQL');
+  const { url } = await ground.postgresDatabase();
+  type Rates = Readonly<Record<'plain' | 'strict', number>>;
+  const rounds = await runClient<Rates[]>({ url: '' }, 'backlog.mjs', url, ...(settings.isQuick ? ['500', '1'] : ['5000', '5']));
+  figures.add(
+    'brokers.backlog.strict_ratio',
+    'ratio',
+    rounds.map(({ strict, plain }) => strict / plain),
+  );
+  for (const consumer of ['plain', 'strict'] as const)
+    figures.add(
+      `brokers.backlog.${consumer}_per_s`,
+      'per second',
+      rounds.map((round) => round[consumer]),
+    );
+}
