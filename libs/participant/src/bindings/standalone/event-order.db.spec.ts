@@ -1,7 +1,7 @@
 /** A strict standalone participant keeps the order of its events on NATS, with a plain pool as its database client. */
 import { jetstream } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { describeOnEachServer, describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOnPostgres, describeOnServersInMatrix, type TestServer, testServers } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../test/support/latch.js';
 import { keptLog, openPlainPool } from '../../../test/support/plain-pools.js';
@@ -62,6 +62,6 @@ describeOnNats('a strict standalone participant', () => {
     });
   }
 
-  describeOnEachServer('on NATS', onServer);
+  describeOnServersInMatrix('on NATS', onServer, testServers);
   describeOnPostgres('on NATS', onServer);
 });

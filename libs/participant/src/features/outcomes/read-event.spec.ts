@@ -1,4 +1,5 @@
-import { readEvent } from './read-event.js';
+import type { ServiceEvent } from '../outbox/index.js';
+import { idOf, linksOf, readEvent } from './read-event.js';
 
 const event = (payload: string) => `{"topic":"order.placed","id":"e1","service":"order","key":null,"seq":1,"atMs":1,"payload":${payload}}`;
 
@@ -11,3 +12,36 @@ it.each([
   ['{"a":[{"\\u005f_proto__":1}]}', 'the message has a key "__proto__"'],
   ['{"a":"\\ud800"}', 'the message has an unpaired surrogate'],
 ])('The payload %s is no event', (payload, problem) => expect(readEvent(event(payload))).toEqual({ problem }));
+
+const ofService = JSON.parse(event('{}')) as ServiceEvent;
+const ofTransaction = { gid: 'g', version: 1, name: 'checkout', status: 'active' };
+
+it.each([
+  [null, 'is not an object'],
+  [7, 'is not an object'],
+  [{ order: 1 }, 'is JSON, but not an event from an outbox or a coordinator'],
+  ...[7, 'a b'].map((gid) => [{ ...ofTransaction, gid }, 'has no gid']),
+  ...[0, 1.5, '1'].map((version) => [{ ...ofTransaction, version }, 'has no version']),
+  ...[{ name: 1 }, { status: 1 }].map((wrong) => [{ ...ofTransaction, ...wrong }, 'has no name or no status']),
+  ...[{ topic: 1 }, { id: 1 }, { id: 'a b' }].map((wrong) => [{ ...ofService, ...wrong }, 'has no topic or no id']),
+  ...[{ seq: -1 }, { seq: 0.5 }, { seq: '1' }, { key: 1 }].map((wrong) => [{ ...ofService, ...wrong }, 'has no key or no seq']),
+] as [unknown, string][])('The message %j %s', (message, problem) => {
+  expect(readEvent(JSON.stringify(message))).toEqual({ problem: `the message ${problem}` });
+});
+
+it('An event is identified by the original name of its service, or by a digest of a name that is not an id', () => {
+  expect(idOf({ ...ofService, service: 'store', source: 'order' })).toBe('order:order.placed:e1');
+  const ids = ['a:b', 'ü', undefined].map((service) => idOf({ ...ofService, service: service as string }));
+  expect(new Set(ids.filter((id) => /^[0-9a-f]{64}:order\.placed:e1$/.test(id))).size).toBe(3);
+});
+
+it('An event has links only if it has a key and all of them are valid', () => {
+  const link = { topic: 'order.paid', id: 'e0', seq: 0, atMs: 0 };
+  const linksIn = (after: unknown, key: string | null = 'k') => linksOf({ ...ofService, key, after } as ServiceEvent);
+  expect([linksIn([]), linksIn(Array(8).fill(link))?.length, linksIn([link], null)]).toEqual([[], 8, null]);
+  const broken = [{ topic: 'ü' }, { topic: undefined }, { id: 'a b' }, { id: 1 }, { seq: -1 }, { atMs: '1' }].map((wrong) => [
+    link,
+    { ...link, ...wrong },
+  ]);
+  for (const after of [undefined, 'e0', [null], Array(9).fill(link), ...broken]) expect(linksIn(after)).toBeNull();
+});
