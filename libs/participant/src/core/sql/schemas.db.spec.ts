@@ -194,7 +194,7 @@ describeOnPostgres('the tables of the library', (server) => {
     await migrate({});
     const { dataSource } = await start({ schema: 'eu' });
     for (let left = migrations.length; left > 0; left -= 1) await dataSource.undoLastMigration();
-    expect([await tablesIn('eu'), (await tablesIn('public')).length]).toEqual([['migrations'], 8]);
+    expect([await tablesIn('eu'), (await tablesIn('public')).length]).toEqual([['migrations'], 9]);
   });
 
   it.each([
