@@ -171,6 +171,17 @@ export function describeHolding(open: OpenDatabase): void {
       ]);
     });
 
+    it('does not retry a failed event that a later skip has passed', async () => {
+      const { receive, pass, deadLetters } = await stage.consumer({ retry: { initialIntervalMs: 15_000 } });
+      const [e1, , e3] = stage.events();
+      stage.failOn('e1');
+      await receive(e1, e3);
+      stage.failOn();
+      await deadLetters.skip(keyOf(e3), 'lost');
+      await pass(15_000);
+      expect([stage.handled, await deadLetters.counts()]).toMatchObject([['e3'], [{ failed: 1, held: 0 }]]);
+    });
+
     it('finds the events that an instance which does not hold has freed, over several pages and within its concurrency', async () => {
       const holder = await stage.consumer({}, { [PLACED]: { concurrency: 2 } });
       const pairs = Array.from({ length: 205 }, (_, key) => [stage.event({ key: `k${key}` }), stage.event({ key: `k${key}` })]);

@@ -94,8 +94,8 @@ export class HeldEvents {
     const letter = await this.parts.letters.find(key);
     const event = letter !== null && this.isPending(letter) ? serviceEventIn(letter.body) : null;
     if (letter === null || event === null) return;
-    // A failed event has passed the check before its first attempt.
-    const obstacle = letter.awaits === undefined ? null : await this.parts.check.onRelease(handler, event, letter.failedAtMs);
+    // A failed event is checked too, because a skip may have passed it since its last attempt.
+    const obstacle = await this.parts.check.onRelease(handler, event, letter.failedAtMs);
     await (obstacle === null ? this.attempt(handler, letter, event) : this.keep(letter, obstacle));
   }
 

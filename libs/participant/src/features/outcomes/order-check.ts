@@ -89,7 +89,7 @@ export class OrderCheck {
     return this.obstacleIn(handler, gaps, { arrivedAtMs: this.parts.now(), busyUntilMs: 0 });
   }
 
-  /** Checks a held event again. A process that has just started has not seen yet whether a backlog is left. */
+  /** Checks a stored event again. A process that has just started has not seen yet whether a backlog is left. */
   async onRelease(handler: OutcomeHandler, event: ServiceEvent, arrivedAtMs: number): Promise<Obstacle | null> {
     const { own, gaps } = await this.look(handler, event);
     if (own.isHandled) return null;
