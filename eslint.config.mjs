@@ -1,13 +1,14 @@
 /**
- * Rules that Biome does not have: floating promises, incomplete switches, forbidden imports between libraries (scripts/lint), and impure
+ * Rules beyond Biome's quick checks: floating promises, incomplete switches, forbidden imports and import cycles (scripts/lint), and impure
  * code in the state machine.
  */
 import js from '@eslint/js';
 import globals from 'globals';
 import tseslint from 'typescript-eslint';
+import { noCycle } from './scripts/lint/cycle-rule.mjs';
 import { direction } from './scripts/lint/direction-rule.mjs';
 
-const assent = { rules: { direction } };
+const assent = { rules: { direction, 'no-cycle': noCycle } };
 
 const noDefaultExport = {
   selector: 'ExportDefaultDeclaration',
@@ -52,7 +53,9 @@ export default tseslint.config(
   },
   {
     files: ['**/*.{ts,tsx,mjs}'],
+    plugins: { assent },
     rules: {
+      'assent/no-cycle': 'error',
       'max-lines': ['error', { max: 400 }],
       'max-lines-per-function': ['error', { max: 60 }],
       eqeqeq: 'error',
