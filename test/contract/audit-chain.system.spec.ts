@@ -4,7 +4,7 @@ import { DataSource } from 'typeorm';
 import { v7 as uuidv7 } from 'uuid';
 import { AuditChain, previewAudit, purgeAudit } from '../../apps/coordinator/src/admin/audit/audit-chain.js';
 import { recordAudit, searchAudit } from '../../apps/coordinator/src/rest/audit-log.js';
-import { describeOnStoreServers } from '../support/databases.js';
+import { describeOncePerDialect, storeServers, type TestServer } from '../support/databases.js';
 import { emptyStore, type Ground } from '../support/empty-store.js';
 
 const START_MS = 1_000;
@@ -242,7 +242,9 @@ function suite(ground: Ground): void {
 
 describe('the audit log on SQLite', () => suite('SQLite'));
 
-describeOnStoreServers('the audit', (server) => {
+for (const server of storeServers) describeOncePerDialect(server)(`the audit on ${server.title}`, () => onServer(server));
+
+function onServer(server: TestServer): void {
   suite(server);
 
   it('repeats a transaction after a conflict with another one', async () => {
@@ -278,4 +280,4 @@ describeOnStoreServers('the audit', (server) => {
     expect(await chains[1]?.verify()).toMatchObject({ holds: true, links: 300, unchained: 0 });
     await other.destroy();
   });
-});
+}

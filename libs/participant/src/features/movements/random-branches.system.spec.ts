@@ -6,7 +6,7 @@
 import type { DataSourceOptions } from 'typeorm';
 import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
-import { describeOnEachDatabase, migrations, type OpenDatabase } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, migrations, type OpenDatabase } from '../../../test/support/data-sources.js';
 import { type Branch, randomOf, runBranch, SKUS, violationsOf } from '../../../test/support/random-branches.js';
 import { journal, runSecondTeaShop, runTeaShop, StockItem, StockMovement, type TeaShop } from '../../../test/support/tea-shop.js';
 
@@ -99,7 +99,7 @@ function endRight(open: OpenDatabase, urlOfSecond: ((first: string) => string) |
   it('end in one way, and move exactly what that end says', test, 300_000 + BRANCHES * MAX_DURATION_MS);
 }
 
-describeOnEachDatabase('random branches', (open, database) => endRight(open, database === 'sqlite' ? null : (url) => url));
+describeOnEachDialect('random branches', (open, database) => endRight(open, database === 'sqlite' ? null : (url) => url));
 
 describeOnGalera('random branches at two nodes of a database cluster', () => {
   let urls: ClusterDatabase['urls'];
