@@ -70,8 +70,8 @@ export const outboxMutants = [
   {
     name: 'draws a new gid for each attempt to begin a transaction',
     file: 'libs/client/src/builders.ts',
-    original: 'return { ...this.options, gid, name,',
-    mutated: 'return { ...this.options, gid: newGid(), name,',
+    original: '...limits, gid, name,',
+    mutated: '...limits, gid: newGid(), name,',
     suite: 'libs/client/src/assent-client.spec.ts',
   },
 ];
