@@ -19,13 +19,18 @@ export interface PlayedCall {
 
 export class PlayedCalls implements BranchInvoker {
   private readonly queued: PlayedCall[] = [];
+  /** The first calls of child sagas. Starting a child takes a round, like any other step. */
+  private readonly starting: PlayedCall[] = [];
+  private readonly started = new Set<string>();
   private readonly inFlight = new Set<PlayedCall>();
 
   /** `hasFunction` tells the child sagas that really run from those that a stub replaces. */
   constructor(private readonly hasFunction: (contract: string) => boolean) {}
 
   invoke(call: BranchCall, maySend: () => boolean): Promise<CallEnd> {
-    return new Promise((end) => this.queued.push({ call, maySend, end }));
+    const isNewChild = call.gid.startsWith('child-') && !this.started.has(call.gid);
+    this.started.add(call.gid);
+    return new Promise((end) => (isNewChild ? this.starting : this.queued).push({ call, maySend, end }));
   }
 
   participantOf(): string {
@@ -52,6 +57,7 @@ export class PlayedCalls implements BranchInvoker {
   async nextRound(idle: () => Promise<void>): Promise<readonly PlayedCall[]> {
     const round: PlayedCall[] = [];
     let outdated: readonly PlayedCall[];
+    this.queued.push(...this.starting.splice(0));
     do {
       await idle();
       const queued = this.queued.splice(0);
@@ -60,7 +66,7 @@ export class PlayedCalls implements BranchInvoker {
       for (const one of queued) if (!outdated.includes(one)) round.push(one);
     } while (outdated.length > 0);
     for (const one of round) this.inFlight.add(one);
-    return round;
+    return round.length === 0 && this.starting.length > 0 ? this.nextRound(idle) : round;
   }
 
   reply(played: PlayedCall, { outcome, afterMs }: Reply): void {
