@@ -1,10 +1,10 @@
 /** Finds the mistakes in a run that a scenario's `check` cannot see, because an abort leaves the data consistent (docs/test-kit.md#errors). */
 import { thrownOf } from '@assent/context';
+import { StuckError } from '../node/index.js';
 import { attemptsOf, hasOwnLimit, isSagaChanged, type LoggedCall, nameOf, rejectionOf, strictRefusalIn } from './call-log.js';
 import { OUTAGE_MS } from './faults.js';
 import type { EndedTransaction } from './reports.js';
 import type { Scenario } from './scenario.js';
-import { StuckError } from './virtual-clock.js';
 
 /** A handler may fail for as long as an outage keeps another step from running, so its failures must outlast one. */
 const [EQUAL_FAILURES, FAILING_FOR_MS] = [5, 1.5 * OUTAGE_MS];

@@ -2,9 +2,9 @@
 import { outsideReads, Scope } from '@assent/context';
 import type { LocalCall, LocalResponse } from '@assent/embedded';
 import { isInSagaFunction, readHistory } from '@assent/saga';
+import { StuckError } from '../node/index.js';
 import { bodyOf, isAccepted, isSagaChanged, type LoggedCall, rejectionOf } from './call-log.js';
 import { BE_DETERMINISTIC, isOwnFrame } from './mistakes.js';
-import { StuckError } from './virtual-clock.js';
 
 const HOUR_MS = 3_600_000;
 

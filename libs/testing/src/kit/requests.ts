@@ -1,7 +1,7 @@
 /** The requests of clients and outboxes that `TestCoordinator` has not answered yet. */
 import * as timers from 'node:timers';
 import type { LocalRequest, LocalResponse } from '@assent/embedded';
-import type { VirtualClock } from './virtual-clock.js';
+import type { VirtualClock } from '../node/index.js';
 
 // Capture the real timers at load time, before a test can install fake ones.
 const { setTimeout, clearTimeout } = timers;

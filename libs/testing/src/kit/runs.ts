@@ -1,6 +1,7 @@
 /** Runs a scenario with given faults, and collects the failures and warnings of all its runs. */
 import { errorOf } from '@assent/context';
 import type { TransactionView } from '@assent/protocol';
+import { StuckError } from '../node/index.js';
 import { attemptsOf, isSagaChanged, type LoggedCall } from './call-log.js';
 import { type Fault, type FaultKind, matches } from './faults.js';
 import type { Mistakes } from './mistakes.js';
@@ -8,7 +9,6 @@ import { Replays } from './replays.js';
 import { endedTransactionsOf } from './reports.js';
 import type { Scenario } from './scenario.js';
 import type { Services } from './services.js';
-import { StuckError } from './virtual-clock.js';
 
 /** The coordinator on which the scenario runs. */
 export interface Stage {

@@ -5,11 +5,11 @@ import type { BranchInvoker, Clock } from '@assent/engine';
 import { participantOfContract } from '@assent/protocol';
 import { LocalBranchInvoker } from '@assent/transport/local';
 import { type FakeBranch, type FakeCall, fakeCallOf, jsonResponse, responseOf } from '../fake/fake-branch.js';
+import type { VirtualClock } from '../node/index.js';
 import { errorIn, type LoggedCall, ROLLBACKS } from './call-log.js';
 import { type FaultKind, type InjectedFault, kindsFor } from './faults.js';
 import type { Polls } from './idle-time.js';
 import { serving } from './providers.js';
-import type { VirtualClock } from './virtual-clock.js';
 
 const SAGA_OPS: ReadonlySet<string> = new Set(['next', 'run', 'undo']);
 

@@ -5,7 +5,7 @@ import { type StoredTransaction } from '@assent/engine';
 import { MAX_BRANCHES } from '@assent/protocol';
 import type { FakeBranch, FakeBranches, FakeCall } from '../fake/fake-branch.js';
 import { MemoryDatabase } from '../memory/index.js';
-import { FATAL_ALARMS, TestNode } from '../node/index.js';
+import { FATAL_ALARMS, StuckError, TestNode, VirtualClock } from '../node/index.js';
 import type { LoggedCall } from './call-log.js';
 import { runUnderEveryFault } from './every-fault.js';
 import { type Fault, InjectedFault } from './faults.js';
@@ -18,7 +18,6 @@ import { Requests } from './requests.js';
 import type { Stage } from './runs.js';
 import type { Scenario, ScenarioReport } from './scenario.js';
 import { Services } from './services.js';
-import { StuckError, VirtualClock } from './virtual-clock.js';
 
 const DAY_MS = 86_400_000;
 const DEFAULT_PAYLOAD_BYTES = 65_536;

@@ -5,8 +5,7 @@
 import { type BranchCall, EngineError, type EngineOptions } from '@assent/engine';
 import { type Definition, MAX_BRANCHES, type Transaction } from '@assent/protocol';
 import { NOT_REPEATABLE } from '@assent/transport/api';
-import { VirtualClock } from '../kit/virtual-clock.js';
-import { FATAL_ALARMS, TestNode } from '../node/index.js';
+import { FATAL_ALARMS, TestNode, VirtualClock } from '../node/index.js';
 import { PlayedCalls, type Reply } from './played-calls.js';
 import { PlayedSagas } from './played-sagas.js';
 
