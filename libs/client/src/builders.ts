@@ -83,7 +83,7 @@ abstract class TransactionBuilder<Results> {
     const { gid, name, pattern, namedBy: code, branches } = this;
     const { policy = this.defaults.policy, deadlineMs = this.defaults.deadlineMs } = this.options;
     const limits = { ...(policy !== undefined && { policy }), ...(deadlineMs !== undefined && { deadlineMs }) };
-    return { ...this.options, ...limits, gid, name, pattern, ...(code && { code }), branches };
+    return { ...this.options, gid, name, pattern, ...limits, ...(code && { code }), branches };
   }
 
   /**
