@@ -137,6 +137,8 @@ export interface CodeNote {
   readonly untilMs?: EpochMs;
   /** Set if `untilMs` is an absolute date that the saga function supplied, which does not depend on the coordinator's clock. */
   readonly isDated?: true;
+  /** The date that the function supplied, if it had already passed. `untilMs` is then the time of the request. */
+  readonly pastDateMs?: EpochMs;
   /** For a wait: the name of the expected signal. */
   readonly signal?: string;
   /** For an undo: the id of the step to compensate. */

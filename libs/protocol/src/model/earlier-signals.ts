@@ -14,12 +14,18 @@ function signalsBefore(tx: Transaction, entry: JournalEntry, untaken: readonly S
   const { notes, signals = [] } = tx.definition.code!;
   const note = notes.find(({ id }) => id === entry.id);
   if (note === undefined || entry.isClosed) return [];
-  const { untilMs = Number.NEGATIVE_INFINITY } = note;
+  const untilMs = timerEndOf(note);
   if (entry.signal === undefined) return untaken.filter(({ atMs }) => atMs <= untilMs);
   const position = signals.findIndex(({ id }) => id === entry.signal);
   // Such a wait ends at once, however fast the function is. Otherwise a veto that was queued behind two approvals would lose to them.
   if (wasQueued(tx, note, position)) return [];
   return untaken.filter((signal) => signals.indexOf(signal) < position);
+}
+
+/** A signal that came after a date is late, even if the sleep was requested later still. An older node has not kept such a date. */
+function timerEndOf({ pastDateMs, isDated, atMs, untilMs }: CodeNote): number {
+  const isDateLost = isDated === true && untilMs === atMs;
+  return pastDateMs ?? (isDateLost ? undefined : untilMs) ?? Number.NEGATIVE_INFINITY;
 }
 
 /** True if the signal at this position was already there when the wait was requested. */

@@ -54,6 +54,7 @@ function noteOf({ id, json, content }: Named, { code, atMs, namedAfter }: Naming
   if (delayMs !== undefined) note.untilMs = momentAfter(atMs, Math.ceil(delayMs));
   if (delayMs !== undefined && code.maxEntries !== undefined) note.forMs = delayMs;
   if (json.sleepUntil !== undefined) Object.assign(note, { untilMs: Math.max(atMs, Math.ceil(json.sleepUntil)), isDated: true });
+  if (json.sleepUntil !== undefined && json.sleepUntil <= atMs) note.pastDateMs = Math.ceil(json.sleepUntil);
   if (json.signal !== undefined) note.signal = json.signal;
   if (json.undo !== undefined) note.undo = json.undo;
   if (json.undo !== undefined && json.loser) note.isLoser = true;

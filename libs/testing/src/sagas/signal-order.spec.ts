@@ -44,6 +44,21 @@ it.each([
   expect((await stage.end()).result).toEqual({ key });
 });
 
+it.each([
+  ['both', MINUTE],
+  ['late', 15 * MINUTE],
+])('ends with "%s" if the race starts after its date, and the second approval took %i ms', async (key, afterMs) => {
+  await stage.start(async (saga) => {
+    await saga.sleep(20 * MINUTE);
+    const both = (scope: SagaContext) => scope.signal('manager').then(() => scope.signal('finance'));
+    const late = (scope: SagaContext) => scope.sleep(new Date(saga.begunAt.getTime() + 10 * MINUTE));
+    return { key: (await saga.race({ both, late })).key };
+  });
+  await stage.signal('manager', {}, afterMs);
+  await stage.signal('finance');
+  expect((await stage.end()).result).toEqual({ key });
+});
+
 it('lets a veto win that came between the approvals', async () => {
   await startBeforeOutage(approvals);
   for (const name of ['manager', 'veto', 'finance']) await stage.signal(name);
