@@ -6,6 +6,7 @@ import type { Rules } from '../read/rules.js';
 import type { Responses } from '../respond/responses.js';
 import type { Entry, Ledger } from '../run/ledger.js';
 import type { Methods } from '../run/methods.js';
+import type { Values } from '../run/values.js';
 import type { Waits } from '../run/waits.js';
 import type { Warnings } from '../run/warnings.js';
 import type { Holds } from './holds.js';
@@ -15,6 +16,7 @@ interface ReturnParts {
   readonly call: SagaCall;
   readonly promises: Promises;
   readonly ledger: Ledger;
+  readonly values: Values;
   readonly waits: Waits;
   readonly methods: Methods;
   readonly holds: Holds;
@@ -59,9 +61,10 @@ export class Returns {
 
   /** Returns the last response of the saga. Throws if a rejection has gone unhandled. */
   answerTo(result: unknown): SagaAnswer {
-    const { call, promises, ledger, waits, methods, responses, warnings } = this.parts;
+    const { call, promises, ledger, values, waits, methods, responses, warnings } = this.parts;
     if (promises.unhandled !== undefined) throw promises.unhandled.error;
     ledger.requireSameDrops();
+    values.doubtFailures();
     if (result === null) warnings.hint('null', 'the function has returned null, which the caller receives as {}. Return an object');
     const successor = methods.successorIn(result);
     if (successor === undefined) return answerWith(result, call.warn);

@@ -78,15 +78,19 @@ export class Values {
 
   /** Returns the new entries as JSON fields of a response. */
   members(): string[] {
-    const { toRecord } = this;
-    for (const { failed, unexpected } of toRecord) {
+    this.doubtFailures();
+    return this.toRecord.map(({ id, text }) => `"${id}":${text}`);
+  }
+
+  /** An unexpected error may pass, but the response makes the function's reaction to it permanent. */
+  doubtFailures(): void {
+    for (const { failed, unexpected } of this.toRecord) {
       if (unexpected === undefined) continue;
       this.parts.warnings.doubt(
         'failure',
-        `the value "${failed!.request.id}" has failed with ${unexpected}, and every replay would throw that error. If it is an answer, give the value the option "errors: [${unexpected}]". If it may pass, do not catch it`,
+        `the value "${failed!.request.id}" has failed with ${unexpected}, and the saga would go on as if it always did. If it is an answer, give the value the option "errors: [${unexpected}]". If it may pass, do not catch it`,
       );
     }
-    return toRecord.map(({ id, text }) => `"${id}":${text}`);
   }
 
   read(id: string, read: () => unknown, errors: readonly ErrorClass[]): void {

@@ -185,6 +185,14 @@ describe('a value', () => {
     expect([(await stage.end()).status, effects]).toEqual(['committed', ['+greet']]);
   });
 
+  it.each<[string, (saga: SagaContext, price: number) => unknown]>([
+    ['result', (_saga, price) => ({ price })],
+    ['successor', (saga, price) => saga.continueWith({ price })],
+  ])('does not decide the %s with an unlisted error under strict', async (_end, end) => {
+    const code: Code = async (saga) => end(saga, await saga.value('price', () => Promise.reject(new NotFound())).catch(() => 0));
+    await expect(run(code, strict)).rejects.toThrow('"errors: [NotFound]"');
+  });
+
   it.each([
     ['a rejection', lookup(new BusinessRejection('UNKNOWN', 'No such customer'))],
     ['any error if Error is listed', lookup(new Error(), [Error])],
