@@ -74,6 +74,10 @@ describe('a simulated installation', () => {
     for (const mark of ['entry overtaken', 'step abandoned', 'waiter refused']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
   });
 
+  it('has called saga functions before the first write, also for repeated starts', () => {
+    for (const mark of ['function called first', 'needless first call']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
+  });
+
   itOnSqlite('runs every tenth seed on the SQL of the SQLite adapter', () => {
     expect(totals.sqliteSeeds).toBe(SEEDS / 10);
   });

@@ -22,6 +22,8 @@ export interface BeginRequest {
   readonly contentHash: string;
   /** The caller has validated it with `checkDefinition`. */
   readonly definition: Definition;
+  /** How long the requester will wait for more than the acceptance. A saga function is then called before the saga is stored. */
+  readonly waitMs?: number | undefined;
 }
 
 /** Why this node is currently rejecting new transactions. */

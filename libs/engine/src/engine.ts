@@ -38,7 +38,7 @@ import { Follower, type Stored } from './follower.js';
 import { NodeSession } from './node-session.js';
 import { defaultEngineOptions, type EngineOptions } from './options.js';
 import type { ControlOrder, EnginePorts, ParticipantControl } from './ports.js';
-import { drivableByAll, readSenders, withEngineErrors } from './requests.js';
+import { drivableByAll, readCreator, readSenders, withEngineErrors } from './requests.js';
 import { PolicyCache, viewOfRow } from './rows.js';
 import { Backoff, Scheduler } from './time.js';
 import { type FoundTransaction, summaryOf } from './transaction-search.js';
@@ -91,7 +91,8 @@ export class Engine {
     const failed = (error: unknown) => ports.monitor.alarm('look_failed', String(error));
     this.waiters = new Waiters(this.scheduler, maxWaiters, pollEveryMs, reader, failed);
     const own = { drivenHere: (gid: string) => this.drivenHere(gid), nowMs: () => this.session?.nowMs() ?? 0 };
-    this.follower = new Follower({ ...ports, ...own, policies: this.policies, waiters: this.waiters });
+    const started = (gid: string) => this.session?.driver.firstCalls.stored(gid);
+    this.follower = new Follower({ ...ports, ...own, started, policies: this.policies, waiters: this.waiters });
   }
 
   /**
@@ -174,7 +175,7 @@ export class Engine {
 
   /** Who may send the named signal, or `null` for an unknown gid. Reads the store unless `expected` may send it, as `creatorOf` does. */
   sendersOf(gid: string, name: string, expected: string): Promise<SignalSenders | null> {
-    return withEngineErrors(readSenders({ gid, name, expected }, this.session?.driver.find(gid)?.current, this.ports.store));
+    return withEngineErrors(readSenders({ gid, name, expected }, this.session?.driver.find(gid), this.ports.store));
   }
 
   /** Polls a pending branch now instead of after its interval. Does nothing while any live node is too old to understand the command. */
@@ -185,11 +186,13 @@ export class Engine {
   }
 
   /** The principal that began a transaction, durable or not; `null` if there is no such transaction. */
-  async creatorOf(gid: string, expected: string): Promise<string | null> {
-    const creator = this.session?.driver.find(gid)?.current.createdBy ?? null;
-    if (creator === expected) return creator;
-    // Always reads the store: a fast response would reveal that another principal uses this gid.
-    return (await withEngineErrors(this.ports.store.read(gid)))?.createdBy ?? creator;
+  creatorOf(gid: string, expected: string): Promise<string | null> {
+    return withEngineErrors(readCreator({ gid, expected }, this.session?.driver.find(gid), this.ports.store));
+  }
+
+  /** Resolves once a search can find the sagas with this key that have been started at this node. */
+  async storeStarted(key: string): Promise<void> {
+    await this.session?.driver.firstCalls.storedWithKey(key);
   }
 
   /**

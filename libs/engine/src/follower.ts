@@ -18,6 +18,7 @@ import {
 import { EngineError, type WaitRequest } from './api.js';
 import type { EnginePorts } from './ports.js';
 import { type PolicyCache, transactionOf, viewOfRow } from './rows.js';
+import type { StoredTransaction } from './transaction-store.js';
 import type { Condition, Waiters } from './waiters.js';
 
 /** The stored state of a transaction. */
@@ -32,6 +33,8 @@ interface FollowerPorts extends Pick<EnginePorts, 'store' | 'clock' | 'watch'> {
   readonly waiters: Waiters;
   /** Returns `null` if the store must be read. */
   readonly drivenHere: (gid: string) => Stored | null;
+  /** Resolves once a start that this node has accepted for this gid is in the store. */
+  readonly started: (gid: string) => Promise<void> | undefined;
   readonly nowMs: () => number;
 }
 
@@ -57,7 +60,7 @@ export class Follower {
   async get(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
     const here = this.ports.drivenHere(gid);
     if (here !== null) return view(here.durable, here.version, here.finishedAtMs, resultsOf);
-    return viewOfRow((await this.ports.store.read(gid)) ?? notFound(gid), this.ports.policies, resultsOf);
+    return viewOfRow((await this.read(gid)) ?? notFound(gid), this.ports.policies, resultsOf);
   }
 
   /** Like `get`, with the present holder and the waiters of the transaction's lock. */
@@ -71,9 +74,9 @@ export class Follower {
 
   /** The saga that has taken the place of this one, which may itself be handing over. For other transactions, it is their own gid. */
   async currentGid(gid: string): Promise<string> {
-    const { store, drivenHere } = this.ports;
+    const { drivenHere } = this.ports;
     // Most rows need not be parsed, and an unknown or unreadable one is reported by the request itself.
-    if (drivenHere(gid) !== null || (await store.read(gid))?.definition.includes('"successor":') !== true) return gid;
+    if (drivenHere(gid) !== null || (await this.read(gid))?.definition.includes('"successor":') !== true) return gid;
     return (await this.current(gid)).durable.gid;
   }
 
@@ -171,9 +174,14 @@ export class Follower {
     return null;
   }
 
+  private async read(gid: string): Promise<StoredTransaction | null> {
+    await this.ports.started(gid);
+    return this.ports.store.read(gid);
+  }
+
   private async stored(gid: string): Promise<Stored | null> {
     const here = this.ports.drivenHere(gid);
-    const row = here === null ? await this.ports.store.read(gid) : null;
+    const row = here === null ? await this.read(gid) : null;
     return row === null
       ? here
       : { durable: await transactionOf(row, this.ports.policies), version: row.version, finishedAtMs: row.finishedAtMs };

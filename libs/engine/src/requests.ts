@@ -1,7 +1,7 @@
 /** Helpers that `Engine` applies around a request: adapting it to older nodes, finding who may send it, and converting errors. */
-import { type Definition, JOURNAL_VERSION, offersOf, stateMachineVersionFor, type Transaction } from '@assent/protocol';
+import { type Definition, JOURNAL_VERSION, offersOf, stateMachineVersionFor } from '@assent/protocol';
 import { type BeginRequest, EngineError, olderNodeAlive, type SignalSenders } from './api.js';
-import { storeUnavailable } from './driver/index.js';
+import { type ActiveTransaction, storeUnavailable } from './driver/index.js';
 import { StoreUnavailableError, type TransactionStore } from './transaction-store.js';
 
 /**
@@ -16,14 +16,27 @@ export function drivableByAll(request: BeginRequest, oldestVersion: number, maxS
   return { ...request, definition: { ...definition, code: { ...definition.code, journal: true, ...offers } } };
 }
 
-/** Finds who may send a signal. It skips the store only if `expected` may, because a fast response would reveal that the gid is in use. */
+/**
+ * Finds who began a transaction. It skips the store only if that is `expected`, because a fast response would reveal that the gid is in
+ * use. A start that is not durable proves nothing, because the store may have another principal's transaction under its gid.
+ */
+export async function readCreator(
+  { gid, expected }: { readonly gid: string; readonly expected: string },
+  inMemory: ActiveTransaction | undefined,
+  store: Pick<TransactionStore, 'read'>,
+): Promise<string | null> {
+  if (inMemory?.durable?.createdBy === expected) return expected;
+  return (await store.read(gid))?.createdBy ?? inMemory?.current.createdBy ?? null;
+}
+
+/** Finds who may send a signal, with the same care as `readCreator`. */
 export async function readSenders(
   { gid, name, expected }: { readonly gid: string; readonly name: string; readonly expected: string },
-  inMemory: Transaction | undefined,
+  inMemory: ActiveTransaction | undefined,
   store: Pick<TransactionStore, 'read'>,
 ): Promise<SignalSenders | null> {
-  const known = inMemory === undefined ? null : sendersIn(inMemory.definition, inMemory.createdBy, name);
-  if (known !== null && (known.listed ?? [known.createdBy]).includes(expected)) return known;
+  const known = inMemory === undefined ? null : sendersIn(inMemory.current.definition, inMemory.current.createdBy, name);
+  if (known !== null && inMemory?.durable !== null && (known.listed ?? [known.createdBy]).includes(expected)) return known;
   const row = await store.read(gid);
   return row === null ? known : sendersIn(JSON.parse(row.definition) as Definition, row.createdBy, name);
 }

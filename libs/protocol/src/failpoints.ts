@@ -20,8 +20,8 @@ export const failpoints = {
     'A group commit has succeeded, but no caller has received a response. The node that takes over must continue the accepted ' +
     'transactions, and retried requests must find them.',
   'driver.after-persist':
-    'A transaction has been accepted and stored durably, but none of its calls has been sent. The node that takes over must find it and ' +
-    'complete it.',
+    'A transaction has been accepted and stored durably, but none of its branches has been called. The node that takes over must find it ' +
+    'and complete it.',
   'driver.before-call':
     'A call to a participant is about to be sent. The node that takes over cannot know whether the call was sent, and must assume that ' +
     'it may have been.',

@@ -10,6 +10,7 @@ import { continuationMutants } from './continuations.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
 import { familyMutants } from './families.mjs';
+import { firstCallMutants } from './first-calls.mjs';
 import { journalMutants } from './journal.mjs';
 import { lockMutants } from './locks.mjs';
 import { machineMutants } from './machine.mjs';
@@ -36,6 +37,7 @@ export const mutants = [
   ...journalMutants,
   ...chainMutants,
   ...continuationMutants,
+  ...firstCallMutants,
   ...familyMutants,
   ...engineMutants,
   ...lockMutants,

@@ -97,8 +97,10 @@ async function judge(world: World): Promise<void> {
     );
   }
   for (const gid of durable.gids) {
-    if (durable.isParked(gid) !== durable.isListedAsParked(gid))
-      findings.add('L', gid, durable.isParked(gid) ? 'it is parked, but not listed as parked' : 'it is listed as parked, but is not');
+    // A saga with a parked step may go on polling a child that is parked too.
+    const isParked = durable.isParked(gid) || (durable.hasParkedRelative(gid) && durable.hasParkedBranch(gid));
+    if (isParked !== durable.isListedAsParked(gid))
+      findings.add('L', gid, isParked ? 'it is parked, but not listed as parked' : 'it is listed as parked, but is not');
   }
   promises.judge();
   for (const gid of durable.gids) {

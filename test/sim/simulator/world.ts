@@ -29,8 +29,9 @@ export interface WorldOptions {
   /**
    * `pools`: transactions of every shape that move quantities. `orders`: a shop whose orders are paid later, shipped and returned.
    * `batches`: sagas that race bursts of signals against a timer. `crowd`: more sagas than their lock can serve.
+   * `waited`: like `pools`, but sagas as code whose start requests wait, so that their functions run before the first write.
    */
-  readonly traffic: 'pools' | 'orders' | 'batches' | 'crowd';
+  readonly traffic: 'pools' | 'orders' | 'batches' | 'crowd' | 'waited';
   /** Fault classes that are always off. */
   readonly without: readonly string[];
   /** `null`: derived from the seed. */
@@ -192,6 +193,7 @@ export class World {
         nowMs: () => this.database.nowMs(),
         messages: this.size.messages,
         code: this.size.code,
+        waitMs: traffic === 'waited' ? 1_000 : 0,
         locks: this.size.locks,
         xa: { share: this.size.xa, maker: new RequestMaker(own.fork('xa requests'), xaShelves, null) },
         attendance,
@@ -294,6 +296,7 @@ export class World {
       ...{ timeline, faults, journal, marks, findings, database, network, durable, ledger, effects, fences, outages, pauses, payloads },
       random: this.random.fork('nodes'),
       options: this.engineOptions,
+      mayCallFirst: this.options.traffic === 'waited',
       bounds: {
         shortestRetryMs: this.isTimeSteady ? shortestRetryMs - 5 : 0,
         longWaitToleranceMs: (['clock-jump', 'operator', 'by-hand'] as const).some((name) => this.faults.isOn(name))
@@ -332,7 +335,7 @@ function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: WorldOp
     losesCommits: random.chance(LOST_COMMITS_SHARE),
     messages: random.fork('messages').chance(MESSAGES_SHARE) ? 0.4 : 0,
     xa: random.fork('xa').chance(XA_SHARE) ? 0.5 : 0,
-    code: random.fork('code').chance(CODE_SHARE) ? 0.6 : 0,
+    code: traffic === 'waited' || random.fork('code').chance(CODE_SHARE) ? 0.6 : 0,
     locks: random.fork('locks').chance(LOCKS_SHARE) ? 0.8 : 0,
     reconciles: random.fork('reconciliation').chance(RECONCILING_SHARE),
     restores: traffic === 'orders' ? random.fork('restores').pick(['nothing', 'participant', 'coordinators'] as const) : 'nothing',

@@ -147,7 +147,8 @@ export class BeginController {
       return { kind: 'repeated', view };
     }
     const { gid, name, businessKey, createdBy, contentHash } = requested;
-    return engine.begin({ gid, name, businessKey, createdBy, contentHash, definition });
+    const waitMs = body.wait === undefined ? 0 : this.waiting.timeoutOf(body.timeoutMs);
+    return engine.begin({ gid, name, businessKey, createdBy, contentHash, definition, waitMs });
   }
 }
 

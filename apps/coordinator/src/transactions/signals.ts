@@ -147,6 +147,7 @@ curl -s localhost:4100/v1/transactions/return-8/signals -H 'content-type: applic
 
   /** The newest saga that matches the target, followed by the unfinished ones. */
   private async find({ saga, key }: SignalTarget, createdBy: string | null): Promise<readonly MatchingSaga[]> {
+    await this.engine.get().storeStarted(key);
     const filter = { ...everyTransaction, businessKey: key, createdBy };
     const sagas: MatchingSaga[] = [];
     let after: SearchPosition | null = null;

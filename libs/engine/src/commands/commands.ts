@@ -90,7 +90,8 @@ export class Commands {
     if (refusal !== null) return this.answerFromRow((await admission.stored(gid)) ?? admission.refuse(gid, refusal), request);
     if (gidTimeMs(gid) < this.ports.time.nowMs() - this.ports.retentionMs) throw gidExpired(gid);
     const tx = this.firstStateOf(request, policy);
-    const active = driver.accept(tx, request.contentHash);
+    const waitMs = Math.min(request.waitMs ?? 0, deadlineMs ?? Number.POSITIVE_INFINITY, this.ports.acknowledgeWithinMs / 2);
+    const active = driver.accept(tx, request.contentHash, waitMs);
     return this.beginResult(active, await driver.expectations.expect(active, 0), request, 'accepted');
   }
 
@@ -140,6 +141,7 @@ export class Commands {
     if (active.contentHash !== request.contentHash) throw gidConflict(request.gid);
     if (active.current.createdBy !== request.createdBy) throw gidConflict(request.gid);
     if (active.durable !== null) return { kind: 'repeated', view: active.storedView };
+    this.ports.driver.firstCalls.writeNow(active.gid);
     return this.beginResult(active, await this.ports.driver.expectations.expect(active, 0), request, 'repeated');
   }
 

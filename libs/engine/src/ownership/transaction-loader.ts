@@ -60,6 +60,7 @@ export class TransactionLoader {
     for (let tries = 0; tries < MAX_TRIES; tries += 1) {
       const active = driver.find(gid);
       if (active !== undefined && active.durable !== null) return { kind: 'here', active };
+      driver.firstCalls.writeNow(gid);
       // Wait if the transaction is being loaded, or if its first write is in progress.
       const begun = active === undefined ? this.endOfLoad(gid) : driver.expectations.expect(active, 0);
       if (begun !== null) {

@@ -42,6 +42,8 @@ export interface NodeContext {
   readonly bounds: CallBounds;
   readonly localParticipants: readonly string[];
   readonly mayLoseCommits: boolean;
+  /** True if start requests wait, so that a node may call a saga function once without having stored the saga. */
+  readonly mayCallFirst: boolean;
 }
 
 export interface Running {
@@ -171,11 +173,17 @@ export class SimNode {
   private openInvoker(process: SimProcess, boot: number, incarnation: () => string | null): SimInvoker {
     const { network, faults, journal, findings, bounds, durable, ledger, outages } = this.context;
     const calls = new WatchedCalls(findings, bounds, outages);
+    const unstored = new WeakSet<BranchCall>();
     return new SimInvoker({
       ...{ network, process, faults, journal },
       leaves: (call) => {
         if (isSeal(call)) return;
         const by = incarnation() ?? '';
+        if (this.context.mayCallFirst && isFirstCall(call) && durable.row(call.gid)?.owner !== by) {
+          this.context.marks.reach(durable.row(call.gid) === undefined ? 'function called first' : 'needless first call');
+          unstored.add(call);
+          return;
+        }
         durable.callLeaves(call, by);
         this.context.payloads.leaves(call);
         this.context.effects.callLeaves(call.gid, call.branch, call.op);
@@ -187,7 +195,7 @@ export class SimNode {
         calls.leaves(call, `${by} ${durable.tenureOf(call.gid)}`);
       },
       ended: (call, outcome) => {
-        if (isSeal(call)) return;
+        if (isSeal(call) || unstored.has(call)) return;
         ledger.ended(call, outcome, incarnation() ?? '');
         calls.ended(call, outcome, durable.state(call.gid)?.policy.maxPendingMs ?? 0);
       },
@@ -225,4 +233,8 @@ function laneOf({ endpoint, op }: BranchCall): string {
 /** Seals belong to operator actions, not to the transaction's plan. */
 function isSeal({ op }: BranchCall): boolean {
   return op.startsWith('seal-');
+}
+
+function isFirstCall({ op, attempt, payload }: BranchCall): boolean {
+  return op === 'next' && attempt === 1 && payload.includes('"steps":{},"journal":[]');
 }

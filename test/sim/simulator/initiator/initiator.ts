@@ -47,6 +47,8 @@ export interface InitiatorContext {
   readonly messages: number;
   /** The share of sagas as code. */
   readonly code: number;
+  /** How long start requests say that they will wait. */
+  readonly waitMs: number;
   /** The share of sagas and TCC transactions with a lock. */
   readonly locks: number;
   /** The share of XA transactions, and their requests. */
@@ -275,11 +277,11 @@ export class Initiator {
   }
 
   private async begin(request: BeginRequest): Promise<boolean> {
-    const { api, promises } = this.context;
+    const { api, promises, waitMs } = this.context;
     const reply = await api.persist(
       {
         name: `${this.gid} begin`,
-        ask: (engine) => engine.begin(request),
+        ask: (engine) => engine.begin({ ...request, waitMs }),
         onAnswer: ({ view }) => promises.begun(this.gid, request.contentHash, view),
       },
       BEGIN_TIMES,

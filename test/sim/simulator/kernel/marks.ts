@@ -93,6 +93,8 @@ const reached = {
   'waiter refused': 'a waiter for an overloaded lock was aborted before it started',
   'entry overtaken': 'a function stopped in front of an entry to wait for an earlier signal',
   'step abandoned': 'a step without a compensation lost a race, and was not called again',
+  'function called first': 'a saga function was called before its saga was stored',
+  'needless first call': 'a repeated start made a node call the function of a saga that it does not own',
   'signal freed': 'the loser of a race gave its signal back',
   continued: 'a saga continued another one',
   handing_over: 'a request for a saga outlasted its hand-over',

@@ -78,6 +78,10 @@ export class Durable {
     return tx !== null && !isFinal(tx.status) && planFor(tx, tx, 0).waitsFor === 'person';
   }
 
+  hasParkedBranch(gid: string): boolean {
+    return this.state(gid)?.branches.some(({ forward, end }) => forward.state.kind === 'parked' || end.state.kind === 'parked') === true;
+  }
+
   /** True if it waits for a parent, a child or the holder of its lock, at any distance, that only an operator can continue. */
   hasParkedRelative(gid: string): boolean {
     const blocker = this.rows.has(gid) ? this.locks.blockerOf(this.state(gid)!) : undefined;
@@ -199,6 +203,8 @@ export class Durable {
     const before = this.rows.get(gid);
     if (before !== undefined) this.findings.add('L', gid, 'a begin replaced an existing transaction');
     this.keep(before, row);
+    if (row.status !== 'active' && this.state(gid)?.definition.code !== undefined)
+      this.findings.add('L', gid, `its saga was ${row.status} when it was first stored`);
   }
 
   private updated(batch: FlushBatch, update: RowUpdate, isConflict: boolean, row: StoredTransaction | undefined): void {
