@@ -2,13 +2,14 @@
  * Bundles the coordinator and its command line in a few files. With ordinary dependencies it would install 194 MB in 177 packages; bundled it needs only the
  * SQLite drivers, which are native.
  */
-import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { consoleInputs } from '../build-console.mjs';
 import { whileNobodyElsePacks } from '../build-lock.mjs';
 import { root } from '../root.mjs';
+import { withNamesOfClassesOnly } from './class-names.mjs';
 import { licensesOf, packagesOf } from './licenses.mjs';
 import { SBOM_FILE, sbomOf } from './sbom.mjs';
 import { monorepo } from './staging.mjs';
@@ -30,7 +31,7 @@ const __dirname = dirnameOfBundle(__filename);`;
 
 /** Writes the bundle and what it serves to `folder`. Expects a current build in `dist`. */
 export async function bundleCoordinator(folder, entryPoints = { assent: CLI }) {
-  const { metafile } = await build({
+  const { metafile, outputFiles } = await build({
     entryPoints,
     outdir: folder,
     outExtension: { '.js': '.mjs' },
@@ -52,11 +53,16 @@ export async function bundleCoordinator(folder, entryPoints = { assent: CLI }) {
     lineLimit: MAX_LINE_LENGTH,
     legalComments: 'none',
     metafile: true,
+    write: false,
     logLevel: 'error',
     // Only `assent/testing` needs Ajv as a dependency. Bundling it saves the coordinator from loading many files at its start.
     external: [...SQLITE, 'pg-native', ...Object.keys(monorepo.dependencies).filter((name) => name !== 'ajv')],
     plugins: [withoutNestExtensions, leaveOptionalPackages],
   });
+  mkdirSync(folder, { recursive: true });
+  const texts = withNamesOfClassesOnly(outputFiles.map(({ text }) => text));
+  for (const [index, { path }] of outputFiles.entries())
+    writeFileSync(path, texts[index], { mode: texts[index].startsWith('#!') ? 0o755 : 0o644 });
   copySwaggerUi(folder);
   cpSync(join(root, 'dist/apps/console'), join(folder, 'console'), { recursive: true });
   const packages = packagesOf([...Object.keys(metafile.inputs), ...consoleInputs(), 'node_modules/swagger-ui-dist/LICENSE']);
