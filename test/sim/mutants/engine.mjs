@@ -150,7 +150,7 @@ export const engineMutants = [
   {
     name: 'keeps a transaction whose calls fail on this node',
     file: `${engine}/driver/calls.ts`,
-    original: ' || placement.leaves(call.gid)',
+    original: ' || this.ports.placement.leaves(active.gid)',
     mutated: '',
     suite: `${engine}/unfit.spec.ts`,
   },
