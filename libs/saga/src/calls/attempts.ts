@@ -68,6 +68,10 @@ export class Attempts {
     return Promise.race([overtaken, this.runAndKeep(callback, key)]);
   }
 
+  private get isOverdue(): boolean {
+    return performance.now() >= this.call.endsAtMs;
+  }
+
   private async runAndKeep(callback: Callback, key: string): Promise<Returned> {
     const { signal } = this.controller;
     const { invoke } = callback;
@@ -76,6 +80,7 @@ export class Attempts {
       hasReadSignal = true;
       return signal;
     });
+    const hadTime = !this.isOverdue;
     this.running += 1;
     let result: unknown;
     try {
@@ -84,7 +89,7 @@ export class Attempts {
       this.running -= 1;
     }
     // A callback that blocks the event loop is late although the timer has not fired.
-    const isLate = signal.aborted || performance.now() >= this.call.endsAtMs;
+    const isLate = signal.aborted || (hadTime && this.isOverdue);
     // A callback that knows of the timeout may have returned early, with a part of its result.
     const text = isLate && !hasReadSignal ? callback.textOf(result) : undefined;
     if (text === undefined) return { result };

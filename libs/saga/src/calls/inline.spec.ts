@@ -1,4 +1,5 @@
 /** What an inline step's callbacks can do about a slow or busy provider. */
+import { performance } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { BusinessRejection } from '@assent/context';
 import type { InlineAttempt, InlineOptions, SagaContext } from '../api/context.js';
@@ -88,10 +89,10 @@ describe('a late result is not used', () => {
   });
 });
 
-it('keeps no result that was in time', async () => {
+it.each([60_000, 0])('keeps no result that is returned at once, with %i ms left', async (remainingMs) => {
   let runs = 0;
   const { call } = instanceWith(() => (runs += 1));
-  expect([await call('run'), await call('run')]).toEqual([succeeded(1), succeeded(2)]);
+  expect([await call('run', { remainingMs }), await call('run')]).toEqual([succeeded(1), succeeded(2)]);
 });
 
 it('aborts the signal at the timeout, and does not wait for a callback that hangs', async () => {
@@ -131,9 +132,9 @@ describe('a late result', () => {
   });
 
   it('is kept if the callback has blocked the timer of its call', async () => {
-    const action = jest.fn();
+    const action = jest.fn(() => void jest.spyOn(performance, 'now').mockReturnValue(Number.MAX_SAFE_INTEGER));
     const { call } = instanceWith(action);
-    await call('run', { remainingMs: 0 });
+    await call('run').finally(() => jest.spyOn(performance, 'now').mockRestore());
     expect([await call('run'), action.mock.calls.length]).toEqual([{ kind: 'succeeded', result: null }, 1]);
   });
 
