@@ -1,0 +1,59 @@
+/** Classifies aborts by the kind of their cause (docs/design.md#kinds-of-aborts), for searches, metrics and the console. */
+import { missedDeadlineMs, RESOLVED_BY_HAND, RESULT_INVALID } from '../model/outcome.js';
+import type { TransactionView } from './transaction.js';
+
+/**
+ * - `rejection`: a participant, a saga function or a parent has said no, or the lock was held.
+ * - `deadline`: the deadline of the transaction or the timeout of a step has passed.
+ * - `error`: a call has used up its attempts, or Assent has refused what the application sent.
+ * - `operator`: an operator, or the service that started the transaction, has requested the abort.
+ */
+export const abortKinds = ['rejection', 'deadline', 'error', 'operator'] as const;
+export type AbortKind = (typeof abortKinds)[number];
+
+/** The codes that Assent itself gives to failures. Any other code was chosen by the application or by an operator. */
+const ERRORS: ReadonlySet<string> = new Set([
+  'attempts_exhausted',
+  'barrier_expired',
+  'gid_conflict',
+  'gid_reused',
+  'handler_invalid',
+  'history_too_large',
+  'op_differs',
+  'payload_invalid',
+  'payload_too_large',
+  'result_invalid',
+  RESULT_INVALID,
+  'saga_too_large',
+  'too_many_branches',
+  'undone',
+]);
+
+const REQUESTS: ReadonlySet<string> = new Set(['aborted_by_request', RESOLVED_BY_HAND, 'sealed']);
+
+/** The rejections that belong to no branch. */
+const REJECTIONS: ReadonlySet<string> = new Set(['lock_held', 'undone_by_parent']);
+
+type Decided = Pick<TransactionView, 'pattern' | 'decision'>;
+
+/** Returns the kind of cause of an abort, or `null` if there is no abort. Erasure does not change it. */
+export function abortKindOf({ pattern, decision }: Decided): AbortKind | null {
+  if (decision?.kind !== 'abort') return null;
+  const { code, branch } = decision.reason ?? { code: 'aborted_by_request' };
+  if (missedDeadlineMs({ decision }) !== null || (code === 'timed_out' && branch !== undefined)) return 'deadline';
+  if (REQUESTS.has(code)) return 'operator';
+  // Without a branch, the code is that of an abort request, unless it is the response to the check-back of a message.
+  if (branch === undefined && pattern !== 'message' && code !== 'history_too_large') return REJECTIONS.has(code) ? 'rejection' : 'operator';
+  return ERRORS.has(code) ? 'error' : 'rejection';
+}
+
+/** The reason of a missed deadline quotes the last failure of a saga function, which no branch shows. */
+const FUNCTION_THREW = /; the last call of its function ended with (http_500|[^:]+: [^;]*\binternal\b)/;
+
+/** True if a deadline has passed while a handler or the saga function kept throwing, as opposed to being slow or unreachable. */
+export function threwUntilDeadline(view: Decided & Pick<TransactionView, 'branches'>): boolean {
+  if (abortKindOf(view) !== 'deadline') return false;
+  const problems = view.branches.flatMap(({ forward }) => (forward?.outcome === 'rejected' ? [] : (forward?.problem ?? [])));
+  const stepThrew = problems.some(({ code, error }) => code === 'http_500' || error?.code === 'internal');
+  return stepThrew || FUNCTION_THREW.test(view.decision?.reason?.message ?? '');
+}
