@@ -1,7 +1,7 @@
 /** Runs StrykerJS on a sample of one part's mutants, in a copy of the repository in the temporary folder. */
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { Stryker } from '@stryker-mutator/core';
 import { buildSync } from 'esbuild';
 import { root } from '../../scripts/root.mjs';
@@ -21,7 +21,8 @@ export async function testMutants(name, { seed, sample, workers }) {
   for (const variable of Object.keys(process.env)) if (variable.startsWith('ASSENT_TEST_')) delete process.env[variable];
   process.env.ASSENT_TEST_DATABASES = 'main';
   const { sources, suites } = parts[name];
-  const results = await new Stryker({
+  const report = join(tmpdir(), `${name}.json`);
+  await new Stryker({
     plugins: ['@stryker-mutator/jest-runner', './sample.mjs', './progress.mjs'].map((plugin) => import.meta.resolve(plugin)),
     mutate: [...sources, '!**/*.spec.ts'],
     // Most strings are messages, whose wording the tests should not fix.
@@ -40,10 +41,15 @@ export async function testMutants(name, { seed, sample, workers }) {
     tempDirName: join(tmpdir(), 'stryker'),
     ignorePatterns: ['/dist', '/site', '/.assent'],
     disableTypeChecks: false,
-    reporters: ['sample-progress'],
+    reporters: ['sample-progress', 'json'],
+    jsonReporter: { fileName: report },
     logLevel: 'warn',
   }).runMutationTest();
-  return results.filter(isInSample).map(described);
+  // The report has the sources as they were at the start, whereas the files may have been edited since.
+  const { files } = JSON.parse(readFileSync(report, 'utf8'));
+  return Object.entries(files).flatMap(([file, { source, mutants }]) =>
+    mutants.filter(isInSample).map((one) => described(one, file, source)),
+  );
 }
 
 function jestOptionsOf({ folders, pattern }) {
@@ -64,15 +70,13 @@ function bundledEnvironment() {
   return outfile;
 }
 
-function described({ status, statusReason, fileName, location: { start, end }, replacement }) {
-  const lines = readFileSync(fileName, 'utf8')
-    .split('\n')
-    .slice(start.line - 1, end.line);
+function described({ status, statusReason, location: { start, end }, replacement }, file, source) {
+  const lines = source.split('\n').slice(start.line - 1, end.line);
   const original = lines
     .with(-1, lines.at(-1).slice(0, end.column - 1))
     .join('\n')
     .slice(start.column - 1);
   // A test that exceeds Jest's own limit fails, which Stryker cannot tell from a failed assertion.
   const isLate = status === 'Killed' && statusReason?.includes('Exceeded timeout');
-  return { status: isLate ? 'Timeout' : status, file: relative(root, fileName), line: start.line, original, replacement };
+  return { status: isLate ? 'Timeout' : status, file, line: start.line, original, replacement };
 }
