@@ -9,6 +9,7 @@ import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnCoordinatorServer, itInMatrix } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { startCoordinator, testFolder, until } from './support/coordinators.js';
+import { itRaces } from './support/race-cases.js';
 import { effects, effectsOf, reserveAll, type SagaCase, sagaCases, undoWork, work } from './support/saga-cases.js';
 import {
   deployment,
@@ -284,6 +285,8 @@ describeOnCoordinatorServer('With two nodes, of which the other one receives the
     await open(service, { ASSENT_DATABASE_URL: database.url, ASSENT_PARTICIPANTS: `shop=${await service.app.getUrl()}` }, ['a', 'b']);
   });
   afterAll(close);
+
+  itRaces(() => shop);
 
   const needsJournal = /signal|child|charge|undoes|timed out/;
   it.each(table.filter(([name]) => needsJournal.test(name)))('%s', (_name, sagaCase) => expectOnCoordinator(shop, sagaCase));
