@@ -90,9 +90,9 @@ it('deletes the undecided transactions of a restored backup, unless a coordinato
   await backup.store.close();
   const { lines } = await run('restored');
   expect(lines[0]).toMatch(/^2 undecided transactions deleted/);
-  const minuteBefore = (timeMs: number) => `{ "since": "${new Date(timeMs - 60_000).toISOString()}" }`;
-  expect(lines[1]).toContain(minuteBefore(BEGUN_AT_MS));
-  expect((await run('restored')).lines[1]).toContain(minuteBefore(newer.createdAtMs));
+  const beforeSkew = (timeMs: number) => `{ "since": "${new Date(timeMs - 300_000).toISOString()}" }`;
+  expect(lines[1]).toContain(beforeSkew(BEGUN_AT_MS));
+  expect((await run('restored')).lines[1]).toContain(beforeSkew(newer.createdAtMs));
   const after = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
   const left = await after.store.readMany(['driven', 'resting', 'committing', 'over']);
   expect(left.map(({ gid }) => gid).sort()).toEqual(['committing', 'over']);
@@ -120,7 +120,7 @@ it('pauses and lists the sagas of a restored backup whose outcome would not repe
       code,
       branches: [{ ...step, ...differing }],
     });
-    return aBegin(gid, null, { dueAtMs: 1, definition, createdAtMs: gid === 'napping' ? BEGUN_AT_MS + 60_000 : 1 });
+    return aBegin(gid, null, { dueAtMs: 1, definition, createdAtMs: gid === 'napping' ? BEGUN_AT_MS + 300_000 : 1 });
   });
   const backup = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
   await (await Node.enter(backup.store)).commit({ begins, texts: begins.map(({ gid }) => ({ gid, hash: 'a', body: '{}' })) });
@@ -135,6 +135,18 @@ it('pauses and lists the sagas of a restored backup whose outcome would not repe
   for (const from of ['global_transaction WHERE paused', "attention WHERE kind = 'paused'", 'transaction_text'])
     expect(await after.dataSource.query(`SELECT gid FROM ${from} ORDER BY gid`)).toEqual(paused.map((gid) => ({ gid })));
   await after.store.close();
+});
+
+it('lists the deleted waiters for a lock, and says how to resend them', async () => {
+  const locks = { holder: { acquiredAtMs: 1 }, waiter: { queuedBehind: 'holder' } };
+  const begins = Object.entries(locks).map(([gid, state]) =>
+    aBegin(gid, null, { dueAtMs: 1, definition: JSON.stringify({ lock: { name: 'k', ifHeld: 'wait', ...state }, branches: [] }) }),
+  );
+  const backup = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  await (await Node.enter(backup.store)).commit({ begins });
+  await backup.dataSource.query('UPDATE coordinator_node SET seen_at = 1');
+  await backup.store.close();
+  expect((await run('restored')).lines.join('\n')).toMatch(/GID\/republish.*\n1 were already waiting.*\n {2}waiter\n2 undecided/);
 });
 
 it('prints a key without storing it', async () => {

@@ -1,5 +1,5 @@
 /** The work of `assent restored` on the database (docs/backups.md#after-a-restored-backup). */
-import type { Definition } from '@assent/protocol';
+import { type Definition, lacksLock } from '@assent/protocol';
 import {
   AttemptLogEntity,
   AttentionEntity,
@@ -27,16 +27,19 @@ export interface Restored {
   readonly deleted: number;
   /** The gids of the sagas that were paused instead of deleted. */
   readonly paused: readonly string[];
+  /** The deleted transactions that were waiting for a lock, or `null` if the backup does not show that locks are in use. */
+  readonly waiters: readonly string[] | null;
   /** Services must resend the transactions that they have started since this time. */
   readonly sinceMs: number;
 }
 
 /** Number of global transactions that are processed per database transaction. */
 const BATCH = 500;
-/** The maximum difference between the clocks of a coordinator and a service. */
-const CLOCKS_DIFFER_MS = 60_000;
+/** The maximum difference between the clocks of a coordinator and a service (docs/limits.md). */
+const CLOCKS_DIFFER_MS = 300_000;
 /** Services keep what they have sent for a limited time, so a saga with a longer sleep may be too old to be sent again. */
 const MAX_REPEATED_SLEEP_MS = 7 * 86_400_000;
+const WITH_LOCK = '%"lock":{%';
 const REASON = 'the database was restored from a backup';
 
 /** A coordinator that has not written for this many milliseconds is not running. Even with the longest lease, it writes more often. */
@@ -74,8 +77,11 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
   const all = dialectOf(dataSource).indexed('global_transaction', 'n', 'by_created_at');
   const [row] = await dataSource.query<{ newest: number | string | null }[]>(`SELECT MAX(created_at) AS newest FROM ${all}`);
   const paused = new Set<string>();
+  const waiters: string[] = [];
+  const isLocking = await usesLocks(dataSource);
   for (let from = 0; from < keys.length; from += BATCH) {
     const gids = keys.slice(from, from + BATCH).map(({ gid }) => gid);
+    waiters.push(...(await waitersAmong(dataSource.manager, gids)));
     for (const gid of await inTransaction(dataSource, (manager) => setAside(manager, gids))) paused.add(gid);
   }
   const deleted = keys.filter(({ gid }) => !paused.has(gid));
@@ -83,7 +89,23 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
   const incompleteMs = deleted.reduce((oldestMs, key) => Math.min(oldestMs, Number(key.created_at)), Number(row?.newest ?? 0));
   const counts = { deleted: deleted.length, ...(paused.size > 0 && { paused: paused.size }) };
   await inTransaction(dataSource, (manager) => recordAudit(manager, auditEntry(COMMAND_LINE, 'restored', '', REASON, counts)));
-  return { deleted: deleted.length, paused: [...paused].sort(), sinceMs: Math.max(0, incompleteMs - CLOCKS_DIFFER_MS) };
+  return {
+    deleted: deleted.length,
+    paused: [...paused].sort(),
+    waiters: isLocking || waiters.length > 0 ? waiters.filter((gid) => !paused.has(gid)).sort() : null,
+    sinceMs: Math.max(0, incompleteMs - CLOCKS_DIFFER_MS),
+  };
+}
+
+async function usesLocks(dataSource: DataSource): Promise<boolean> {
+  const all = dialectOf(dataSource).indexed('global_transaction', 'n', 'by_created_at');
+  const newest = `SELECT n.definition FROM ${all} ORDER BY n.created_at DESC LIMIT ${BATCH}`;
+  return (await dataSource.query<unknown[]>(`SELECT 1 FROM (${newest}) t WHERE t.definition LIKE '${WITH_LOCK}' LIMIT 1`)).length > 0;
+}
+
+async function waitersAmong(manager: EntityManager, gids: readonly string[]): Promise<readonly string[]> {
+  const locking = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), definition: Like(WITH_LOCK) });
+  return locking.filter(({ definition }) => lacksLock({ definition: JSON.parse(definition) as Definition })).map(({ gid }) => gid);
 }
 
 /** A backup that also has the application's tables is consistent. Deleting its transactions would leave their steps in effect forever. */
