@@ -1,4 +1,4 @@
-/** Signals that a service sends through its outbox, and the immediate poll after `barrier.complete`. Both need the option `coordinator`. */
+/** Signals and locked starts that a service sends through its outbox, and the immediate poll after `barrier.complete`. Both need the option `coordinator`. */
 import { AssentClient } from '@assent/client';
 import { Barrier, LocalTransactions, Outbox, OutboxModule, outboxMigrations, ParticipantModule } from '@assent/participant';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -17,17 +17,19 @@ let coordinator: TestCoordinator;
 let app: NestFastifyApplication;
 let assent: AssentClient;
 let outbox: Outbox;
+/** The port of the coordinator after its restore. */
+let laterPort: number;
+let environment: Readonly<Record<string, string>>;
 
 beforeAll(async () => {
   const port = await freePort();
-  coordinator = await startCoordinator(folder, {
-    ASSENT_PARTICIPANTS: `shop=http://127.0.0.1:${port}`,
-    ASSENT_PARTICIPANT_KEYS: `shop=${KEY}`,
-  });
+  laterPort = await freePort();
+  environment = { ASSENT_PARTICIPANTS: `shop=http://127.0.0.1:${port}`, ASSENT_PARTICIPANT_KEYS: `shop=${KEY}` };
+  coordinator = await startCoordinator(folder, environment);
   database = await openSqlite()({ migrations: [...migrations, ...outboxMigrations] });
   const imports = [
     TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-    ParticipantModule.forRoot({ name: 'shop', keys: KEY, coordinator: { urls: [coordinator.url] } }),
+    ParticipantModule.forRoot({ name: 'shop', keys: KEY, coordinator: { urls: [coordinator.url, `http://127.0.0.1:${laterPort}`] } }),
     OutboxModule.forRoot({ mode: 'development' }),
   ];
   const module = await Test.createTestingModule({ imports, providers: shopProviders }).compile();
@@ -115,4 +117,46 @@ it('continues a saga as soon as its pending step is completed, long before the n
   await app.get(Barrier).complete(gid, 'pay', async () => 'paid');
   expect(await resultOf(gid)).toBe('paid');
   expect((await assent.get(gid))?.finishedAtMs).toBeLessThan(nextPollAtMs);
+});
+
+it('keeps the order of signals with different names', async () => {
+  const order = await saga('names').run();
+  const names = ['item', 'item', 'item', 'approved'];
+  await write(async (manager) => {
+    for (const [index, name] of names.entries()) await outbox.signal(manager, order.gid, name, {}, { id: `s${index}` });
+  });
+  await resultOf(order.gid);
+  const { body } = await coordinator.get(`/v1/transactions/${order.gid}`);
+  expect(body).toMatchObject({ code: { signals: names.map((name) => ({ name })) } });
+});
+
+it('commits the sagas of a lock again after a restore, although each would reject the next, and a new one holds the lock', async () => {
+  deployment.code = async (context) => {
+    await context.step('shop.op', {}, { id: 'refund' });
+    return context.signal('approved');
+  };
+  const locked = (gid: string) =>
+    assent
+      .saga('refund', { gid, key: 'order-7', policy: 'patient', lock: { name: 'order/7', ifHeld: 'reject' } })
+      .code('shop.deployed', {});
+  const [gids, since] = [['r1', 'r2', 'r3'], new Date().toISOString()];
+  for (const gid of gids) {
+    await write(async (manager) => {
+      await outbox.begin(manager, locked(gid));
+      await outbox.signal(manager, { saga: 'shop.deployed', key: 'order-7' }, 'approved', { gid });
+    });
+    await resultOf(gid);
+  }
+  await until('all are marked as sent', async () => !(await messages('waiting')).includes('order-7'));
+  await assent.close();
+  await coordinator.stop();
+  const empty = { ASSENT_DATABASE_URL: `sqlite:${folder.path}/backup.sqlite`, ASSENT_HTTP_PORT: String(laterPort) };
+  coordinator = await startCoordinator(folder, { ...environment, ...empty });
+  assent = new AssentClient({ baseUrl: coordinator.url });
+  await locked('new').run();
+  await write((manager) => manager.query('UPDATE outbox_message SET created_at = created_at - 7200000'));
+  await app.inject({ method: 'POST', url: '/assent/outbox/resend', payload: { since } });
+  await until('the first waits for the lock', async () => (await messages('waiting')).includes('when new has released its lock'));
+  await assent.signal('new', 'approved');
+  for (const gid of gids) expect(await resultOf(gid)).toEqual({ gid });
 });

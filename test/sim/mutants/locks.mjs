@@ -1,6 +1,8 @@
 /** Mutants of locks. The simulator detects overlaps and lost wake-ups, and suites check the order and the SQL. */
 const locks = 'libs/engine/src/driver/locks.ts';
 const suite = 'libs/engine/src/driver/locks.spec.ts';
+const starts = 'libs/participant/src/features/outbox/locked-starts.ts';
+const startsSuite = 'libs/participant/src/features/outbox/locked-starts.db.spec.ts';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const lockMutants = [
@@ -75,5 +77,19 @@ export const lockMutants = [
     original: 'missed.length < MIN_MISSES ? 0 : Math.max(...missed)',
     mutated: '0',
     suite: 'libs/engine/src/driver/lock-loads.spec.ts',
+  },
+  {
+    name: 'lets the outbox send a start before the previous one of its lock has a ticket',
+    file: starts,
+    original: "if (delivery.kind !== 'sent' && delivery.kind !== 'failed') return { delivered };",
+    mutated: '',
+    suite: startsSuite,
+  },
+  {
+    name: 'undoes the first run of a resent saga that has missed its lock',
+    file: 'libs/protocol/src/reconciliation/differences.ts',
+    original: 'if (lacksLock(tx)) return',
+    mutated: 'if (false) return',
+    suite: 'libs/protocol/src/reconciliation/differences.spec.ts',
   },
 ];

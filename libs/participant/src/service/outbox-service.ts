@@ -28,6 +28,9 @@ import {
   EventRelay,
   EventRows,
   FunctionPublisher,
+  LockedRows,
+  LockedStarts,
+  LockQuestions,
   MessageRows,
   Outbox,
   OutboxMetrics,
@@ -233,6 +236,12 @@ export class OutboxService<Tx = unknown> {
     return new TransactionRelay({
       rows: new TransactionRows(transactions, now),
       begin: (message) => beginTransaction(coordinator, message),
+      locks: new LockedStarts({
+        rows: new LockedRows(transactions),
+        questions: new LockQuestions(coordinator),
+        isStrict: this.isStrict,
+        warn: ({ topic, id }, problem) => this.logger.warn(`Message ${topic}/${id}: ${problem}`),
+      }),
       clock,
       log: this.logOf('Transactions are waiting in the outbox'),
     });

@@ -73,33 +73,43 @@ export class CoordinatorLink {
     const text = canonicalText(body) ?? '';
     const signature = this.signatureOf(kind, text, key);
     const verify = (answer: CoordinatorAnswer) => read({ ...answer, isSigned: this.isSigned(answer.body, signature, key) });
-    if (this.parts.coordinator !== undefined) return this.post(path, text, signature, timeoutMs, verify);
+    if (this.parts.coordinator !== undefined) return this.request(path, text, signature, timeoutMs, verify);
     return verify(await this.parts.overNats({ subject, text, headers: signature, timeoutMs }));
   }
 
   /** Sends a request that is authenticated with the API key, over REST only. Throws in the same cases as `sendSigned`. */
   send<T>(path: string, text: string, timeoutMs: number, read: Read<T>, headers: Readonly<Record<string, string>> = {}): Promise<T> {
-    const { coordinator } = this.parts;
-    const key = isLocalCoordinator(coordinator) ? undefined : coordinator?.key;
-    return this.post(path, text, { ...headers, ...(key !== undefined && { authorization: `Bearer ${key}` }) }, timeoutMs, read);
+    return this.request(path, text, { ...headers, ...this.authorization }, timeoutMs, read);
   }
 
-  private async post<T>(
+  /** Like `send`, for a GET request. */
+  get<T>(path: string, timeoutMs: number, read: Read<T>): Promise<T> {
+    return this.request(path, null, this.authorization, timeoutMs, read);
+  }
+
+  private get authorization(): Readonly<Record<string, string>> {
+    const { coordinator } = this.parts;
+    const key = isLocalCoordinator(coordinator) ? undefined : coordinator?.key;
+    return key === undefined ? {} : { authorization: `Bearer ${key}` };
+  }
+
+  /** Sends a POST request with this text, or a GET request if it is `null`. */
+  private async request<T>(
     path: string,
-    text: string,
+    text: string | null,
     headers: Readonly<Record<string, string>>,
     timeoutMs: number,
     read: Read<T>,
   ): Promise<T> {
     const { coordinator } = this.parts;
     if (isLocalCoordinator(coordinator)) {
-      const { status, body } = await coordinator.send({ method: 'POST', path, headers, body: text, timeoutMs });
+      const { status, body } = await coordinator.send({ method: text === null ? 'GET' : 'POST', path, headers, body: text, timeoutMs });
       return read({ status, body: readJson(body) });
     }
     const urls = coordinator?.urls ?? [];
     const used = this.current;
     try {
-      return read(await post(`${(urls[used] ?? '').replace(/\/+$/, '')}${path}`, text, headers, timeoutMs));
+      return read(await request(`${(urls[used] ?? '').replace(/\/+$/, '')}${path}`, text, headers, timeoutMs));
     } catch (error) {
       // Concurrent requests fail for the same reason: only the first moves on to the next URL.
       if (this.current === used) this.current = (used + 1) % urls.length;
@@ -123,10 +133,15 @@ export class CoordinatorLink {
   }
 }
 
-async function post(url: string, text: string, headers: Readonly<Record<string, string>>, timeoutMs: number): Promise<CoordinatorAnswer> {
+async function request(
+  url: string,
+  text: string | null,
+  headers: Readonly<Record<string, string>>,
+  timeoutMs: number,
+): Promise<CoordinatorAnswer> {
   const response = await fetchService(url, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', ...headers },
+    method: text === null ? 'GET' : 'POST',
+    headers: text === null ? headers : { 'content-type': 'application/json', ...headers },
     body: text,
     redirect: 'manual',
     signal: AbortSignal.timeout(timeoutMs),

@@ -4,6 +4,9 @@ export { type Appended, type Commits, LentCommits } from './commits.js';
 export { EventLinks } from './event-links.js';
 export { EventRelay } from './event-relay.js';
 export { EventRows, type OutboxEvent } from './event-rows.js';
+export { LockQuestions } from './lock-questions.js';
+export { LockedRows } from './locked-rows.js';
+export { LockedStarts } from './locked-starts.js';
 export {
   type Delivery,
   EVENT_KEY_HEADER,

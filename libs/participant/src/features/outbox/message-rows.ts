@@ -9,6 +9,7 @@ import { changedOwnRows, queryOwn, type Transactions } from '../../core/local/in
 import { addGauge, addPurgeLag, DELAY_SECONDS, promClient, type ReadPurgeLag, scrapeRead } from '../../core/metrics.js';
 import type { MetricRegistry } from '../../core/optional-packages.js';
 import { isAscii, pairsOf } from '../../core/sql/index.js';
+import { prepareResend } from './locked-rows.js';
 import { type MessageState, messageState } from './message.js';
 
 /** A message as the operator API shows it. */
@@ -141,7 +142,10 @@ export class MessageRows {
       if (seqs.length === 0) return resent;
       lastSeq = seqs.at(-1) ?? lastSeq;
       const sql = `${this.requeue} WHERE state = ${sent} AND seq IN (${seqs.map(() => '?').join(', ')})`;
-      resent += await this.transactions.execute((statements) => changedOwnRows(statements, sql, seqs));
+      resent += await this.transactions.execute(async (statements) => {
+        if (kind === 'transaction') await prepareResend(statements, seqs);
+        return changedOwnRows(statements, sql, seqs);
+      });
     }
   }
 
@@ -217,7 +221,7 @@ function messageOf({ seq, kind, topic, id, orderKey, state, attempts, problem, p
     kind,
     topic,
     id,
-    key: orderKey,
+    key: kind === 'event' ? orderKey : null,
     payload,
     attempts: Number(attempts),
     problem,

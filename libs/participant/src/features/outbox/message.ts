@@ -33,7 +33,7 @@ export interface OutboxMessage {
  * - `failed`: the receiver will never accept this message.
  * - `held`: the receiver rejects this message for now, for example because a participant is not configured.
  * - `busy`: the receiver cannot accept this message now, for example because a participant is overloaded. It may accept others.
- * - `early`: the message is a signal for a saga that does not exist yet.
+ * - `early`: the message is a signal for a saga that does not exist yet, or a start that must wait for its turn at a lock.
  * - `away`: the receiver is unavailable.
  */
 export type Delivery =

@@ -10,6 +10,7 @@ import { insertAllOrNone } from '../../core/sql/index.js';
 import type { Commits } from './commits.js';
 import { keyRule, messageState, TRANSACTION_TOPIC, topicRule } from './message.js';
 import type { SignalAddress, StoredSignal } from './signal-messages.js';
+import { lockKeyOf } from './start-message.js';
 
 /** A transaction builder from `assent/client`, as returned by `assent.saga(...)`, `assent.tcc(...)` or `assent.message(...)`. */
 export interface BuiltTransaction {
@@ -166,7 +167,7 @@ export class Outbox<Tx = unknown> {
           topic: TRANSACTION_TOPIC,
           id: content.gid,
           isNamed: gidReuse !== 'never',
-          key: null,
+          key: lockKeyOf(content),
           trace,
           content,
         };

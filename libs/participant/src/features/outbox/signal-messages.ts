@@ -2,7 +2,9 @@
  * Signals for saga functions in the outbox. They are stored like start requests, under the same topic, so that one relay sends both and
  * `outbox/resend` covers both. The `signal` property of the content tells them apart.
  */
-import type { Delivery, OutboxMessage } from './message.js';
+import { chainsOf } from '@assent/runtime/tasks';
+import type { OutboxMessage } from './message.js';
+import type { DeliveredMessage, StartDelivery, StartMessage } from './start-message.js';
 
 /** Identifies a saga by its gid, or by its contract and business key. `createdBy` is needed if another service started it. */
 export type SignalAddress<Saga = string> = string | { readonly saga: Saga; readonly key: string; readonly createdBy?: string };
@@ -35,33 +37,27 @@ export function signalDelivery(code: string, ageMs: number): 'early' | 'failed' 
   return PERMANENT.has(code) ? 'failed' : null;
 }
 
-export interface DeliveredMessage {
-  readonly message: OutboxMessage;
-  readonly delivery: Delivery;
+/** Sends one request, and reports failures in its result instead of throwing. */
+export type Send = (message: StartMessage) => Promise<StartDelivery>;
+
+/** Sends the signals with the same target one after the other, so that a signal that closes a batch does not overtake its items. */
+export async function sendSignals(signals: readonly StartMessage[], send: Send): Promise<readonly DeliveredMessage[]> {
+  const inOrder = signals.toSorted((a, b) => a.seq - b.seq);
+  const queues = chainsOf(inOrder, (message) => JSON.stringify(signalIn(message)!.target));
+  return (await Promise.all(queues.map((queue) => sendQueue(queue, send)))).flat();
 }
 
-/** Sends the start requests first, and then the signals. Signals with the same target and name are sent one after the other. */
-export async function deliverInOrder(
-  messages: readonly OutboxMessage[],
-  send: (message: OutboxMessage) => Promise<Delivery>,
-): Promise<readonly DeliveredMessage[]> {
-  const starts: OutboxMessage[] = [];
-  const queues = new Map<string, OutboxMessage[]>();
-  for (const message of messages.toSorted((a, b) => a.seq - b.seq)) {
-    const signal = signalIn(message);
-    const key = signal && JSON.stringify([signal.target, signal.name]);
-    if (key === null) starts.push(message);
-    else queues.set(key, [...(queues.get(key) ?? []), message]);
+async function sendQueue(queue: readonly StartMessage[], send: Send): Promise<readonly DeliveredMessage[]> {
+  const delivered: DeliveredMessage[] = [];
+  // A service may be allowed to send only some signals, so a rejection holds back only those with the same name.
+  const rejected = new Map<string, StartDelivery>();
+  let obstacle: StartDelivery | undefined;
+  for (const message of queue) {
+    const { name } = signalIn(message)!;
+    const delivery = obstacle ?? rejected.get(name) ?? (await send(message));
+    if (delivery.kind === 'held') rejected.set(name, delivery);
+    else if (delivery.kind !== 'sent' && delivery.kind !== 'failed') obstacle = delivery;
+    delivered.push({ message, delivery });
   }
-  const delivered = await Promise.all(starts.map(async (message) => ({ message, delivery: await send(message) })));
-  const sendQueue = async (queue: readonly OutboxMessage[]) => {
-    let obstacle: Delivery | undefined;
-    for (const message of queue) {
-      const delivery = obstacle ?? (await send(message));
-      if (delivery.kind !== 'sent' && delivery.kind !== 'failed') obstacle = delivery;
-      delivered.push({ message, delivery });
-    }
-  };
-  await Promise.all([...queues.values()].map(sendQueue));
   return delivered;
 }

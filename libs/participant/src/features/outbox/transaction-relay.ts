@@ -1,15 +1,25 @@
 /**
  * Sends the outbox's start requests to the coordinator. An instance sends its own requests right after they commit. It also sends any
  * request that has been waiting for 5 seconds, and at startup all waiting requests. Repeating a request with the same gid has no further
- * effect, so instances need neither ordering nor a lease.
+ * effect, so instances need no lease. Only the requests with a lock have an order (`locked-starts.ts`).
  */
 
-import { header } from '@assent/protocol';
+import { header, isFinal, type TransactionView } from '@assent/protocol';
 import { type LoopClock, type LoopOptions, Outage, RelayLoop, type RoundEnd } from '@assent/runtime/tasks';
 import type { CoordinatorAnswer, CoordinatorLink } from '../../core/coordinator/link.js';
 import { queryOwn, type Transactions } from '../../core/local/index.js';
-import { type Delivery, messageState, type OutboxMessage, type RelayLog, TRANSACTION_TOPIC } from './message.js';
-import { type DeliveredMessage, deliverInOrder, signalDelivery, signalIn, signalRequest } from './signal-messages.js';
+import type { LockedStarts } from './locked-starts.js';
+import { messageState, type OutboxMessage, type RelayLog, TRANSACTION_TOPIC } from './message.js';
+import { type Send, sendSignals, signalDelivery, signalIn, signalRequest } from './signal-messages.js';
+import {
+  type DeliveredMessage,
+  lockAnswer,
+  placeholders,
+  readMessages,
+  SELECT_MESSAGES,
+  type StartDelivery,
+  type StartMessage,
+} from './start-message.js';
 
 interface TransactionRelayOptions extends LoopOptions {
   /** The maximum number of requests in flight. */
@@ -31,8 +41,9 @@ export const defaultTransactionRelayOptions: TransactionRelayOptions = {
 
 interface TransactionRelayParts {
   readonly rows: Pick<TransactionRows, 'find' | 'waiting' | 'storeOutcomes' | 'offerAgain'>;
-  /** Sends one request, and reports failures in its result instead of throwing. */
-  readonly begin: (message: OutboxMessage) => Promise<Delivery>;
+  readonly begin: Send;
+  /** Without it, starts with a lock are sent like any others. */
+  readonly locks?: LockedStarts;
   readonly clock: LoopClock;
   readonly log: RelayLog;
 }
@@ -108,10 +119,11 @@ export class TransactionRelay {
 
   private async round(): Promise<RoundEnd> {
     try {
-      const messages = await this.next();
+      const late = await this.nextLate();
+      const fresh = await this.nextCommitted(late);
       // Returning `something` starts the next round immediately, to send the remaining gids.
-      if (messages.length === 0) return this.committed.size > 0 ? 'something' : 'nothing';
-      const delivered = await deliverInOrder(messages, (message) => this.parts.begin(message));
+      if (late.length + fresh.length === 0) return this.committed.size > 0 ? 'something' : 'nothing';
+      const delivered = await this.deliver(late, fresh);
       await this.parts.rows.storeOutcomes(delivered);
       return this.report(delivered);
     } catch (error) {
@@ -120,16 +132,31 @@ export class TransactionRelay {
     }
   }
 
-  private async next(): Promise<readonly OutboxMessage[]> {
-    const late = await this.nextLate();
+  /** Sends the start requests first, and then the signals. */
+  private async deliver(late: readonly StartMessage[], fresh: readonly StartMessage[]): Promise<readonly DeliveredMessage[]> {
+    const { begin, locks } = this.parts;
+    const messages = [...late, ...fresh];
+    const signals = messages.filter((message) => signalIn(message) !== null);
+    const unordered = messages.filter((message) => !signals.includes(message) && (locks === undefined || message.lockKey === null));
+    const queues = (await locks?.queuesOf(late, fresh)) ?? [];
+    const sendSignal = locks === undefined || signals.length === 0 ? begin : await locks.afterTheirStarts(begin);
+    const [starts, turns] = await Promise.all([
+      Promise.all(unordered.map(async (message) => ({ message, delivery: await begin(message) }))),
+      Promise.all(queues.map((queue) => locks!.sendQueue(queue, begin))),
+    ]);
+    for (const { next } of turns) if (next !== undefined) this.committed.add(next);
+    return [...starts, ...turns.flatMap(({ delivered }) => delivered), ...(await sendSignals(signals, sendSignal))];
+  }
+
+  private async nextCommitted(late: readonly StartMessage[]): Promise<readonly StartMessage[]> {
     for (const { id } of late) this.committed.delete(id);
     const gids = [...this.committed].slice(0, this.options.maxOutstanding - late.length);
     for (const gid of gids) this.committed.delete(gid);
-    return gids.length === 0 ? late : [...late, ...(await this.parts.rows.find(gids))];
+    return gids.length === 0 ? [] : this.parts.rows.find(gids);
   }
 
   /** Returns the next page of late transactions. It fills at most half a round, so that rejected requests do not block new ones. */
-  private async nextLate(): Promise<readonly OutboxMessage[]> {
+  private async nextLate(): Promise<readonly StartMessage[]> {
     const { rows, clock } = this.parts;
     const { maxOutstanding, lookEveryMs, heldAgainAfterMs } = this.options;
     if (clock.monotonicMs() < this.nextPollAtMs) return [];
@@ -235,14 +262,15 @@ class BusyError extends Error {}
 const CLOCKS_DIFFER_MS = 5_000;
 
 /** Sends a stored start request or signal to the coordinator, and determines from the response whether to retry. Never throws. */
-export async function beginTransaction(coordinator: CoordinatorLink, message: OutboxMessage, nowMs = Date.now()): Promise<Delivery> {
+export async function beginTransaction(coordinator: CoordinatorLink, message: OutboxMessage, nowMs = Date.now()): Promise<StartDelivery> {
   const { payload, trace, createdAtMs } = message;
   const headers: Record<string, string> = trace === null ? {} : { [header.traceparent]: trace };
   try {
     const signal = signalIn(message);
     const { path, text } = signal === null ? { path: '/v1/transactions', text: payload } : signalRequest(signal);
     const kindOf = (code: string) => signal && signalDelivery(code, nowMs - createdAtMs);
-    return await coordinator.send(path, text, ANSWER_MS, (answer) => deliveryOf(answer, createdAtMs, kindOf), headers);
+    const read = (answer: CoordinatorAnswer) => deliveryOf(answer, createdAtMs, kindOf);
+    return await coordinator.send(path, text, ANSWER_MS, signal === null ? (answer) => withLock(read(answer), answer) : read, headers);
   } catch (error) {
     if (error instanceof BusyError) return { kind: 'busy', problem: error.message };
     return { kind: 'away', problem: `the coordinator does not answer: ${error instanceof Error ? error.message : String(error)}` };
@@ -254,7 +282,7 @@ function deliveryOf(
   { status, body }: CoordinatorAnswer,
   appendedAtMs: number,
   kindOf: (code: string) => 'early' | 'failed' | null,
-): Delivery {
+): StartDelivery {
   const { gid, resumed, createdAt, code, detail } = (body ?? {}) as Partial<Record<string, string>> & { readonly resumed?: boolean };
   if (status >= 200 && status < 300 && gid !== undefined) {
     const isOlder = resumed === true && Date.parse(createdAt ?? '') < appendedAtMs - CLOCKS_DIFFER_MS;
@@ -267,12 +295,21 @@ function deliveryOf(
   return { kind: kindOf(code) ?? (PERMANENT.has(code) ? 'failed' : 'held'), problem };
 }
 
-const COLUMNS = 'seq, topic, id, payload, trace, created_at AS "createdAtMs", attempts';
+/** Adds what the response to an accepted start request says about its lock. */
+function withLock(delivery: StartDelivery, { body }: CoordinatorAnswer): StartDelivery {
+  const { lock, status } = body as TransactionView;
+  if (delivery.kind !== 'sent' || lock === undefined) return delivery;
+  // A repeated request can be answered while the first is still queueing, and the next start could then overtake it.
+  if (lock.state === 'waiting' && lock.holder === undefined) return { kind: 'early', problem: 'it is not in the queue of its lock yet' };
+  return { ...delivery, answer: lockAnswer[lock.state === 'released' ? 'held' : lock.state], isFinal: isFinal(status) };
+}
+
 const MAX_PROBLEM_LENGTH = 1_024;
 /** After this many rejections, a transaction is marked as failed, although it is still retried periodically. */
 const MAX_REFUSALS = 3;
 
 const MARK_SENT = `UPDATE outbox_message SET state = ${messageState.sent}, ended_at = ? WHERE state = ${messageState.waiting} AND seq IN`;
+const NOTE_ANSWER = `UPDATE outbox_message SET broker_seq = ? WHERE state = ${messageState.waiting} AND seq IN`;
 const OFFER_AGAIN = `UPDATE outbox_message SET state = ${messageState.waiting} WHERE kind = 'transaction' AND state = ${messageState.failed} AND ended_at IS NULL`;
 const NOTE_WAITING = `UPDATE outbox_message SET problem = ? WHERE seq = ? AND state = ${messageState.waiting} AND problem IS NULL`;
 const NOTE_PROBLEM = `UPDATE outbox_message SET state = ?, attempts = attempts + 1, problem = ?, ended_at = ? WHERE seq = ? AND state = ${messageState.waiting}`;
@@ -288,18 +325,18 @@ export class TransactionRows {
   ) {}
 
   /** Returns the waiting rows for these gids. There is no row if the local transaction was rolled back. Index: (topic, id). */
-  async find(gids: readonly string[]): Promise<readonly OutboxMessage[]> {
-    const sql = `SELECT ${COLUMNS} FROM outbox_message WHERE topic = ? AND id IN (${placeholders(gids)}) AND state = ${messageState.waiting}`;
-    return this.read(sql, [TRANSACTION_TOPIC, ...gids]);
+  async find(gids: readonly string[]): Promise<readonly StartMessage[]> {
+    const sql = `${SELECT_MESSAGES} WHERE topic = ? AND id IN (${placeholders(gids)}) AND state = ${messageState.waiting}`;
+    return readMessages(this.transactions, sql, [TRANSACTION_TOPIC, ...gids]);
   }
 
   /** Returns waiting rows in order that are at least `ageMs` old, or dated in the future by a wrong clock. Index: (kind, state, seq). */
-  async waiting(ageMs: number, afterSeq: number, limit: number): Promise<readonly OutboxMessage[]> {
+  async waiting(ageMs: number, afterSeq: number, limit: number): Promise<readonly StartMessage[]> {
     const sql =
-      `SELECT ${COLUMNS} FROM outbox_message WHERE kind = 'transaction' AND state = ${messageState.waiting} AND seq > ? ` +
+      `${SELECT_MESSAGES} WHERE kind = 'transaction' AND state = ${messageState.waiting} AND seq > ? ` +
       'AND (created_at <= ? OR created_at > ?) ORDER BY seq LIMIT ?';
     const nowMs = this.now();
-    return this.read(sql, [afterSeq, nowMs - ageMs, nowMs + ageMs, limit]);
+    return readMessages(this.transactions, sql, [afterSeq, nowMs - ageMs, nowMs + ageMs, limit]);
   }
 
   /** Requeues the transactions that the coordinator has rejected but may accept later. Index: (kind, state, seq). */
@@ -313,6 +350,12 @@ export class TransactionRows {
     const sent = delivered.filter(isPlain).map(({ message }) => message.seq);
     const nowMs = this.now();
     await this.transactions.execute(async (statements) => {
+      for (const answer of Object.values(lockAnswer)) {
+        const seqs = delivered
+          .filter(({ message, delivery }) => message.lockKey !== null && delivery.answer === answer)
+          .map(({ message }) => message.seq);
+        if (seqs.length > 0) await queryOwn(statements, `${NOTE_ANSWER} (${placeholders(seqs)})`, [answer, ...seqs]);
+      }
       if (sent.length > 0) await queryOwn(statements, `${MARK_SENT} (${placeholders(sent)})`, [nowMs, ...sent]);
       for (const { message, delivery } of delivered) {
         if (delivery.problem === undefined || delivery.kind === 'away' || delivery.kind === 'busy') continue;
@@ -326,18 +369,4 @@ export class TransactionRows {
       }
     });
   }
-
-  private async read(sql: string, parameters: unknown[]): Promise<readonly OutboxMessage[]> {
-    return (await this.transactions.execute((statements) => queryOwn<OutboxMessage[]>(statements, sql, parameters))).map(messageOf);
-  }
-}
-
-/** A `?` for each value. */
-function placeholders(values: readonly unknown[]): string {
-  return values.map(() => '?').join(', ');
-}
-
-/** Copies the columns one by one, because drivers return BIGINT as text and libsql adds extra properties to rows. */
-function messageOf({ seq, topic, id, payload, trace, createdAtMs, attempts }: OutboxMessage): OutboxMessage {
-  return { seq: Number(seq), topic, id, payload, trace, createdAtMs: Number(createdAtMs), attempts: Number(attempts) };
 }

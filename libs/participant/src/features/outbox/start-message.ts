@@ -1,0 +1,60 @@
+/** A start request or signal as the relay reads it, with what the outbox stores about the lock of a start (docs/design.md#locked-starts). */
+import { createHash } from 'node:crypto';
+import { type LockOption, lockOf } from '@assent/protocol';
+import { queryOwn, type Transactions } from '../../core/local/index.js';
+import type { Delivery, OutboxMessage } from './message.js';
+
+/**
+ * What the first response has said about the lock, as the column `broker_seq` stores it. A transaction that was `waiting` may or may not
+ * have run later.
+ */
+export const lockAnswer = { held: 1, missed: 2, waiting: 3 } as const;
+
+export type LockAnswer = (typeof lockAnswer)[keyof typeof lockAnswer];
+
+export interface StartMessage extends OutboxMessage {
+  /** The result of `lockKeyOf`. */
+  readonly lockKey: string | null;
+  /** Set only if a start with a lock has been sent before, and is now being resent. */
+  readonly answer: LockAnswer | null;
+}
+
+/** `answer` is stored with the outcome. `isFinal` is set if the response shows that the transaction has finished. */
+export type StartDelivery = Delivery & { readonly answer?: LockAnswer | undefined; readonly isFinal?: boolean };
+
+export interface DeliveredMessage {
+  readonly message: StartMessage;
+  readonly delivery: StartDelivery;
+}
+
+/** The name of the lock in a start request, or `null` if it has none. The coordinator rejects an invalid one. */
+export function lockNameIn(request: object): string | null {
+  const { lock } = request as { readonly lock?: LockOption | null };
+  const name: unknown = lock ? lockOf(lock).name : null;
+  return typeof name === 'string' ? name : null;
+}
+
+/** The `order_key` of a start request. No event has such a key, because it contains a space. */
+export function lockKeyOf(request: object): string | null {
+  const name = lockNameIn(request);
+  return name === null ? null : `lock ${createHash('sha256').update(name).digest('base64url')}`;
+}
+
+export const SELECT_MESSAGES =
+  'SELECT seq, topic, id, payload, trace, created_at AS "createdAtMs", attempts, order_key AS "lockKey", broker_seq AS answer FROM outbox_message';
+
+/** Runs a query that is based on `SELECT_MESSAGES`. */
+export async function readMessages(transactions: Transactions, sql: string, parameters: unknown[]): Promise<readonly StartMessage[]> {
+  return (await transactions.execute((statements) => queryOwn<StartMessage[]>(statements, sql, parameters))).map(messageOf);
+}
+
+/** Copies the columns one by one, because drivers return BIGINT as text and libsql adds extra properties to rows. */
+function messageOf({ seq, topic, id, payload, trace, createdAtMs, attempts, lockKey, answer }: StartMessage): StartMessage {
+  const numbers = { seq: Number(seq), createdAtMs: Number(createdAtMs), attempts: Number(attempts) };
+  return { ...numbers, topic, id, payload, trace, lockKey, answer: answer === null ? null : (Number(answer) as LockAnswer) };
+}
+
+/** A `?` for each value. */
+export function placeholders(values: readonly unknown[]): string {
+  return values.map(() => '?').join(', ');
+}
