@@ -38,7 +38,7 @@ export class CoordinatorApi {
   static async of({ environment }: Terminal, { url }: RestOptions): Promise<CoordinatorApi> {
     await refuseUnknownVariables(environment);
     const text = url ?? (withoutQuotes(environment.ASSENT_URL ?? '') || DEFAULT_URL);
-    if (!/^https?:\/\/[^/?#@]+(?:\/[^?#]*)?$/i.test(text) || !URL.canParse(text)) {
+    if (!isBaseUrl(text)) {
       const { quoted } = await import('../../configuration/index.js');
       throw new UsageError(`${quoted(text)} is not the URL of a coordinator, such as ${DEFAULT_URL}.`);
     }
@@ -47,9 +47,7 @@ export class CoordinatorApi {
 
   /** Sends a GET request. On failure, throws an error whose message says what is wrong and what to do. */
   get(path: string, query: Query = {}): Promise<Answer> {
-    const given = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
-    const search = given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`;
-    return this.repeat(() => this.send(`${path}${search}`, { method: 'GET' }));
+    return this.repeat(() => this.send(path + searchOf(query), { method: 'GET' }));
   }
 
   /** Sends a POST request. Throws the same errors as `get`. */
@@ -114,11 +112,20 @@ class TemporaryError extends Error {
   }
 }
 
-function posting(body: object, headers: Readonly<Record<string, string>>): RequestInit {
+export function isBaseUrl(text: string): boolean {
+  return /^https?:\/\/[^/?#@]+(?:\/[^?#]*)?$/i.test(text) && URL.canParse(text);
+}
+
+export function searchOf(query: Query): string {
+  const given = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
+  return given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`;
+}
+
+export function posting(body: object, headers: Readonly<Record<string, string>>): RequestInit {
   return { method: 'POST', body: JSON.stringify(body), headers: { ...headers, 'content-type': 'application/json' } };
 }
 
-function parsed(text: string): unknown {
+export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -127,7 +134,7 @@ function parsed(text: string): unknown {
 }
 
 /** `fetch` wraps the error of the connection, or one error per address if the host has several. */
-function codeOf(error: unknown): string {
+export function codeOf(error: unknown): string {
   const { message, cause } = error as Error & { readonly cause?: AggregateError & NodeJS.ErrnoException };
   const [first] = (cause?.errors ?? []) as readonly NodeJS.ErrnoException[];
   return cause?.code ?? first?.code ?? cause?.message ?? message;
@@ -135,7 +142,7 @@ function codeOf(error: unknown): string {
 
 /** Throws `ConfigurationError` if an environment variable looks like a misspelling of a known one. */
 export async function refuseUnknownVariables(environment: Terminal['environment']): Promise<void> {
-  const isOther = (name: string) => /assent/i.test(name) && name !== 'ASSENT_URL' && name !== 'ASSENT_KEY';
+  const isOther = (name: string) => /assent/i.test(name) && !['ASSENT_URL', 'ASSENT_KEY', 'ASSENT_OPERATOR_KEY'].includes(name);
   // Return early if possible, because the full list of variable names is slow to load.
   if (!Object.keys(environment).some(isOther)) return;
   const { ConfigurationError } = await import('@assent/runtime/configuration');
