@@ -13,6 +13,8 @@ describeInBrowser('The screen Participants', () => {
       invariants: { violations: [], declared: [], sharedTotals: [] },
     };
     for (const [op, body] of Object.entries(records)) stage.payment.on('payment.reconcile', op, () => ({ status: 200, body }));
+    const letters = { participant: 'payment', failed: 2, held: 14, oldestAtMs: Date.now() - 3 * 3_600_000 };
+    stage.payment.on('payment.reconcile', 'dead-letters', () => ({ status: 200, body: letters }));
   }, START_WITHIN_MS);
   afterAll(() => stage.stop());
 
@@ -28,6 +30,20 @@ describeInBrowser('The screen Participants', () => {
     const { body } = await stage.post('/v1/reconciliations', { from, to: new Date(Date.now() + 60_000).toISOString() });
     await until('it has finished', async () => (await get(`/v1/reconciliations/${String(body.id)}`)).state === 'finished');
   }
+
+  it('shows the dead letters that Now reports, with their age and the command', async () => {
+    const { page, context, complaints } = await stage.signedIn(stage.keys.eve);
+    const untilShown = async () => {
+      await page.getByText(/2 failed, 14 held since .*, for 3 h/).waitFor();
+      await page.getByText(`assent dead-letters list --service ${stage.payment.url}`).waitFor();
+    };
+    await untilShown();
+    await page.getByRole('link', { name: 'Dead letters of payment' }).click();
+    await page.getByText('Circuit breaker', { exact: true }).waitFor();
+    await untilShown();
+    expect(complaints).toEqual([]);
+    await context.close();
+  });
 
   it('repairs the findings of the latest reconciliation, and accepts all that are left', async () => {
     const { createdAt } = await get(`/v1/transactions/${await committed('order-1')}`);

@@ -346,6 +346,21 @@ export type CoordinatorNode = {
   readonly flushP99Ms: number | null;
 };
 
+export type DeadLetters = {
+  readonly participant: string;
+  /** `unavailable`: the participant is paused or did not respond. `unsupported`: it consumes no events, or its library is older. In both cases, the counts are the last known ones. */
+  readonly state: 'current' | 'unavailable' | 'unsupported';
+  /** Events that could not be handled, or `null` if that is not known. */
+  readonly failed: number | null;
+  /** Events that wait for an earlier event of their key, or `null` if that is not known. */
+  readonly held: number | null;
+  /** Since when the oldest one has waited. */
+  readonly since: string | null;
+  readonly countedAt: string | null;
+  /** The command that lists them. It needs the service's `operatorKey` in `ASSENT_OPERATOR_KEY`. */
+  readonly command: string;
+};
+
 export type Decision = {
   readonly kind: 'commit' | 'abort';
   /** Time of the decision. `null` if the decision was made by an older coordinator version that did not store the time. */
@@ -592,6 +607,8 @@ export type Overview = {
   readonly waiting: Waiting;
   /** Why transactions need attention, at most 50 causes, the most frequent first. */
   readonly causes: readonly Cause[];
+  /** The events that wait for an operator, for each configured participant. */
+  readonly deadLetters: readonly DeadLetters[];
   readonly nodes: readonly CoordinatorNode[];
   /** Unfinished transactions. */
   readonly inProgress: number;
@@ -753,12 +770,12 @@ export type Policy = {
 };
 
 export type PresentProblem = {
-  readonly kind: 'node_gone' | 'integrity' | 'clock_differs' | 'clock_jumped' | 'database_slow' | 'breaker_open' | 'overloaded' | 'parked' | 'lock_blocked' | 'mixed' | 'failing' | 'paused' | 'unserved' | 'oldest_unfinished' | 'events_late';
+  readonly kind: 'node_gone' | 'integrity' | 'clock_differs' | 'clock_jumped' | 'database_slow' | 'breaker_open' | 'overloaded' | 'parked' | 'lock_blocked' | 'mixed' | 'failing' | 'dead_letters' | 'paused' | 'unserved' | 'oldest_unfinished' | 'events_late';
   readonly severity: 'critical' | 'warning';
   /** The participant that causes the problem. */
   readonly participant: string | null;
   readonly since: string | null;
-  /** Number of affected transactions. */
+  /** Number of affected transactions, or of events for `dead_letters`. */
   readonly count: number;
   readonly title: string;
   readonly message: string;

@@ -2,6 +2,7 @@
 
 import { errorOf } from '@assent/context';
 import { isLocalCoordinator, type LocalCoordinator, type LocalParticipant } from '@assent/embedded';
+import type { DeadLetterCounts } from '@assent/protocol';
 import { CleanupTask } from '@assent/runtime/tasks';
 import { missingHooksWarning } from '@assent/saga';
 import { Barrier, rollingBack } from '../core/barrier/index.js';
@@ -11,6 +12,7 @@ import { pollRequester } from '../core/coordinator/polls.js';
 import { recentAt } from '../core/coordinator/recent-transactions.js';
 import { readBarrierLagMs, SqlBarrierStore } from '../core/sql/index.js';
 import { Groups, MovementMetrics, type Mover } from '../features/movements/index.js';
+import type { DeadLetterService } from '../features/outcomes/index.js';
 import { type DeclaredCheck, DeclaredReads, Reconciliation } from '../features/reconciliation/index.js';
 import type { DeclaredContract } from './contract/declarations.js';
 import { ContractRegistry } from './contract/registry.js';
@@ -75,6 +77,7 @@ export class ParticipantService<Tx = unknown> {
   private startLocal: (() => Promise<void>) | null = null;
   private opening: Promise<void> | null = null;
   private flushOutbox: LocalParticipant['flushOutbox'];
+  private deadLetters: Pick<DeadLetterService, 'counts'> | undefined;
   private readonly beforeClose: (() => Promise<void>)[] = [];
   readonly coordinator: CoordinatorLink;
 
@@ -139,6 +142,19 @@ export class ParticipantService<Tx = unknown> {
   /** Lets a test coordinator send the outbox at once, instead of waiting for the relay. */
   flushOutboxWith(flush: () => Promise<readonly string[]>): void {
     this.flushOutbox = flush;
+  }
+
+  /** Lets the coordinator read how many of these dead letters wait for an operator. */
+  reportDeadLettersOf(deadLetters: Pick<DeadLetterService, 'counts'>): void {
+    this.deadLetters = deadLetters;
+  }
+
+  private async countDeadLetters(): Promise<DeadLetterCounts | undefined> {
+    const counts = await this.deadLetters?.counts();
+    if (counts === undefined) return undefined;
+    const sum = (kind: 'failed' | 'held') => counts.reduce((total, one) => total + one[kind], 0);
+    const oldestAtMs = counts.length === 0 ? null : Math.min(...counts.map((one) => one.oldestAtMs));
+    return { participant: this.options.name, failed: sum('failed'), held: sum('held'), oldestAtMs };
   }
 
   private async openOnce(): Promise<void> {
@@ -231,7 +247,14 @@ export class ParticipantService<Tx = unknown> {
     return new BranchEndpoint({
       verifier: new SignatureVerifier(this.keys),
       registry,
-      reconciliation: new Reconciliation({ transactions, declared, retentionMs, now, names }),
+      reconciliation: new Reconciliation({
+        transactions,
+        declared,
+        retentionMs,
+        now,
+        names,
+        countDeadLetters: () => this.countDeadLetters(),
+      }),
       barrier,
       movements,
       groups: new Groups(grouping, this.movementMetrics),

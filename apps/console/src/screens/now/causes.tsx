@@ -6,14 +6,15 @@ import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { linkToTransactions } from '../../data/cause-filter.js';
 import { PARTICIPANTS_POLL_MS, useLive, useMe } from '../../data/live.js';
-import type { Approval, Cause, Overview, Page, Participants } from '../../data/types.js';
+import type { Approval, Cause, DeadLetters, Overview, Page, Participants } from '../../data/types.js';
 import { requestWords } from '../../parts/action-words.js';
 import { CauseRow } from '../../parts/cause-row.js';
+import { areWaiting, DeadLetterCounts } from '../../parts/dead-letters.js';
 import { Icon } from '../../parts/icon.js';
 import { Empty, Panel } from '../../parts/panels.js';
 import { count, IsolatedText, Until } from '../../parts/text.js';
 
-export function Causes({ now: { causes, waiting, asOf } }: { readonly now: Overview }) {
+export function Causes({ now: { causes, waiting, deadLetters, asOf } }: { readonly now: Overview }) {
   const me = useMe();
   const pending = useLive<Page<Approval>>('v1/approvals?state=pending', 10_000).data?.items ?? [];
   // Exclude the user's own requests, which another person has to approve.
@@ -26,13 +27,18 @@ export function Causes({ now: { causes, waiting, asOf } }: { readonly now: Overv
   };
   const manual = causes.filter(({ recovery }) => recovery === 'manual');
   const automatic = causes.filter(({ recovery }) => recovery === 'automatic');
+  // During an upgrade, the response may come from an older node, which does not send this field.
+  const letters = deadLetters?.filter(areWaiting) ?? [];
   return (
     <>
       <Panel title="Needs attention" more={linkToAll(waiting.manual, 'manual')}>
-        {manual.length + requests.length === 0 && (
+        {manual.length + letters.length + requests.length === 0 && (
           <Empty title="Nothing needs attention.">Transactions that need an operator appear here.</Empty>
         )}
         {manual.map(rowOf)}
+        {letters.map((one) => (
+          <DeadLetterRow key={one.participant} letters={one} asOf={asOf} />
+        ))}
         {requests.map((request) => (
           <RequestRow key={request.id} request={request} asOf={asOf} />
         ))}
@@ -55,6 +61,29 @@ function linkToAll(sum: number, view: Cause['recovery']): ReactNode {
 /** Returns a cause's link: the page of a paused participant, which has the resume button, or else the filtered transaction list. */
 function hrefOf(cause: Cause): string {
   return cause.code === 'dispatch_paused' ? `/participants/${encodeURIComponent(cause.participant)}` : linkToTransactions(cause);
+}
+
+/** Unlike the other rows, this one is not a link as a whole, so that its command can be selected. */
+function DeadLetterRow({ letters, asOf }: { readonly letters: DeadLetters; readonly asOf: string }) {
+  const { participant, failed, held } = letters;
+  const total = (failed ?? 0) + (held ?? 0);
+  return (
+    <div className="cause" data-tone="wait">
+      <span className="disc">
+        <Icon shape="wait" />
+      </span>
+      <div className="what">
+        <Link href={`/participants/${encodeURIComponent(participant)}`}>
+          Dead letters of <IsolatedText>{participant}</IsolatedText>
+        </Link>
+        <DeadLetterCounts letters={letters} asOf={asOf} />
+      </div>
+      <span className="number">
+        {count(total)}
+        <small>{total === 1 ? 'event' : 'events'}</small>
+      </span>
+    </div>
+  );
 }
 
 function RequestRow({ request, asOf }: { readonly request: Approval; readonly asOf: string }) {

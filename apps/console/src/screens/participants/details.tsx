@@ -3,6 +3,7 @@ import { linkToTransactions } from '../../data/cause-filter.js';
 import { useLive } from '../../data/live.js';
 import type { Overview, Participant, Registry } from '../../data/types.js';
 import { CauseRow } from '../../parts/cause-row.js';
+import { DeadLetterCounts } from '../../parts/dead-letters.js';
 import { Fact, Panel, Pill } from '../../parts/panels.js';
 import { participantSign } from '../../parts/participant-state.js';
 import { count, IsolatedText, Moment, Since } from '../../parts/text.js';
@@ -15,7 +16,10 @@ interface Props {
 
 export function Details({ participant, asOf }: Props) {
   const { name, baseUrl, pause, throttle, refusedLastMinute } = participant;
-  const causes = useLive<Overview>('v1/now').data?.causes.filter((cause) => cause.participant === name) ?? [];
+  const now = useLive<Overview>('v1/now').data;
+  const causes = now?.causes.filter((cause) => cause.participant === name) ?? [];
+  // During an upgrade, the response may come from an older node, which does not send this field.
+  const letters = now?.deadLetters?.find((one) => one.participant === name);
   const throttled = throttle.contracts.filter(({ held }) => held > 0);
   return (
     <Panel title={<IsolatedText>{name}</IsolatedText>} more={<Pill sign={participantSign(participant)} />}>
@@ -29,6 +33,11 @@ export function Details({ participant, asOf }: Props) {
             <small>
               “<IsolatedText>{pause.reason}</IsolatedText>”
             </small>
+          </Fact>
+        )}
+        {letters !== undefined && (
+          <Fact term="Dead letters">
+            <DeadLetterCounts letters={letters} asOf={asOf} />
           </Fact>
         )}
         <Breaker participant={participant} asOf={asOf} />

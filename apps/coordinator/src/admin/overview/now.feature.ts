@@ -9,6 +9,7 @@ import { causeSchema, waitingSchema } from '../../rest/api/response-schemas.js';
 import { type Feature, Route } from '../../rest/api/route.js';
 import { count, orNull, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { NodeReports } from '../participants/node-reports.js';
+import { DeadLetterOverview, deadLettersSchema } from './dead-letters.js';
 import { MinuteRecorder } from './minute-recorder.js';
 import { OverviewService } from './overview.js';
 import { problemKinds } from './situation.js';
@@ -28,7 +29,7 @@ const problemSchema = {
     severity: { type: 'string', enum: ['critical', 'warning'] },
     participant: { ...textOrNull, description: 'The participant that causes the problem.' },
     since: timeOrNull,
-    count: { ...count, description: 'Number of affected transactions.' },
+    count: { ...count, description: 'Number of affected transactions, or of events for `dead_letters`.' },
     title: text,
     message: text,
     withoutAction: { ...text, description: 'What happens if no operator acts.' },
@@ -95,6 +96,7 @@ const nowSchema = {
     problems: { ...listOf(problemSchema), description: 'Current problems, at most 20, the most severe first.' },
     waiting: waitingSchema,
     causes: { ...listOf(causeSchema), description: 'Why transactions need attention, at most 50 causes, the most frequent first.' },
+    deadLetters: { ...listOf(deadLettersSchema), description: 'The events that wait for an operator, for each configured participant.' },
     nodes: listOf(nodeSchema),
     inProgress: { ...count, description: 'Unfinished transactions.' },
     refusedLastMinute: { ...count, description: 'New transactions rejected with 429 in the last 60 seconds.' },
@@ -130,4 +132,4 @@ class NowController {
   }
 }
 
-export const now: Feature = { controllers: [NowController], providers: [OverviewService, NodeReports, MinuteRecorder] };
+export const now: Feature = { controllers: [NowController], providers: [OverviewService, NodeReports, MinuteRecorder, DeadLetterOverview] };

@@ -24,6 +24,7 @@ import {
 import { ParticipantService } from '../participants/participant.service.js';
 import { type ClockJump, readClockJump } from '../retention/clock-jump.js';
 import { causeBody } from '../search/list-body.js';
+import { DeadLetterOverview } from './dead-letters.js';
 import { readLockProblems } from './lock-problems.js';
 import { alertOf, type KnownAlert, problemsOf } from './problems.js';
 import type { Hour, HourOfCalls } from './situation.js';
@@ -64,6 +65,7 @@ export class OverviewService {
     private readonly participants: ParticipantService,
     private readonly reports: NodeReports,
     private readonly waits: RefusedWaits,
+    private readonly deadLetters: DeadLetterOverview,
   ) {}
 
   /** Throws what the engine and the store throw. */
@@ -82,7 +84,11 @@ export class OverviewService {
       this.reports.ofOthers(),
       this.clockJump.get(),
     ]);
-    const [oldest, eventsSinceMs] = await Promise.all([this.oldest(unfinished), this.eventsSinceMs(others)]);
+    const [oldest, eventsSinceMs, letters] = await Promise.all([
+      this.oldest(unfinished),
+      this.eventsSinceMs(others),
+      this.deadLetters.read(statuses),
+    ]);
     const { probeEveryMs } = this.configuration.breaker;
     const situation = {
       nowMs: asOfMs,
@@ -99,13 +105,14 @@ export class OverviewService {
       wrongClocks: this.wrongClocks(nodes, others),
     };
     const needsOperator = causes.some(({ kind }) => kind === 'parked' || kind === 'paused');
-    const problems = problemsOf(situation, needsOperator ? await readLockProblems(this.store.get()) : []);
+    const problems = problemsOf(situation, [...letters.problems, ...(needsOperator ? await readLockProblems(this.store.get()) : [])]);
     const alerts = problems.length === 0 ? [] : await this.alerts();
     const body = {
       node,
       problems: problems.map((problem) => problemBody(problem, alertOf(problem, alerts, oldest))),
       waiting,
       causes: causes.slice(0, MAX_CAUSES).map(causeBody),
+      deadLetters: letters.body,
       nodes: nodes.map((one) => this.nodeBody(one, hour, others)),
       // Idle transactions plus those that each node is driving.
       inProgress: unfinished.atRest + nodes.reduce((sum, { transactions }) => sum + transactions, 0),

@@ -17,9 +17,9 @@ const REFUSING_MS = 15_000;
 const MAX_PROBLEMS = 20;
 
 /** At most 20 problems, critical ones first, then by kind and count. */
-export function problemsOf(situation: Situation, ofLocks: readonly Problem[] = []): readonly Problem[] {
+export function problemsOf(situation: Situation, others: readonly Problem[] = []): readonly Problem[] {
   const found = [
-    ...ofLocks,
+    ...others,
     ...goneNodes(situation),
     ...infrastructureProblems(situation),
     ...silentParticipants(situation),

@@ -45,6 +45,7 @@ export const problemKinds = [
   'lock_blocked',
   'mixed',
   'failing',
+  'dead_letters',
   'paused',
   'unserved',
   'oldest_unfinished',
@@ -56,7 +57,7 @@ export interface Problem {
   readonly severity: 'critical' | 'warning';
   readonly participant: string | null;
   readonly sinceMs: number | null;
-  /** Number of affected transactions or, for `integrity`, number of alarms. */
+  /** Number of affected transactions or, for `integrity` and `dead_letters`, number of alarms or events. */
   readonly count: number;
   readonly title: string;
   readonly message: string;

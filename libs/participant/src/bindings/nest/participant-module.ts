@@ -22,6 +22,7 @@ import { CoordinatorLink } from '../../core/coordinator/link.js';
 import { defaultLimits } from '../../core/local/index.js';
 import { withPromClient } from '../../core/metrics.js';
 import { type MovementDeclarations, MovementMetrics } from '../../features/movements/index.js';
+import { DeadLetterService } from '../../features/outcomes/index.js';
 import type { ParticipantSetup } from '../../service/options.js';
 import { coordinatorOf, type OwnCoordinator } from '../../service/own-coordinator.js';
 import { type ParticipantParts, ParticipantService } from '../../service/participant-service.js';
@@ -120,6 +121,8 @@ export class ParticipantLifecycle implements OnModuleInit, OnApplicationBootstra
   }
 
   async onModuleInit(): Promise<void> {
+    for (const { instance } of this.discovery.getProviders())
+      if (instance instanceof DeadLetterService) this.service.reportDeadLettersOf(instance);
     await this.service.start({
       contracts: findContracts(this.discovery, this.options.name),
       checks: findChecks(this.discovery),

@@ -150,6 +150,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
     this.barrier = barrier;
     this.outbox = this.outboxService.outbox;
     this.deadLetters = this.outcomesService.deadLetters;
+    if (options.outcomes !== undefined) this.service.reportDeadLettersOf(this.deadLetters);
     this.startSteps = [
       () => this.service.start(this.close()),
       // The outbox and the consumers may send requests to an in-process coordinator immediately, so it has to start first.

@@ -10,6 +10,8 @@ import {
   type CheckAnswer,
   type CheckRequest,
   type ComparedState,
+  DEAD_LETTERS_OP,
+  type DeadLetterCounts,
   type Digest,
   type DigestAnswer,
   type DigestRequest,
@@ -45,6 +47,8 @@ interface ReconciliationParts {
   readonly now: () => number;
   /** The participant's current and former names, if it has been renamed. */
   readonly names?: readonly string[] | undefined;
+  /** Returns `undefined` if the service consumes no events. */
+  readonly countDeadLetters?: () => Promise<DeadLetterCounts | undefined>;
 }
 
 /** The handler for each op. `remainingMs` returns the time until the call times out. */
@@ -70,6 +74,8 @@ export class Reconciliation {
 
   /** Handles one reconciliation call. Throws `ProblemError` for an invalid request, and rethrows database errors. */
   async answer(op: string, request: unknown, remainingMs: () => number): Promise<object> {
+    const counts = op === DEAD_LETTERS_OP ? await this.parts.countDeadLetters?.() : undefined;
+    if (counts !== undefined) return counts;
     if (!Object.hasOwn(reconcileChecks, op)) throw new ProblemError('op_unknown');
     return this.answerKnown(op as ReconcileOp, request, remainingMs);
   }

@@ -4,7 +4,7 @@
  */
 
 import type { SagaDefaults } from '@assent/context';
-import { isLegalId, reconcileChecks, reconcileContract } from '@assent/protocol';
+import { DEAD_LETTERS_OP, isLegalId, reconcileChecks, reconcileContract } from '@assent/protocol';
 import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { BusinessRejection, CHECK } from '../../core/barrier/index.js';
@@ -84,10 +84,10 @@ export class ContractRegistry {
 
   /** True for a reconciliation call, which compares this participant's records with the coordinator's and belongs to no branch. */
   isReconciliation({ contract: called, op }: { readonly contract: string; readonly op: string }): boolean {
-    const contract = this.presentName(called);
-    return (
-      contract === this.reconcile && this.database === 'present' && (Object.hasOwn(reconcileChecks, op) || !this.contracts.has(contract))
-    );
+    if (this.presentName(called) !== this.reconcile) return false;
+    // The coordinator asks every participant for these counts, so a service without a database must not log an unknown contract.
+    if (op === DEAD_LETTERS_OP) return true;
+    return this.database === 'present' && (Object.hasOwn(reconcileChecks, op) || !this.contracts.has(this.reconcile));
   }
 
   /** The contracts that the service declares. */

@@ -1,0 +1,115 @@
+/**
+ * Asks participants for their counts of dead letters and held events, and remembers the responses (docs/design.md#counts-of-dead-letters).
+ * It asks only while someone reads the overview, and a participant that is down never delays the overview for long.
+ */
+import type { BranchCall, BranchInvoker, CallEnd, Clock } from '@assent/engine';
+import { DEAD_LETTERS_OP, type DeadLetterCounts, isDeadLetterCounts, reconcileContract } from '@assent/protocol';
+
+/** The result of the latest call. `unsupported` means that the instance consumes no events, or has an older library or none. */
+export const countStates = ['current', 'unavailable', 'unsupported'] as const;
+
+type CountState = (typeof countStates)[number];
+
+export interface DeadLetterReport {
+  readonly participant: string;
+  readonly state: CountState;
+  /** The latest counts that any instance has reported, or `null` if there are none. */
+  readonly counts: (DeadLetterCounts & { readonly countedAtMs: number }) | null;
+}
+
+interface Watched {
+  report: DeadLetterReport | null;
+  /** Is sent as the attempt, which makes the registry take turns among the instances. */
+  calls: number;
+  /** When the next call is due, by the monotonic clock. It is infinite while a call is running. */
+  dueAtMs: number;
+}
+
+interface WatchParts {
+  readonly invoke: BranchInvoker['invoke'];
+  readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
+  readonly nowMs: () => number;
+}
+
+const ASK_EVERY_MS = 10_000;
+const TIMEOUT_MS = 3_000;
+/** How long the overview waits for fresh counts before it shows the previous ones. */
+const WAIT_MS = 500;
+/** How long counts outlive `unsupported` responses, which may come from the older instances of a rolling upgrade. */
+const KEEP_MS = 300_000;
+
+export class DeadLetterWatch {
+  private readonly watched = new Map<string, Watched>();
+
+  constructor(private readonly parts: WatchParts) {}
+
+  /** Returns a report for each of the participants, but does not call the paused ones. Never rejects. */
+  async read(participants: readonly { readonly name: string; readonly isPaused: boolean }[]): Promise<readonly DeadLetterReport[]> {
+    const refreshing = participants.filter(({ isPaused }) => !isPaused).flatMap(({ name }) => this.refresh(name));
+    await new Promise<void>((resolve) => {
+      const timer = this.parts.clock.after(WAIT_MS, resolve);
+      void Promise.all(refreshing).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    const reports = participants.map(({ name, isPaused }): DeadLetterReport => {
+      const report = this.watched.get(name)?.report ?? null;
+      return { participant: name, counts: report?.counts ?? null, state: isPaused || report === null ? 'unavailable' : report.state };
+    });
+    // A renamed service also responds under its former names.
+    const isListed = (name: string) => participants.some((one) => one.name === name);
+    return reports.filter(({ participant, counts }) => !counts || counts.participant === participant || !isListed(counts.participant));
+  }
+
+  /** Starts a call if one is due. Returns it if it is worth waiting for, which it is not if the previous one got no response. */
+  private refresh(participant: string): readonly Promise<void>[] {
+    const { clock, nowMs } = this.parts;
+    const watched = this.watched.get(participant) ?? { report: null, calls: 0, dueAtMs: Number.NEGATIVE_INFINITY };
+    this.watched.set(participant, watched);
+    if (clock.monotonicMs() < watched.dueAtMs) return [];
+    watched.dueAtMs = Number.POSITIVE_INFINITY;
+    watched.calls += 1;
+    const asking = this.ask(participant, watched.calls).then((answer) => {
+      watched.dueAtMs = clock.monotonicMs() + ASK_EVERY_MS;
+      watched.report = { participant, ...updated(watched.report?.counts ?? null, answer, nowMs()) };
+    });
+    return watched.report?.state === 'unavailable' ? [] : [asking];
+  }
+
+  private async ask(participant: string, attempt: number): Promise<Answer> {
+    const call: BranchCall = {
+      gid: DEAD_LETTERS_OP,
+      branch: 'reconcile',
+      op: DEAD_LETTERS_OP,
+      attempt,
+      endpoint: { contract: reconcileContract(participant) },
+      payload: '{}',
+      timeoutMs: TIMEOUT_MS,
+      begunAtMs: this.parts.nowMs(),
+    };
+    try {
+      return answerIn(await this.parts.invoke(call, () => true));
+    } catch (error) {
+      // A participant without the library may respond to every call with success, and with any body.
+      return error instanceof SyntaxError ? 'unsupported' : 'unavailable';
+    }
+  }
+}
+
+type Answer = DeadLetterCounts | Exclude<CountState, 'current'>;
+
+function answerIn(end: CallEnd): Answer {
+  if (end.kind === 'withdrawn' || end.outcome.kind === 'pending') return 'unavailable';
+  const { outcome } = end;
+  if (outcome.kind === 'unknown')
+    return outcome.code === 'http_404' || outcome.message.includes('op_unknown') ? 'unsupported' : 'unavailable';
+  const value: unknown = outcome.kind === 'succeeded' ? JSON.parse(outcome.result ?? 'null') : null;
+  return isDeadLetterCounts(value) ? value : 'unsupported';
+}
+
+function updated(counts: DeadLetterReport['counts'], answer: Answer, nowMs: number): Omit<DeadLetterReport, 'participant'> {
+  if (typeof answer === 'object') return { state: 'current', counts: { ...answer, countedAtMs: nowMs } };
+  const isExpired = answer === 'unsupported' && counts !== null && nowMs - counts.countedAtMs > KEEP_MS;
+  return { state: answer, counts: isExpired ? null : counts };
+}

@@ -1,0 +1,93 @@
+/** What `GET /v1/now` says about the participants' dead letters and held events: the field `deadLetters`, and the problems. */
+import { Injectable } from '@nestjs/common';
+import { CallingHandle } from '../../calling/calling.js';
+import { Configuration } from '../../configuration/index.js';
+import { isoTime } from '../../rest/api/responses.js';
+import { count, orNull, text, timeOrNull } from '../../rest/api/schemas.js';
+import { StoreHandle, systemClock } from '../../rest/handles.js';
+import type { ParticipantStatus } from '../participants/participant.service.js';
+import { countStates, type DeadLetterReport, DeadLetterWatch } from './dead-letter-watch.js';
+import type { Problem } from './situation.js';
+
+export const deadLettersSchema = {
+  title: 'DeadLetters',
+  type: 'object',
+  properties: {
+    participant: text,
+    state: {
+      type: 'string',
+      enum: countStates,
+      description:
+        '`unavailable`: the participant is paused or did not respond. `unsupported`: it consumes no events, or its library is older. ' +
+        'In both cases, the counts are the last known ones.',
+    },
+    failed: { ...orNull(count), description: 'Events that could not be handled, or `null` if that is not known.' },
+    held: { ...orNull(count), description: 'Events that wait for an earlier event of their key, or `null` if that is not known.' },
+    since: { ...timeOrNull, description: 'Since when the oldest one has waited.' },
+    countedAt: timeOrNull,
+    command: { ...text, description: "The command that lists them. It needs the service's `operatorKey` in `ASSENT_OPERATOR_KEY`." },
+  },
+} as const;
+
+@Injectable()
+export class DeadLetterOverview {
+  private readonly watch = new DeadLetterWatch({
+    invoke: (call, maySend) => this.calling.get().invoker.invoke(call, maySend),
+    clock: systemClock,
+    nowMs: () => this.store.clock.nowMs(),
+  });
+
+  constructor(
+    private readonly configuration: Configuration,
+    private readonly calling: CallingHandle,
+    private readonly store: StoreHandle,
+  ) {}
+
+  async read(statuses: readonly ParticipantStatus[]): Promise<{ readonly body: readonly object[]; readonly problems: readonly Problem[] }> {
+    const { participants, reconciliation } = this.configuration;
+    const asked = statuses.filter(({ name }) => participants.some((one) => one.name === name) && !reconciliation.except.includes(name));
+    const reports = await this.watch.read(asked.map(({ name, pause }) => ({ name, isPaused: pause !== null })));
+    return { body: reports.map((report) => this.bodyOf(report)), problems: reports.flatMap(problemsIn) };
+  }
+
+  private bodyOf({ participant, state, counts }: DeadLetterReport): object {
+    const { failed = null, held = null, oldestAtMs = null, countedAtMs = null } = counts ?? {};
+    const command = listCommandFor(this.addressesOf(participant));
+    return { participant, state, failed, held, since: isoTime(oldestAtMs), countedAt: isoTime(countedAtMs), command };
+  }
+
+  /** The configured address of a participant, and those of its running instances, which share their dead letters. */
+  private addressesOf(participant: string): readonly string[] {
+    const configured = this.configuration.participants.filter(({ name }) => name === participant).map(({ baseUrl }) => baseUrl);
+    const running = this.calling.get().registry.directory.statuses.filter(({ state }) => state === 'up');
+    return [...configured, ...running.flatMap(({ instance }) => (instance.participant === participant ? instance.endpoints : []))];
+  }
+}
+
+/** The coordinator knows no URL of a service that embeds it or that it calls over NATS, so the command then has a placeholder. */
+export function listCommandFor(addresses: readonly string[]): string {
+  const url = addresses.find((address) => /^https?:/i.test(address)) ?? 'SERVICE_URL';
+  // Instances register their own addresses, and an operator pastes this one into a shell.
+  return `assent dead-letters list --service ${/^[\w.:/-]+$/.test(url) ? url : `'${url.replaceAll("'", String.raw`'\''`)}'`}`;
+}
+
+export function problemsIn({ participant, state, counts }: DeadLetterReport): readonly Problem[] {
+  if (counts === null || counts.failed + counts.held === 0) return [];
+  const { failed, held, oldestAtMs } = counts;
+  const some = (number: number, noun: string) => (number === 0 ? [] : [`${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`]);
+  const caveat = state === 'current' ? '' : ` These are the last counts that ${participant} reported.`;
+  return [
+    {
+      kind: 'dead_letters',
+      severity: 'warning',
+      participant,
+      sinceMs: oldestAtMs,
+      count: failed + held,
+      title: `${participant} has ${[...some(failed, 'dead letter'), ...some(held, 'held event')].join(' and ')}`,
+      message: `The command "assent dead-letters" shows why, and replays, skips or discards them.${caveat}`,
+      withoutAction: 'Dead letters do not take effect, and held events keep waiting for the earlier events of their keys.',
+      firstDeadlineMs: null,
+      query: null,
+    },
+  ];
+}
