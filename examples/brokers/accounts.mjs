@@ -7,6 +7,7 @@ import { broker, database, operatorKey, topic } from './settings.mjs';
 const accounts = createParticipant({
   name: 'accounts',
   keys: [],
+  strict: true,
   database,
   outbox: { publish: await broker.openPublisher(), operatorKey },
 });

@@ -1,6 +1,12 @@
-/** The recipe for RabbitMQ, with amqplib. */
+/** The recipe for RabbitMQ, with amqplib 2.1 or a later 2.x. */
 import amqplib from 'amqplib';
 import { publishToRabbitMq } from 'assent/participant/standalone';
+import { requireVersionOf } from './versions.mjs';
+
+requireVersionOf('amqplib');
+
+/** The default delivery limit drops events during a short outage of the database, and without a limit returned events are reordered. */
+const QUEUE_SETTINGS = { 'x-queue-type': 'quorum', 'x-single-active-consumer': true, 'x-delivery-limit': 1_000_000_000 };
 
 /** Reconnects after a failure, and runs `work` on a new channel each time. */
 async function connect(work) {
@@ -24,7 +30,7 @@ export async function openPublisher() {
 
 export async function consume(inbox, queue, topic) {
   await connect(async (channel) => {
-    await channel.assertQueue(queue, { durable: true, arguments: { 'x-single-active-consumer': true } });
+    await channel.assertQueue(queue, { durable: true, arguments: QUEUE_SETTINGS });
     await channel.bindQueue(queue, 'events', topic);
     await channel.prefetch(100);
     await channel.consume(queue, (message) => {

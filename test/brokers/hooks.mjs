@@ -9,6 +9,7 @@ const { dependencies } = read('package.json');
 
 export function resolve(specifier, context, next) {
   if (Object.hasOwn(paths, specifier)) return next(new URL(`../../dist/${paths[specifier][0].replace(/ts$/, 'js')}`, import.meta.url).href);
+  if (context.parentURL?.endsWith('.ts') && /^\..*\.js$/.test(specifier)) return next(specifier.replace(/js$/, 'ts'), context);
   return next(specifier, Object.hasOwn(dependencies, specifier) ? { ...context, parentURL: import.meta.url } : context);
 }
 

@@ -1,23 +1,12 @@
-/** The two services of examples/brokers on `@nestjs/microservices`, with the recipes of docs/brokers.md. The argument chooses one. */
+/** The two services of examples/brokers on `@nestjs/microservices`, with its recipes for Nest. The argument chooses one. */
 import 'reflect-metadata';
 import { Body, Controller, Injectable, Module, Post, UnprocessableEntityException } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import {
-  type ClientProxy,
-  ClientsModule,
-  Ctx,
-  EventPattern,
-  type KafkaOptions,
-  Payload,
-  RmqContext,
-  type RmqOptions,
-  Transport,
-} from '@nestjs/microservices';
+import { type ClientProxy, ClientsModule, Transport } from '@nestjs/microservices';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import {
   type EventContext,
   guardPool,
-  Inbox,
   OnMessage,
   Outbox,
   OutboxModule,
@@ -29,13 +18,15 @@ import {
   Transactions,
 } from 'assent/participant/nest';
 import { Pool, type PoolClient } from 'pg';
+import { KafkaEvents, kafkaMicroservice } from '../../examples/brokers/nest-kafka.js';
+import { RabbitMqEvents, rabbitMqMicroservice } from '../../examples/brokers/nest-rabbitmq.js';
 
 const { BROKER_URL: url = '', DATABASE_URL, OPERATOR_KEY: operatorKey, TOPIC: topic = '', PORT = '' } = process.env;
 const [, , name = ''] = process.argv;
 const isKafka = url.startsWith('kafka:');
 const client = { brokers: [new URL(url).host] };
 const pool = guardPool(new Pool({ connectionString: DATABASE_URL }));
-const participant = ParticipantModule.forRoot({ name, keys: [], database: poolDatabase(pool) });
+const participant = ParticipantModule.forRoot({ name, keys: [], strict: true, database: poolDatabase(pool) });
 
 interface Entry {
   readonly account: string;
@@ -87,55 +78,6 @@ class Statements {
   }
 }
 
-const kafka: KafkaOptions = {
-  transport: Transport.KAFKA,
-  options: {
-    client,
-    consumer: { groupId: `statements.${topic}`, maxWaitTimeInMs: 500 },
-    postfixId: '',
-    subscribe: { fromBeginning: true },
-    run: { partitionsConsumedConcurrently: 8 },
-  },
-};
-
-@Controller()
-class KafkaEvents {
-  constructor(private readonly inbox: Inbox) {}
-
-  @EventPattern(topic)
-  receive(@Payload() body: unknown) {
-    return this.inbox.receive(body);
-  }
-}
-
-const rabbitMq: RmqOptions = {
-  transport: Transport.RMQ,
-  options: {
-    urls: [url],
-    queue: `statements.${topic}`,
-    queueOptions: { durable: true, arguments: { 'x-single-active-consumer': true } },
-    exchange: 'events',
-    routingKey: topic,
-    noAck: false,
-    prefetchCount: 100,
-    deserializer: { deserialize: (data: unknown) => ({ pattern: 'event', data }) },
-  },
-};
-
-@Controller()
-class RabbitMqEvents {
-  constructor(private readonly inbox: Inbox) {}
-
-  @EventPattern<string>('event')
-  receive(@Payload() body: unknown, @Ctx() context: RmqContext) {
-    const channel = context.getChannelRef() as Record<'ack' | 'nack', (message: unknown) => void>;
-    return this.inbox.receive(body).then(
-      () => channel.ack(context.getMessage()),
-      () => channel.nack(context.getMessage()),
-    );
-  }
-}
-
 @Module({
   imports: [participant, OutcomesModule.forRoot({ name, nats: null, operatorKey })],
   controllers: [isKafka ? KafkaEvents : RabbitMqEvents],
@@ -144,10 +86,9 @@ class RabbitMqEvents {
 class StatementsModule {}
 
 const app = await NestFactory.create(name === 'accounts' ? AccountsModule : StatementsModule, new FastifyAdapter());
-if (name === 'statements') {
-  const { status } = app.connectMicroservice(isKafka ? kafka : rabbitMq);
-  status.subscribe((state) => state === 'crashed' && process.exit(1));
-}
+const group = `statements.${topic}`;
+if (name === 'statements')
+  app.connectMicroservice(isKafka ? kafkaMicroservice(client.brokers, group) : rabbitMqMicroservice([url], group, topic));
 await app.startAllMicroservices();
 await app.listen(PORT, '127.0.0.1');
 // The process ends only if nothing has left a connection open.

@@ -33,8 +33,6 @@ async function runRecipe(bank: BrokerBank, style: Style): Promise<void> {
   expect((await accounts.request('/assent/outbox/republish', { since: '2020-01-01T00:00:00Z' })).status).toBe(200);
   for (let n = 0; n < 4; n += 1) await book(`a${n}`, n);
   await bank.until('all lines are written', async () => {
-    // The recipes for Kafka leave a crashed consumer to the process manager.
-    if (!statements.isRunning) statements.start(style);
     return (await bank.count('statement_line')) >= 33;
   });
   expect(await bank.wrongAccounts()).toEqual(['unsent']);
@@ -60,7 +58,7 @@ for (const { title, isInstalled, start } of brokerKinds) {
     );
 
     it.concurrent('loses no event with the default settings of a ClientProxy', async () => {
-      const stored = title === 'Kafka' ? {} : { deliveryMode: 2, content: '{"pattern":"probe","data":{}}' };
+      const stored = title === 'Kafka' ? {} : { optional: 'sent', deliveryMode: 2, content: '{"pattern":"probe","data":{}}' };
       expect(await runClient(broker, 'probe.mjs')).toEqual({ known: 'sent', misspelled: 'later', ...stored });
     });
   });

@@ -7,11 +7,14 @@ import { type Broker, clientEnvironment, runClient } from './brokers.js';
 import { freePort } from './ports.js';
 import { queryOnce } from './sql-connection.js';
 
-export type Style = 'plain' | 'nest';
+/** `careless` is a consumer of RabbitMQ that does not follow the recipe. */
+export type Style = 'plain' | 'nest' | 'careless';
 type Role = 'accounts' | 'statements';
 
-const OPERATOR_KEY = 'the-key-of-the-operators';
+export const OPERATOR_KEY = 'the-key-of-the-operators';
 const WITHIN_MS = 240_000;
+/** RabbitMQ refuses the recipes' declaration of a queue that was created with other settings. */
+const RECIPE_QUEUE = { 'x-queue-type': 'quorum', 'x-single-active-consumer': true, 'x-delivery-limit': 1_000_000_000 };
 
 export class BankService {
   /** The end of its output. */
@@ -28,9 +31,17 @@ export class BankService {
     return this.child?.exitCode === null && this.child.signalCode === null;
   }
 
+  get url(): string {
+    return `http://127.0.0.1:${this.env.PORT}`;
+  }
+
   start(style: Style): void {
-    const args = style === 'nest' ? ['test/brokers/nest-services.ts', this.role] : [`examples/brokers/${this.role}.mjs`];
-    const child = spawn(process.execPath, args, { env: this.env });
+    const files = {
+      plain: `examples/brokers/${this.role}.mjs`,
+      nest: 'test/brokers/nest-services.ts',
+      careless: 'test/brokers/careless.mjs',
+    };
+    const child = spawn(process.execPath, [files[style], this.role], { env: this.env });
     for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (this.log = `${this.log}${text}`.slice(-3_000)));
     const kill = () => child.kill('SIGKILL');
     process.once('exit', kill);
@@ -47,7 +58,7 @@ export class BankService {
   async request(path: string, body?: object): Promise<{ readonly status: number; readonly text: string }> {
     const headers = { authorization: `Bearer ${OPERATOR_KEY}`, 'content-type': 'application/json' };
     const options = { method: body === undefined ? 'GET' : 'POST', headers, body: JSON.stringify(body) };
-    return fetch(`http://127.0.0.1:${this.env.PORT}${path}`, options)
+    return fetch(this.url + path, options)
       .then(async (response) => ({ status: response.status, text: await response.text() }))
       .catch(() => ({ status: 0, text: '' }));
   }
@@ -60,16 +71,18 @@ export class BrokerBank {
     private readonly broker: Pick<Broker, 'url'>,
     private readonly databaseUrl: string,
     readonly topic: string,
+    /** The settings of the topic or queue. */
+    private readonly settings: object = broker.url.startsWith('amqp') ? RECIPE_QUEUE : {},
   ) {}
 
   /** Creates the tables, and the topic or queue with these messages in it. */
   async prepare(...messages: readonly string[]): Promise<void> {
     for (const file of ['examples/node/assent.sql', 'examples/brokers/schema.sql']) await this.query(readFileSync(file, 'utf8'));
-    await runClient(this.broker, 'prepare.mjs', this.topic, ...messages);
+    await runClient(this.broker, 'prepare.mjs', this.topic, JSON.stringify(this.settings), ...messages);
   }
 
-  async add(role: Role, style: Style): Promise<BankService> {
-    const settings = { DATABASE_URL: this.databaseUrl, TOPIC: this.topic, PORT: String(await freePort()), OPERATOR_KEY };
+  async add(role: Role, style: Style, databaseUrl = this.databaseUrl): Promise<BankService> {
+    const settings = { DATABASE_URL: databaseUrl, TOPIC: this.topic, PORT: String(await freePort()), OPERATOR_KEY };
     const service = new BankService(role, clientEnvironment(this.broker, settings));
     this.services.push(service);
     service.start(style);

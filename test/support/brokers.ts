@@ -53,7 +53,7 @@ async function startKafka(): Promise<Broker> {
     `log.dirs=${join(server.storeDir, 'data')}`,
     `message.max.bytes=${MAX_MESSAGE_BYTES}`,
     ...['offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1', 'group.initial.rebalance.delay.ms=0'],
-    'log.cleaner.dedupe.buffer.size=2097152',
+    ...['log.cleaner.dedupe.buffer.size=2097152', 'log.cleaner.backoff.ms=1000'],
   ];
   writeFileSync(file, settings.join('\n'));
   await promisify(execFile)(path ?? 'kafka-java', ['kafka.tools.StorageTool', 'format', '-t', 'assentassentassentasse', '-c', file]);
