@@ -5,6 +5,7 @@ import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
 import { help, type Options, readOptions } from './options.js';
 import { checkPrograms } from './sagas/campaign.js';
+import { checkInvariants } from './sagas/invariants/campaign.js';
 import { commandFor, shrink } from './shrink.js';
 import { faultClasses, type Report, runSeed, type WorldOptions } from './simulator/index.js';
 import { Totals } from './totals.js';
@@ -36,10 +37,12 @@ export async function main(args: readonly string[]): Promise<number> {
     return 0;
   }
   if (options.programs !== null) return checkPrograms(options.from, options.programs, say);
+  if (options.invariants !== null) return checkInvariants(options.from, options.invariants, say);
   const backends = await Backends.prepare();
   if (backends.sqlite === null) say('NOT COVERED: better-sqlite3 is not installed, so all seeds use the in-memory store');
   const exitCode = await campaign(options, backends);
-  return exitCode === 0 && args.length === 0 ? checkPrograms(1, DEFAULT_PROGRAMS, say) : exitCode;
+  if (exitCode !== 0 || args.length > 0) return exitCode;
+  return (await checkPrograms(1, DEFAULT_PROGRAMS, say)) || checkInvariants(1, DEFAULT_PROGRAMS, say);
 }
 
 async function campaign(options: Options, backends: Backends): Promise<number> {

@@ -8,6 +8,7 @@ export const help = `Usage: npm run sim -- [options]
   --seed N             Run only this seed
   --minutes M          Run for this time instead of a number of seeds
   --programs N         Check N generated saga programs instead (without any option, 20000 follow the seeds)
+  --invariants N       Check the invariants of saga functions on N generated programs instead (likewise)
   --trace              Print all events
   --without A,B        Disable fault classes: ${faultNames.join(' ')}
   --list               List the fault classes
@@ -19,6 +20,7 @@ export const help = `Usage: npm run sim -- [options]
 export interface Options {
   readonly seeds: number;
   readonly programs: number | null;
+  readonly invariants: number | null;
   readonly from: number;
   readonly seed: number | null;
   readonly minutes: number | null;
@@ -41,6 +43,7 @@ export function readOptions(args: readonly string[]): Options {
     options: {
       seeds: { type: 'string' },
       programs: { type: 'string' },
+      invariants: { type: 'string' },
       from: { type: 'string' },
       seed: { type: 'string' },
       minutes: { type: 'string' },
@@ -61,6 +64,7 @@ export function readOptions(args: readonly string[]): Options {
   return {
     seeds: seed === null ? (number('seeds', values.seeds) ?? DEFAULT_SEEDS) : 1,
     programs: number('programs', values.programs),
+    invariants: number('invariants', values.invariants),
     from: seed ?? number('from', values.from) ?? 1,
     seed,
     minutes: number('minutes', values.minutes),

@@ -4,6 +4,6 @@ import { pathToFileURL } from 'node:url';
 import { compileTree } from './compile.mjs';
 
 const folder = compileTree('sim');
+process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
 const { main } = await import(pathToFileURL(`${folder}/test/sim/main.js`));
-rmSync(folder, { recursive: true, force: true });
 process.exitCode = await main(process.argv.slice(2));

@@ -1,0 +1,126 @@
+/** The service that hosts a generated program and serves its steps, with the outages, errors and deployments of one run. */
+import type { SagaContext } from '@assent/client';
+import type { LocalCall, LocalResponse } from '@assent/embedded';
+import { CONTINUATION_STATUS } from '@assent/protocol';
+import type { SagaFunction } from '@assent/saga';
+import { Books, type InjectedError, type Served, type Work } from './books.js';
+import type { Build } from './builds.js';
+import { type Context, Interpreter, type State, schemas } from './interpreter.js';
+import { EPOCH_MS, type Program, TICK_MS } from './programs.js';
+
+/** What differs between the runs of one program. Each list has an item for each call to the service, and its last item stays in force. */
+export interface Conditions {
+  readonly coordinators: readonly Build[];
+  readonly services: readonly Build[];
+  readonly versions?: readonly number[];
+  readonly error?: InjectedError | undefined;
+  readonly outage?: { readonly from: number; readonly to: number };
+  /** Runs with `strict`, and names what is deployed when a saga is parked. If the repair is not enough, `strict` is switched off. */
+  readonly strict?: 'off' | 'repair';
+  /** Lets the function respond between the signals of a burst. */
+  readonly isPaced?: true;
+}
+
+/** The programs do no I/O, so the library never needs this time. */
+const REMAINING_MS = 500;
+
+const json = (status: number, body: unknown): LocalResponse => ({ status, headers: {}, body: JSON.stringify(body) });
+const child = (work: Work, saga: SagaContext) => saga.step('shop.work', work);
+
+export class Service {
+  readonly books: Books;
+  readonly warnings: string[] = [];
+  readonly trace: string[] = [];
+  calls = 0;
+  isStrict: boolean;
+  isRepaired = false;
+  /** True while the latest response of the function is a refusal by `strict`. */
+  isRefusing = false;
+
+  constructor(
+    private readonly program: Program,
+    private readonly conditions: Conditions,
+    private readonly nowMs: () => number,
+  ) {
+    this.books = new Books(program, () => this.tick, conditions.error);
+    this.isStrict = conditions.strict !== undefined;
+  }
+
+  get tick(): number {
+    return Math.floor((this.nowMs() - EPOCH_MS) / TICK_MS);
+  }
+
+  get isDown(): boolean {
+    const { outage } = this.conditions;
+    return outage !== undefined && this.tick >= outage.from && this.tick < outage.to;
+  }
+
+  /** Returns the item of a list of the conditions that applies now. */
+  current<Item>(items: readonly Item[]): Item {
+    return items[Math.min(this.calls, items.length - 1)]!;
+  }
+
+  /** Resolves with `undefined` if the response is lost. Calls must not overlap. */
+  async answer(call: LocalCall): Promise<LocalResponse | undefined> {
+    const response = this.isDown ? json(503, {}) : await this.respond(call);
+    const isLost = !this.isDown && this.books.fails('response');
+    this.trace.push(`${this.tick} ${call.gid} ${call.op} ${call.branch}: ${isLost ? 'lost' : response.status} ${response.body}`);
+    this.calls += 1;
+    return isLost ? undefined : response;
+  }
+
+  /** Each run has a function of its own, because the library warns once per function. */
+  private readonly code = (state: State, saga: Context) =>
+    new Interpreter(this.program, { version: this.version, isRepaired: this.isRepaired }, this.books, state).run(saga);
+
+  private get version(): number {
+    return this.current(this.conditions.versions ?? [1]);
+  }
+
+  private async respond(call: LocalCall): Promise<LocalResponse> {
+    const { gid, branch, op, contract, text } = call;
+    if (op === 'next' && this.books.fails('function')) return json(500, {});
+    const served: Served = { by: `${gid}/${branch}`, op };
+    this.books.served = served;
+    const isStep = contract === 'shop.work' || contract === 'shop.audit';
+    const response = isStep ? await this.step(call) : await this.build.answerNext(this.codeOf(contract), text, this.callOf(contract, call));
+    if (served.pendingUntil !== undefined) {
+      const seconds = Math.ceil((EPOCH_MS + served.pendingUntil * TICK_MS - this.nowMs()) / 1_000);
+      return { status: 202, headers: { 'retry-after': String(seconds) }, body: '' };
+    }
+    if (op === 'next' && contract === 'shop.saga') this.isRefusing = response.status === 500 && response.body.includes('strict: ');
+    return { status: response.status, headers: {}, body: response.body };
+  }
+
+  private async step(call: LocalCall): Promise<LocalResponse> {
+    const { contract, op, text, branch, next } = call;
+    try {
+      if (contract === 'shop.work') this.books[op === 'compensate' ? 'compensate' : 'perform'](JSON.parse(text) as Work);
+    } catch (error) {
+      const { name, code, message } = error as Error & { readonly code?: string };
+      return json(name === 'BusinessRejection' ? 409 : 500, { code, message });
+    }
+    const success = json(200, 'done');
+    if (next === undefined) return success;
+    const { withContinuation, continuedBody } = this.build;
+    const invitation = { step: branch, history: next.text };
+    const result = { kind: 'succeeded', result: success.body } as const;
+    const answer = await withContinuation(result, this.codeOf(next.contract), this.callOf(next.contract, call), invitation);
+    return answer.kind === 'continued' ? { ...success, status: CONTINUATION_STATUS, body: continuedBody(answer) } : success;
+  }
+
+  private get build(): Build {
+    return this.current(this.conditions.services);
+  }
+
+  private codeOf(contract: string): SagaFunction {
+    return (contract === 'shop.saga' ? this.code : child) as SagaFunction;
+  }
+
+  private callOf(contract: string, { gid, branch, op, begunAtMs }: LocalCall) {
+    const schema = schemas[this.program.schema];
+    const own = contract === 'shop.saga' && { version: this.version, ...(schema && { schema }) };
+    const warn = (message: string) => void this.warnings.push(message);
+    return { gid, branch, op, begunAtMs, remainingMs: REMAINING_MS, strict: this.isStrict, warn, ...own };
+  }
+}
