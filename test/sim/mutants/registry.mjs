@@ -18,6 +18,7 @@ import { movementMutants } from './movements.mjs';
 import { orderMutants } from './orders.mjs';
 import { outboxMutants } from './outbox.mjs';
 import { reconciliationMutants } from './reconciliation.mjs';
+import { sagaFunctionMutants } from './saga-functions.mjs';
 import { storeMutants } from './store.mjs';
 import { xaMutants } from './xa.mjs';
 
@@ -38,6 +39,7 @@ export const mutants = [
   ...chainMutants,
   ...continuationMutants,
   ...firstCallMutants,
+  ...sagaFunctionMutants,
   ...familyMutants,
   ...engineMutants,
   ...lockMutants,
