@@ -200,7 +200,13 @@ describe('on an older coordinator', () => {
   );
 
   it('a saga without a journal sleeps for at most seven days, and reports no progress', async () => {
-    const sleep = (ms: number) => new Exchange((saga) => Promise.all([saga.progress({}), saga.sleep(ms)]), {}, sagaWithoutJournal()).next();
+    const sleep = (ms: number) => {
+      const code: Code = (saga) => {
+        saga.progress({});
+        return saga.sleep(ms);
+      };
+      return new Exchange(code, {}, sagaWithoutJournal()).next();
+    };
     expect(await sleep(7 * DAY_MS)).toEqual({ steps: { sleep: { sleepMs: 7 * DAY_MS } } });
     expect((await sleep(7 * DAY_MS + 1)).end).toEqual(mistake('(7 days)'));
   });
