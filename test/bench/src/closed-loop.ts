@@ -11,14 +11,21 @@ export interface Measured {
   readonly p99Ms: number;
 }
 
-/** Runs `work` with `inFlight` workers for `durationMs`, and says how fast and how slow. A throw counts as a failure. */
-export async function closedLoop(inFlight: number, durationMs: number, work: () => Promise<void>): Promise<Measured> {
+/** Runs `work` with `inFlight` workers for `durationMs` or `times` times, and says how fast and how slow. A throw counts as a failure. */
+export async function closedLoop(
+  inFlight: number,
+  durationMs: number,
+  work: () => Promise<void>,
+  times = Number.POSITIVE_INFINITY,
+): Promise<Measured> {
+  let left = times;
   const latencies: number[] = [];
   let failures = 0;
   const startedAt = performance.now();
   const endsAt = startedAt + durationMs;
   const worker = async () => {
-    while (performance.now() < endsAt) {
+    while (left > 0 && performance.now() < endsAt) {
+      left -= 1;
       const from = performance.now();
       try {
         await work();

@@ -5,13 +5,15 @@ import type { Work } from './load/index.js';
 import type { Settings } from './settings.js';
 
 const WARM_UP_TURN_MS = 1_000;
+const WARM_UP_TURN = 1_000;
+const MAX_TURN_MS = 60_000;
 
-/** Runs one round. */
-export type Contender = (inFlight: number, durationMs: number) => Promise<Measured>;
+/** Runs one round, which ends early after `count` transactions. */
+export type Contender = (inFlight: number, durationMs: number, count?: number) => Promise<Measured>;
 export type Contenders<Name extends string> = Readonly<Record<Name, Contender>>;
 
 export function looping(work: Work): Contender {
-  return (inFlight, durationMs) => closedLoop(inFlight, durationMs, work);
+  return (inFlight, durationMs, count) => closedLoop(inFlight, durationMs, work, count);
 }
 
 /**
@@ -23,6 +25,22 @@ export async function warmUp(contenders: Contenders<string>, inFlight: number, d
   for (let turn = 0; turn < turns; turn += 1) {
     for (const run of Object.values(contenders)) await run(inFlight, durationMs / turns);
   }
+}
+
+/** Like `warmUp`, but every contender runs `count` transactions, however slow it is. Returns the turns, each of a thousand. */
+export async function warmUpByCount<Name extends string>(
+  contenders: Contenders<Name>,
+  inFlight: number,
+  count: number,
+): Promise<Record<Name, Measured[]>> {
+  const counted = Object.entries<Contender>(contenders).map(([name, run]) => [name, () => run(inFlight, MAX_TURN_MS, WARM_UP_TURN)]);
+  return contest(Object.fromEntries(counted) as Contenders<Name>, inFlight, { rounds: Math.ceil(count / WARM_UP_TURN), roundMs: 0 });
+}
+
+/** Adds how many times longer the first thousand transactions of each contender took than the last thousand of its warm-up. */
+export function addColdCosts(figures: Figures, prefix: string, turns: Readonly<Record<string, readonly Measured[]>>): void {
+  for (const [name, all] of Object.entries(turns))
+    figures.add(`${prefix}.cold.${name}`, 'ratio', all.at(-1)!.perSecond / all[0]!.perSecond);
 }
 
 /** Returns the rounds of each contender. Every other round reverses their order. Throws if any work fails, which would distort a ratio. */

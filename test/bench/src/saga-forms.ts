@@ -1,20 +1,24 @@
-/** A coordinator and its participants for two steps that do nothing, in each of the ways in which a saga can be written. */
+/** A coordinator and its participants for steps that do nothing, in each of the ways in which a transaction can be written. */
 import { type Contenders, looping } from './contest.js';
 import type { Ground } from './ground.js';
-import { codeSaga, inlineSaga, sagaOf, transactionWork, twoStepSaga } from './load/index.js';
+import { sagaOf, serviceSaga, transactionWork, twoBranchTcc, twoStepSaga } from './load/index.js';
 import { startProgram } from './processes.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
 const SLOW_CALL_MS = 200;
 export const SLOW_LOAD = 1_000;
 
-/** In `remote`, a function calls steps over HTTP. `slow` has listed steps whose calls take 200 ms. */
-export type Form = 'inline' | 'remote' | 'listed' | 'slow';
+/**
+ * `inline`, `ten` and `remote` are the functions of `saga-service.ts`. `listed` and `tcc` call the participant that does nothing, and
+ * `slow` has listed steps whose calls take 200 ms.
+ */
+export type Form = 'inline' | 'ten' | 'remote' | 'listed' | 'tcc' | 'slow';
 
-/** `build` is the folder `dist` of the coordinator and of the function with remote steps, by default this one. */
-export async function startSagaForms(ground: Ground, build?: string): Promise<Contenders<Form>> {
-  const noop = ground.started(await startProgram('no-op-participant', (port) => [port], build));
-  const sagas = ground.started(await startProgram('saga-service', (port) => [port, KEY]));
+/** `calls` says whether the services opt in to batches. `build` is the folder `dist` of the coordinator and the library. */
+export async function startSagaForms(ground: Ground, calls: 'batches' | 'single', build?: string): Promise<Contenders<Form>> {
+  const noop = ground.started(await startProgram('no-op-participant', (port) => [port, calls], build));
+  const { url } = await ground.mariadbDatabase();
+  const sagas = ground.started(await startProgram('saga-service', (port) => [port, KEY, url, calls], build));
   const slow = await ground.scriptedParticipant();
   await slow.behave({ status: 204, delayMs: SLOW_CALL_MS });
   const env = { ASSENT_PARTICIPANT_KEYS: `sagas=${KEY}`, ASSENT_PARTICIPANT_CONCURRENCY: `slow=${SLOW_LOAD}`, ASSENT_LOG_LEVEL: 'warn' };
@@ -22,5 +26,12 @@ export async function startSagaForms(ground: Ground, build?: string): Promise<Co
   const { baseUrl } = await ground.coordinator((await ground.database()).url, participants, { env, build });
   const sending = (body: string) => looping(transactionWork(ground.pool(baseUrl), body));
   const slowSteps = ['stock', 'charge'].map((id) => ({ id, contract: `slow.${id}`, payload: {} }));
-  return { inline: sending(inlineSaga), remote: sending(codeSaga), listed: sending(twoStepSaga), slow: sending(sagaOf(slowSteps, 'list')) };
+  return {
+    inline: sending(serviceSaga('inline')),
+    ten: sending(serviceSaga('ten')),
+    remote: sending(serviceSaga('remote')),
+    listed: sending(twoStepSaga),
+    tcc: sending(twoBranchTcc),
+    slow: sending(sagaOf(slowSteps, 'list')),
+  };
 }

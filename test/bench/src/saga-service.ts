@@ -1,13 +1,32 @@
-/** A service with a saga of two inline steps that do nothing. The arguments are its port and its signing key. */
+/**
+ * A service with the participant library, whose sagas have steps that do nothing. The arguments are its port, its signing key, the URL of
+ * the MariaDB database that deduplicates its remote steps, and `batches` if it opts in to them.
+ */
 import { createServer } from 'node:http';
-import { createParticipant } from 'assent/participant/standalone';
+import { createParticipant, guardPool, poolDatabase, type SagaContext } from 'assent/participant/standalone';
+import mysql from 'mysql2/promise';
 
-const [port, keys = ''] = process.argv.slice(2);
-const service = createParticipant({ name: 'sagas', keys });
+const [port, keys = '', uri = '', calls] = process.argv.slice(2);
+const database = poolDatabase(guardPool(mysql.createPool({ uri })));
+const service = createParticipant({ name: 'sagas', keys, database, createTables: true, ...(calls === 'batches' && { batches: true }) });
 
-service.saga('inline', {}, async (_order, saga) => {
-  await saga.run('stock', async () => 'deducted', { undo: async () => undefined });
-  return saga.run('charge', async () => 'charged', { undo: async () => undefined });
+const nothing = { action: () => undefined, compensate: () => undefined };
+const [deduct, charge] = [service.step('deduct', nothing), service.step('charge', nothing)];
+const inline = (saga: SagaContext, id: string) => saga.run(id, async () => 'done', { undo: async () => undefined });
+
+service.saga('remote', async (order: object, saga) => {
+  await saga.step(deduct, order);
+  await saga.step(charge, order);
+});
+
+service.saga('inline', async (_order, saga) => {
+  await inline(saga, 'stock');
+  return inline(saga, 'charge');
+});
+
+service.saga('ten', async (_order, saga) => {
+  for (let number = 1; number < 10; number += 1) await inline(saga, `step-${number}`);
+  return inline(saga, 'charge');
 });
 
 await service.start();

@@ -5,6 +5,8 @@ export interface Settings {
   readonly rounds: number;
   readonly roundMs: number;
   readonly warmUpMs: number;
+  /** Transactions with which each side of a comparison with another product warms up. */
+  readonly warmUpCount: number;
   readonly levels: readonly number[];
   /** Starts per second of the open loop. */
   readonly rates: readonly number[];
@@ -41,6 +43,7 @@ export const fullSettings: Settings = {
   rounds: 3,
   roundMs: 4_000,
   warmUpMs: 4_000,
+  warmUpCount: 8_000,
   levels,
   rates: [500, 1_000, 2_000, 4_000],
   backlog: 20_000,
@@ -59,6 +62,7 @@ export const quickSettings: Settings = {
   rounds: 1,
   roundMs: 1_000,
   warmUpMs: 1_000,
+  warmUpCount: 1_000,
   levels,
   rates: [500, 2_000],
   backlog: 4_000,

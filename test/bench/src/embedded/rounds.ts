@@ -8,6 +8,7 @@ export const ACCOUNTS = 10_000;
 export interface Round {
   readonly inFlight: number;
   readonly durationMs: number;
+  readonly count: number | undefined;
 }
 
 /** Tells the parent process that this one is ready, and answers each `Round` with what was measured. */
@@ -17,8 +18,8 @@ export function serveRounds(transfer: (transfer: Transfer) => Promise<void>): vo
     count += 1;
     return transfer({ from: 1 + (count % ACCOUNTS), to: 1 + ((count + ACCOUNTS / 2) % ACCOUNTS), amount: 1 });
   };
-  process.on('message', ({ inFlight, durationMs }: Round) => {
-    void closedLoop(inFlight, durationMs, next).then((measured) => process.send?.(measured));
+  process.on('message', ({ inFlight, durationMs, count: times }: Round) => {
+    void closedLoop(inFlight, durationMs, next, times).then((measured) => process.send?.(measured));
   });
   process.send?.('ready');
 }

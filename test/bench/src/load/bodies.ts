@@ -31,13 +31,10 @@ export const codeSaga = sagaOf(
   'code',
 );
 
-/** Two inline steps of the function in `saga-service.ts`. */
-export const inlineSaga = JSON.stringify({
-  name: 'bench',
-  pattern: 'saga',
-  code: { contract: 'sagas.inline', payload: branchPayload },
-  ...untilFinal,
-});
+/** A function of `saga-service.ts`. */
+export function serviceSaga(name: string): string {
+  return JSON.stringify({ name: 'bench', pattern: 'saga', code: { contract: `sagas.${name}`, payload: branchPayload }, ...untilFinal });
+}
 
 /** One step after the other, listed at the begin or named by a function. */
 export function sagaOf(steps: readonly Step[], by: 'list' | 'code'): string {

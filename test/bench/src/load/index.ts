@@ -1,7 +1,6 @@
 /** What is sent to servers while they are measured. */
 export {
   codeSaga,
-  inlineSaga,
   mixedTransaction,
   natsSaga,
   oneStepSaga,
@@ -9,6 +8,7 @@ export {
   type Step,
   sagaOf,
   sagaThatHangs,
+  serviceSaga,
   twoBranchTcc,
   twoStepSaga,
   unwatchedCodeSaga,

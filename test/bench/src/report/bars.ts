@@ -300,6 +300,13 @@ const embeddedBars: readonly Bar[] = [
     show: ratio,
   },
   {
+    what: 'embedded, one at a time, against DBOS',
+    wanted: '≥ 0.9',
+    figures: ['embedded.1.against_dbos'],
+    isMet: atLeast(0.9),
+    show: ratio,
+  },
+  {
     what: 'embedded, 64 in flight, against separate',
     wanted: '≥ 1',
     figures: ['embedded.64.against_separate'],

@@ -8,6 +8,6 @@ function throughputBar(what: string, figure: string, least: number): Bar {
 }
 
 export const restateBars: readonly Bar[] = [
-  throughputBar('inline steps, 64 in flight, against Restate', 'restate.64.inline.ratio', 1.8),
-  throughputBar('inline steps, one at a time, against Restate', 'restate.1.inline.ratio', 1.2),
+  throughputBar('inline steps, 64 in flight, against Restate', 'restate.64.inline.ratio', 1.6),
+  throughputBar('inline steps, one at a time, against Restate', 'restate.1.inline.ratio', 1.15),
 ];

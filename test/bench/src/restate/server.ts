@@ -14,6 +14,7 @@ const PACKAGES = [`${SERVER}@1.7.12`, '@restatedev/restate-sdk@1.17.2'];
 const READY_WITHIN_MS = 60_000;
 
 export const INLINE_PATH = '/sagas/inline';
+export const TEN_PATH = '/sagas/ten';
 
 /** Installs and starts Restate and its service. Returns the URL of its ingress, once an invocation has succeeded there. */
 export async function startRestate(ground: Ground): Promise<string> {

@@ -16,8 +16,13 @@ interface Sdk {
 }
 
 async function inline(context: Context): Promise<string> {
-  await context.run('stock', async () => 'deducted');
-  return context.run('charge', async () => 'charged');
+  await context.run('stock', async () => 'done');
+  return context.run('charge', async () => 'done');
+}
+
+async function ten(context: Context): Promise<string> {
+  for (let number = 1; number < 10; number += 1) await context.run(`step-${number}`, async () => 'done');
+  return context.run('charge', async () => 'done');
 }
 
 function withResolvers(): object {
@@ -34,5 +39,5 @@ if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers });
 const [folder = '', port] = process.argv.slice(2);
 process.env.RESTATE_LOGGING = 'ERROR';
 const sdk = createRequire(join(folder, 'index.js'))('@restatedev/restate-sdk') as Sdk;
-const handler = sdk.createEndpointHandler({ services: [sdk.service({ name: 'sagas', handlers: { inline } })] });
+const handler = sdk.createEndpointHandler({ services: [sdk.service({ name: 'sagas', handlers: { inline, ten } })] });
 createServer(handler).listen(Number(port), '127.0.0.1', () => process.send?.('listening'));

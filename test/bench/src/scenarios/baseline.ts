@@ -1,4 +1,4 @@
-/** This build against the checkout that `--baseline` names. Each side runs its own coordinator and its own library. */
+/** This build against the checkout that `--baseline` names. Each side runs its own coordinator and its own library, without batches. */
 import { cpSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { addResults, contest, ratiosOf, warmUp } from '../contest.js';
@@ -9,6 +9,7 @@ import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const LOADS: readonly (readonly [Form, readonly number[]])[] = [
   ['remote', [FULL_LOAD, 16, 1]],
+  ['inline', [FULL_LOAD, 1]],
   ['listed', [16, 1]],
   ['slow', [SLOW_LOAD]],
 ];
@@ -18,7 +19,7 @@ export const baseline: Scenario = {
   title: 'throughput and latency against the checkout of --baseline, from one to 1,000 transactions in flight',
   async run(bench) {
     const { ground, settings, figures, say } = bench;
-    const [earlier, current] = [await startSagaForms(ground, buildOfBaseline(bench)), await startSagaForms(ground)];
+    const [earlier, current] = [await startSagaForms(ground, 'single', buildOfBaseline(bench)), await startSagaForms(ground, 'single')];
     for (const [form, levels] of LOADS) {
       const contenders = { current: current[form], earlier: earlier[form] };
       await warmUp(contenders, Math.max(FULL_LOAD, ...levels), (form === 'remote' ? 5 : 1) * settings.warmUpMs);

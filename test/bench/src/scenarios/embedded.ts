@@ -1,10 +1,13 @@
-/** An embedded coordinator against a separate one and against DBOS: the same two SQL steps as code, each on its own database of one PostgreSQL. */
+/**
+ * An embedded coordinator on a `pg` pool against DBOS, and against a Nest application on TypeORM with an embedded and with a separate
+ * coordinator. All run the same two SQL steps as code, each on its own database of one PostgreSQL.
+ */
 import { accountsOf, type BankSettings } from '../../../support/bank.js';
 import { freePort } from '../../../support/ports.js';
 import { startPostgres } from '../../../support/postgres.js';
 import { administer } from '../../../support/postgres-client.js';
 import type { Measured } from '../closed-loop.js';
-import { addResults, type Contender, type Contenders, contest, ratiosOf, warmUp } from '../contest.js';
+import { addColdCosts, addResults, type Contender, type Contenders, contest, ratiosOf, warmUpByCount } from '../contest.js';
 import type { Footprint } from '../embedded/footprint.js';
 import { ACCOUNTS, type Round } from '../embedded/rounds.js';
 import { startAsked } from '../processes.js';
@@ -16,7 +19,7 @@ const DBOS = ['@dbos-inc/dbos-sdk@5.3.0'];
 const DBOS_WITH_DRIZZLE = ['@dbos-inc/dbos-sdk@4.27.6', '@dbos-inc/drizzle-datasource@4.27.6'];
 const KEY = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
 const API_KEY = `assent_${'b'.repeat(43)}`;
-const others = ['dbos', 'dbos_transactions', 'separate'] as const;
+const others = ['dbos', 'dbos_transactions', 'typeorm', 'separate'] as const;
 
 type Banks = Contenders<'embedded' | (typeof others)[number]>;
 
@@ -27,7 +30,7 @@ export const embedded: Scenario = {
     const { url } = bench.ground.started(await startPostgres({ settings: ['max_connections=200'] }));
     const running = await startContenders(bench, url);
     await measureFootprint(bench, await databaseOn(url, 'footprint'));
-    await warmUp(running, FULL_LOAD, 3 * bench.settings.warmUpMs);
+    addColdCosts(bench.figures, 'embedded', await warmUpByCount(running, FULL_LOAD, bench.settings.warmUpCount));
     for (const inFlight of [FULL_LOAD, 1]) await compare(bench, running, inFlight);
   },
 };
@@ -44,10 +47,10 @@ async function startContenders({ ground, say }: Bench, serverUrl: string): Promi
   const [folder, withDrizzle] = [ground.install(DBOS), ground.install(DBOS_WITH_DRIZZLE)];
   const start = async (program: string, ...args: readonly string[]): Promise<Contender> => {
     const running = ground.started(await startAsked(`embedded/${program}`, args));
-    return (inFlight, durationMs) => running.ask({ inFlight, durationMs } satisfies Round) as Promise<Measured>;
+    return (inFlight, durationMs, count) => running.ask({ inFlight, durationMs, count } satisfies Round) as Promise<Measured>;
   };
   const bank = (settings: Omit<BankSettings, 'version'>) => start('assent-bank', JSON.stringify({ version: 1, ...settings }));
-  const [own, shared, port] = [await databaseOn(serverUrl, 'embedded'), await databaseOn(serverUrl, 'separate'), await freePort()];
+  const [own, shared, port] = [await databaseOn(serverUrl, 'typeorm'), await databaseOn(serverUrl, 'separate'), await freePort()];
   const env = {
     ASSENT_PARTICIPANT_KEYS: `bank=${KEY}`,
     ASSENT_AUTH: 'on',
@@ -57,7 +60,8 @@ async function startContenders({ ground, say }: Bench, serverUrl: string): Promi
   const { baseUrl } = await ground.coordinator(shared, { bank: `http://127.0.0.1:${port}` }, { env });
   return {
     separate: await bank({ database: shared, port, keys: KEY, coordinator: { urls: [baseUrl], key: API_KEY } }),
-    embedded: await bank({ database: own, port: 0, coordinator: { database: own } }),
+    embedded: await start('pool-bank', await databaseOn(serverUrl, 'embedded')),
+    typeorm: await bank({ database: own, port: 0, coordinator: { database: own } }),
     dbos: await start('dbos-bank', folder, await databaseOn(serverUrl, 'dbos'), 'steps'),
     dbos_transactions: await start('dbos-bank', withDrizzle, await databaseOn(serverUrl, 'dbos_transactions'), 'transactions'),
   };

@@ -2,6 +2,7 @@
 import type { Options } from '../options.js';
 import { atRest } from './at-rest.js';
 import { baseline } from './baseline.js';
+import { batches } from './batches.js';
 import { brokers } from './brokers.js';
 import { checkout } from './checkout.js';
 import { checkoutByPattern } from './checkout-by-pattern.js';
@@ -40,6 +41,7 @@ export type { Bench, Scenario } from './scenario.js';
 export const scenarios: readonly Scenario[] = [
   restate,
   embedded,
+  batches,
   baseline,
   saga,
   target,
