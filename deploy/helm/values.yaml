@@ -1,10 +1,20 @@
+# `replicaCount` is accepted too.
 replicas: 3
+
+# The resources are named after the release. The first adds a suffix to that name, and the second replaces it.
+nameOverride: ''
+fullnameOverride: ''
 
 # No registry has this image: build it from the Dockerfile, and push it to your own.
 image:
+  registry: ''
   repository: assent
   # The default is the chart's appVersion.
   tag: ''
+  # A digest, such as sha256:1a2b..., takes the place of the tag.
+  digest: ''
+  pullPolicy: ''
+  # Names, or objects with a `name`. `imagePullSecrets` at the top level is accepted too.
   pullSecrets: []
 
 # An existing Secret, and its key for each variable. The chart creates no Secret, because Helm would keep its content in the release history.
@@ -27,6 +37,34 @@ env:
   ASSENT_SHUTDOWN_DELAY_MS: 5000
   ASSENT_DRAIN_MS: 10000
 
+# Further variables, as a map or as a list with `name` and `value` or `valueFrom`, and further sources of variables.
+# extraEnv: []
+envFrom: []
+
+service:
+  type: ''
+  # The default is ASSENT_HTTP_PORT.
+  port: null
+  annotations: {}
+
+# `serviceAccountName` at the top level also names an existing account.
+serviceAccount:
+  create: false
+  name: ''
+  annotations: {}
+  automount: false
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  fsGroup: 1000
+  seccompProfile: { type: RuntimeDefault }
+
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
 # A process uses at most one core.
 resources:
   requests: { cpu: 500m, memory: 256Mi }
@@ -41,6 +79,7 @@ probes:
 
 disruptionBudget:
   enabled: true
+  # `minAvailable` takes its place.
   maxUnavailable: 1
 
 networkPolicy:
@@ -60,9 +99,16 @@ prometheusRule:
   labels: {}
 
 # These are passed to the pods unchanged. Use the volumes for the certificates of the database, for example.
+podLabels: {}
 podAnnotations: {}
+priorityClassName: ''
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# By default, the pods are spread over the nodes where possible.
+topologySpreadConstraints: []
+initContainers: []
+extraContainers: []
+# `extraVolumes` and `extraVolumeMounts` are accepted too.
 volumes: []
 volumeMounts: []

@@ -79,7 +79,7 @@ spec:
     matchLabels: { app: "coordinator" }
   template:
     metadata:
-      labels: { app: "coordinator" }
+      labels: {"app":"coordinator"}
     spec:
       # Must exceed ASSENT_SHUTDOWN_DELAY_MS plus ASSENT_DRAIN_MS.
       terminationGracePeriodSeconds: 30
@@ -87,10 +87,11 @@ spec:
       # Otherwise the names of services in this namespace become variables, such as ASSENT_HTTP_PORT.
       enableServiceLinks: false
       securityContext:
+        fsGroup: 1000
         runAsNonRoot: true
         runAsUser: 1000
-        fsGroup: 1000
-        seccompProfile: { type: RuntimeDefault }
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -152,8 +153,10 @@ spec:
               memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
       volumes:

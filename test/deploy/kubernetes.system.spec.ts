@@ -1,7 +1,7 @@
 /** The Helm chart, and the Kubernetes example that is generated from it. Tests that run `helm` are skipped where it is not installed. */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
 import { readConfiguration } from '../../apps/coordinator/src/configuration/index.js';
@@ -157,8 +157,74 @@ const program = findProgram('helm');
     });
   });
 
+  const DIGEST = 'a'.repeat(64);
+
   it.each([
-    [{ replicaCount: 2 }, 'replicaCount'],
+    [{ tag: 20_261_229 }, 'assent:20261229'],
+    [{ registry: 'registry.example/', repository: 'team/assent' }, `registry.example/team/assent:${version}`],
+    [{ tag: 'next', digest: `sha256:${DIGEST}` }, `assent@sha256:${DIGEST}`],
+    [{ digest: `@sha256:${DIGEST}` }, `assent@sha256:${DIGEST}`],
+    [{ digest: DIGEST }, `assent@sha256:${DIGEST}`],
+  ])('takes the image %j', (image, expected) => {
+    expect(podOf(render({ image })).containers[0].image).toBe(expected);
+  });
+
+  it('takes the values of other charts, in the forms in which people write them', () => {
+    const manifests = render({
+      ...{
+        replicaCount: 0,
+        fullnameOverride: 'sagas',
+        priorityClassName: 'high',
+        image: { pullPolicy: 'Always', pullSecrets: [{ name: 'a' }] },
+      },
+      ...{ imagePullSecrets: ['b'], podLabels: { tier: 1 }, podAnnotations: { scrape: true }, podSecurityContext: { runAsUser: 2_000 } },
+      ...{ serviceAccount: { create: true, annotations: { role: 123_456_789_012 } }, service: { type: 'NodePort', port: 80 } },
+      ...{
+        extraEnv: [{ name: 'ASSENT_LEASE_MS', value: 6_000 }],
+        extraContainers: [{ name: 'proxy' }],
+        disruptionBudget: { minAvailable: '50%' },
+      },
+    });
+    expect(ofKind(manifests, 'StatefulSet')[0]).toMatchObject({
+      metadata: { name: 'sagas' },
+      spec: { replicas: 0, template: { metadata: { labels: { app: 'sagas', tier: '1' }, annotations: { scrape: 'true' } } } },
+    });
+    expect(podOf(manifests)).toMatchObject({
+      ...{ serviceAccountName: 'sagas', priorityClassName: 'high', imagePullSecrets: [{ name: 'a' }, { name: 'b' }] },
+      securityContext: { runAsUser: 2_000, runAsNonRoot: true },
+      containers: [
+        { imagePullPolicy: 'Always', env: expect.arrayContaining([{ name: 'ASSENT_LEASE_MS', value: '6000' }]) },
+        { name: 'proxy' },
+      ],
+    });
+    expect(ofKind(manifests, 'ServiceAccount')[0]?.metadata).toMatchObject({ name: 'sagas', annotations: { role: '123456789012' } });
+    expect(ofKind(manifests, 'Service')[0]?.spec).toMatchObject({ type: 'NodePort', selector: { app: 'sagas' }, ports: [{ port: 80 }] });
+    expect(Object.keys(ofKind(manifests, 'PodDisruptionBudget')[0]!.spec)).toEqual(['minAvailable', 'selector']);
+  });
+
+  it('uses an existing service account, and takes variables as a map', () => {
+    const manifests = render({ serviceAccountName: 'shared', extraEnv: { TZ: 'UTC' } });
+    expect([podOf(manifests), ofKind(manifests, 'ServiceAccount')]).toMatchObject([{ serviceAccountName: 'shared' }, []]);
+    expect(environmentOf(podOf(manifests))).toMatchObject({ TZ: 'UTC' });
+  });
+
+  it('lists the nested values that it ignores in its notes', () => {
+    // Some versions of Helm print the notes only with a cluster, so a template of this test shows them.
+    const folder = testFolder();
+    cpSync(CHART, folder.path, { recursive: true, dereference: true });
+    const template = 'kind: Notes\ntext: {{ include (print .Template.BasePath "/NOTES.txt") . | quote }}';
+    writeFileSync(join(folder.path, 'templates/notes.yaml'), template);
+    const notesFor = (values: object) => Reflect.get(ofKind(render(values, folder.path), 'Notes')[0]!, 'text') as string;
+    const [plain, misspelt] = [notesFor(monitored), notesFor({ image: { pullpolicy: 'Always' }, serviceMonitor: { namespace: 'a' } })];
+    folder.remove();
+    expect(plain).toBe('Clients connect to http://coordinator.default:4100.\n');
+    expect(misspelt).toMatch(/ignores these values.*\n {2}image\.pullpolicy\n {2}serviceMonitor\.namespace\n$/);
+  });
+
+  it.each([
+    [{ replica: 2 }, 'replica'],
+    [{ podLabels: { app: 'shop' } }, 'Remove podLabels.app'],
+    [{ extraEnv: { ASSENT_AUTH: 'off' } }, 'Remove ASSENT_AUTH from extraEnv'],
     [{ env: { ASSENT_AUTH: true } }, 'ASSENT_AUTH'],
     [{ env: { ASSENT_NODE_NAME: 'all' } }, 'Remove env.ASSENT_NODE_NAME'],
     [{ env: { ASSENT_API_KEYS: 'twice' } }, 'Remove env.ASSENT_API_KEYS'],

@@ -2,10 +2,14 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
 spec:
+  {{- with .Values.disruptionBudget.minAvailable }}
+  minAvailable: {{ . }}
+  {{- else }}
   maxUnavailable: {{ .Values.disruptionBudget.maxUnavailable }}
+  {{- end }}
   selector:
     matchLabels: {{ include "assent.selector" . }}
 {{- end }}

@@ -3,7 +3,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{ toJson .Values.prometheusRule.labels }}
 spec:

@@ -2,12 +2,12 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{ toJson .Values.serviceMonitor.labels }}
 spec:
   selector:
-    matchLabels: { app: {{ .Release.Name }}-nodes }
+    matchLabels: { app: {{ include "assent.name" . }}-nodes }
   endpoints:
     - port: http
       path: /metrics

@@ -1,22 +1,28 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
+  {{- with .Values.service.annotations }}
+  annotations: {{ include "assent.strings" (list .) }}
+  {{- end }}
 spec:
+  {{- with .Values.service.type }}
+  type: {{ . }}
+  {{- end }}
   selector: {{ include "assent.selector" . }}
   ports:
     {{- range $name, $port := include "assent.ports" . | fromYaml }}
-    - { name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }} }
+    - { name: {{ $name }}, port: {{ eq $name "http" | ternary ($.Values.service.port | default $port) $port | int }}, targetPort: {{ $name }} }
     {{- end }}
 ---
 # Headless service for the stable names of the StatefulSet. Prometheus finds the nodes through it.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ include "assent.name" . }}-nodes
   namespace: {{ .Release.Namespace }}
-  labels: { app: {{ .Release.Name }}-nodes }
+  labels: { app: {{ include "assent.name" . }}-nodes }
 spec:
   clusterIP: None
   selector: {{ include "assent.selector" . }}

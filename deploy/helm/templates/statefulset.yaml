@@ -2,52 +2,62 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{ include "assent.selector" . }}
 spec:
-  serviceName: {{ .Release.Name }}-nodes
-  replicas: {{ .Values.replicas }}
+  serviceName: {{ include "assent.name" . }}-nodes
+  replicas: {{ kindIs "invalid" .Values.replicaCount | ternary .Values.replicas .Values.replicaCount }}
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ include "assent.selector" . }}
   template:
     metadata:
-      labels: {{ include "assent.selector" . }}
+      {{- if hasKey (.Values.podLabels | default dict) "app" }}
+      {{- fail "Remove podLabels.app, because that label selects the pods. Use fullnameOverride to change it" }}
+      {{- end }}
+      labels: {{ include "assent.strings" (list .Values.podLabels (dict "app" (include "assent.name" .))) }}
       {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
+      annotations: {{ include "assent.strings" (list .) }}
       {{- end }}
     spec:
       # Must exceed ASSENT_SHUTDOWN_DELAY_MS plus ASSENT_DRAIN_MS.
       terminationGracePeriodSeconds: {{ add 15 (div (add .Values.env.ASSENT_SHUTDOWN_DELAY_MS .Values.env.ASSENT_DRAIN_MS) 1000) }}
-      automountServiceAccountToken: false
+      {{- with include "assent.serviceAccount" . }}
+      serviceAccountName: {{ . }}
+      {{- end }}
+      automountServiceAccountToken: {{ .Values.serviceAccount.automount }}
       # Otherwise the names of services in this namespace become variables, such as ASSENT_HTTP_PORT.
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        fsGroup: 1000
-        seccompProfile: { type: RuntimeDefault }
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- if not .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{ include "assent.selector" . }}
-      {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "affinity" }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{ include "assent.strings" (list .) }}
+      {{- end }}
+      {{- range $field, $value := pick .Values "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "initContainers" }}
       {{- if $value }}
       {{ $field }}: {{- toYaml $value | nindent 8 }}
       {{- end }}
       {{- end }}
-      {{- with .Values.image.pullSecrets }}
+      {{- with concat (.Values.image.pullSecrets | default list) (.Values.imagePullSecrets | default list) }}
       imagePullSecrets:
         {{- range . }}
-        - name: {{ . }}
+        - {{ kindIs "map" . | ternary . (dict "name" .) | toYaml }}
         {{- end }}
       {{- end }}
       containers:
         - name: coordinator
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          image: {{ include "assent.image" . }}
+          {{- with .Values.image.pullPolicy }}
+          imagePullPolicy: {{ . }}
+          {{- end }}
           ports:
             {{- range $name, $port := include "assent.ports" . | fromYaml }}
             - { name: {{ $name }}, containerPort: {{ $port }} }
@@ -64,9 +74,19 @@ spec:
             {{- fail (printf "Remove env.%s, because it is set from the name of the pod or from secret.keys" $name) }}
             {{- end }}
             - name: {{ $name }}
-              {{- /* `quote` alone would write 1000000 as 1e+06. */}}
-              value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+              value: {{ include "assent.text" $value | quote }}
             {{- end }}
+            {{- $extra := .Values.extraEnv }}
+            {{- range $name, $given := $extra }}
+            {{- $variable := kindIs "map" $extra | ternary (dict "name" $name "value" $given) $given }}
+            {{- if or (hasKey $.Values.env $variable.name) (hasKey $.Values.secret.keys $variable.name) }}
+            {{- fail (printf "Remove %s from extraEnv, and set it in env or secret.keys, which already have it" $variable.name) }}
+            {{- end }}
+            - {{ hasKey $variable "value" | ternary (dict "name" $variable.name "value" (include "assent.text" $variable.value)) $variable | toJson }}
+            {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           startupProbe:
             httpGet: { path: /health/live, port: http }
             {{- toYaml .Values.probes.startup | nindent 12 }}
@@ -79,18 +99,18 @@ spec:
             httpGet: { path: /health/ready, port: http }
             {{- toYaml .Values.probes.readiness | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
-            {{- with .Values.volumeMounts }}
+            {{- with concat (.Values.volumeMounts | default list) (.Values.extraVolumeMounts | default list) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: tmp
           emptyDir: { medium: Memory, sizeLimit: 16Mi }
-        {{- with .Values.volumes }}
+        {{- with concat (.Values.volumes | default list) (.Values.extraVolumes | default list) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -1,0 +1,8 @@
+{{- if .Values.serviceAccount.create }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "assent.serviceAccount" . }}
+  namespace: {{ .Release.Namespace }}
+  annotations: {{ include "assent.strings" (list .Values.serviceAccount.annotations) }}
+{{- end }}
