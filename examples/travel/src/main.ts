@@ -44,7 +44,6 @@ const hotel = await startSupplier('hotel', [
 const payments = new MockPaymentProvider((event) => setTimeout(() => void post('/webhooks/payment', event).catch(console.error), 200));
 const mailer = { send: async (subject: string) => console.log(`  email: ${subject}`) };
 const variables = {
-  ASSENT_MODE: 'development', // Production mode does not call loopback addresses.
   ASSENT_PARTICIPANTS: `flight=${flight.url},hotel=${hotel.url}`,
   ASSENT_PARTICIPANT_KEYS: `flight=${flight.key},hotel=${hotel.key}`,
 };

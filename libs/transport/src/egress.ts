@@ -9,6 +9,8 @@ import { BlockList, isIP, isIPv4, type LookupFunction } from 'node:net';
 interface EgressOptions {
   /** Allows calls to loopback addresses, for development. All other forbidden address classes stay forbidden. */
   readonly allowLoopback: boolean;
+  /** Hosts, as `URL.hostname`, that may be loopback addresses even without `allowLoopback`. Default: none. */
+  readonly loopbackHosts?: readonly string[];
   /** The origins that may be called, such as `https://mail.internal` or `http://host:8080`. */
   readonly allowedOrigins: readonly string[];
   /** Additional allowed origins, which may contain wildcards. Default: none. */
@@ -47,7 +49,7 @@ const classInWords: Readonly<Record<AddressClass, string>> = {
 };
 
 export class EgressPolicy {
-  readonly #allowLoopback: boolean;
+  readonly #options: EgressOptions;
   readonly #origins: ReadonlySet<string>;
   readonly #originList: OriginList | undefined;
   readonly #lookup: LookupFunction;
@@ -56,11 +58,23 @@ export class EgressPolicy {
 
   /** Throws `RangeError` for an invalid origin, so that a typo does not silently allow nothing. */
   constructor(options: EgressOptions) {
-    this.#allowLoopback = options.allowLoopback;
+    this.#options = options;
     this.#origins = new Set(options.allowedOrigins.map(readOrigin));
     this.#originList = options.originList;
     this.#lookup = options.lookup ?? systemLookup;
     this.#onDenied = options.onDenied ?? (() => undefined);
+  }
+
+  /**
+   * Returns a policy for the base URLs that an operator has listed, which may be on loopback. They must say so themselves: another name
+   * that resolves to loopback stays forbidden, because its owner could point it there.
+   */
+  forListed(baseUrls: readonly string[]): EgressPolicy {
+    const hosts = baseUrls.filter((url) => URL.canParse(url)).map((url) => new URL(url).hostname);
+    return new EgressPolicy({
+      ...this.#options,
+      loopbackHosts: hosts.filter((host) => host === 'localhost' || isIP(addressIn(host)) !== 0),
+    });
   }
 
   /** Why this URL may not be called, or `null` if it may. Opens no socket and resolves no name. */
@@ -84,9 +98,9 @@ export class EgressPolicy {
 
   /** Checks a host that is an address literal, as normalized by `URL`. Names are checked when they are resolved. */
   checkHost(hostname: string): EgressProblem | null {
-    const address = hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
+    const address = addressIn(hostname);
     if (isIP(address) === 0) return null;
-    const forbidden = this.#forbids(address);
+    const forbidden = this.#forbids(address, hostname);
     return forbidden === null ? null : this.#deny(hostname, `${address} is ${classInWords[forbidden]}.`);
   }
 
@@ -98,7 +112,7 @@ export class EgressPolicy {
         return;
       }
       const found: readonly LookupAddress[] = typeof address === 'string' ? [{ address, family: family ?? isIP(address) }] : address;
-      const permitted = found.filter((entry) => this.#forbids(entry.address) === null);
+      const permitted = found.filter((entry) => this.#forbids(entry.address, hostname) === null);
       const first = permitted[0];
       if (first === undefined) callback(this.#lookupError(hostname, found), '', 0);
       else if (typeof address === 'string') callback(null, first.address, first.family);
@@ -107,7 +121,7 @@ export class EgressPolicy {
   };
 
   #lookupError(hostname: string, found: readonly LookupAddress[]): EgressDeniedError {
-    const forbidden = found[0] === undefined ? null : this.#forbids(found[0].address);
+    const forbidden = found[0] === undefined ? null : this.#forbids(found[0].address, hostname);
     const detail = `${hostname} resolves to ${forbidden === null ? 'no address' : classInWords[forbidden]}`;
     this.#onDenied(hostname, detail);
     return new EgressDeniedError(detail);
@@ -124,10 +138,16 @@ export class EgressPolicy {
     return { code: 'egress_denied', detail };
   }
 
-  #forbids(address: string): AddressClass | null {
+  #forbids(address: string, hostname: string): AddressClass | null {
+    const { allowLoopback, loopbackHosts = [] } = this.#options;
     const forbidden = forbiddenClassOf(address);
-    return forbidden === 'loopback' && this.#allowLoopback ? null : forbidden;
+    return forbidden === 'loopback' && (allowLoopback || loopbackHosts.includes(hostname)) ? null : forbidden;
   }
+}
+
+/** Removes the brackets that `URL.hostname` has around an IPv6 address. */
+function addressIn(hostname: string): string {
+  return hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
 }
 
 /** Returns the host of a URL for logging, without credentials. For an invalid URL, it returns the start of its apparent host. */
@@ -173,7 +193,7 @@ export class HostList {
 
   /** True if the list matches `host`, which must be in the form of `URL.hostname`. */
   includes(host: string): boolean {
-    const address = host.startsWith('[') ? host.slice(1, -1) : host;
+    const address = addressIn(host);
     const family = isIP(address);
     if (family !== 0) return this.#networks.check(address, family === 4 ? 'ipv4' : 'ipv6');
     return this.#names.has(host) || this.#suffixes.some((suffix) => host.endsWith(suffix));

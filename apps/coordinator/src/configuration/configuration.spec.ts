@@ -178,8 +178,8 @@ describe('The configuration', () => {
     ['ASSENT_ALLOWED_HOSTS', 'assent.internal:80', /not a host name without a port/],
     ['ASSENT_PARTICIPANT_KEYS', `payment=${KEY}`, /contains "payment", which is not in ASSENT_PARTICIPANTS/],
     ['ASSENT_ORIGIN_KEYS', `https://mail.internal=${KEY}`, /which is not in ASSENT_ALLOWED_ORIGINS/],
-    ['ASSENT_PARTICIPANTS', 'a=http://127.0.0.1:1', /ASSENT_MODE=development allows loopback/],
-    ['ASSENT_PARTICIPANTS', 'a=http://localhost:1', /which is not allowed/],
+    ['ASSENT_ALLOWED_ORIGINS', 'http://127.0.0.1:1', /ASSENT_MODE=development allows loopback/],
+    ['ASSENT_ALLOWED_ORIGINS', 'http://localhost:1', /which is not allowed/],
     ['ASSENT_PARTICIPANTS', 'a=http://b,a=http://c', /contains a twice/],
     ['ASSENT_PARTICIPANTS', 'a', /list of name=value/],
     ['ASSENT_PARTICIPANTS', 'a=http://user:secret@b', /not a base URL/],
@@ -190,6 +190,11 @@ describe('The configuration', () => {
     const problems = problemsOf({ [variable]: value });
     expect(problems).toHaveLength(1);
     expect(problems[0]).toMatch(message);
+  });
+
+  it('allows listed participants on loopback in production, but no other forbidden address', () => {
+    expect(problemsOf({ ASSENT_PARTICIPANTS: 'a=http://127.0.0.1:1,b=http://localhost:2,c=http://[::1]:3' })).toEqual([]);
+    expect(problemsOf({ ASSENT_PARTICIPANTS: 'a=http://169.254.169.254,b=http://0.0.0.0:1' })).toHaveLength(2);
   });
 
   it('allows loopback in development, but never the address of a metadata service', () => {

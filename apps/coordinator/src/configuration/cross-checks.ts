@@ -70,7 +70,7 @@ function reservedNames({ ASSENT_PARTICIPANTS: participants }: ValidVariables): s
 /** Reports forbidden addresses at boot instead of at the first call. Host names are checked later, when they are resolved. */
 function forbiddenAddresses({ ASSENT_MODE: mode }: ValidVariables, variable: string, addresses: Iterable<string> = []): string[] {
   if (mode === undefined) return [];
-  const allowLoopback = mode === 'development';
+  const allowLoopback = mode === 'development' || variable === 'ASSENT_PARTICIPANTS';
   const egress = new EgressPolicy({ allowLoopback, allowedOrigins: [] });
   const problems: string[] = [];
   for (const url of addresses) {

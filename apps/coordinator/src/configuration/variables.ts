@@ -32,7 +32,7 @@ export const variables = z.object({
   ASSENT_MODE: z
     .enum(['production', 'development'], { error: 'must be production or development' })
     .default('production')
-    .meta({ description: '`development` allows participants on loopback addresses, and asks them for the errors of their handlers.' }),
+    .meta({ description: '`development` allows all calls to loopback addresses, and asks participants for the errors of their handlers.' }),
   ASSENT_HTTP_HOST: httpHost
     .default('127.0.0.1')
     .meta({ description: 'Listen address of the API. Addresses other than loopback require `ASSENT_AUTH=on`.' }),
