@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { refuseBun } from '@assent/context';
 import type { EmbeddedOptions } from './embedded-options.js';
 import type { ThreadData } from './thread-messages.js';
 
@@ -25,8 +26,9 @@ const resourceLimits = { maxYoungGenerationSizeMb: 24 };
 /** What the driver `pg` reads, including the default user and the location of `.pgpass`. The thread inherits these from the process. */
 const DRIVER_VARIABLES = /^(?:PG[A-Z_]+|USER|USERNAME|HOME|APPDATA)$/;
 
-/** Starts the worker thread. Throws if the `assent` package is not installed. */
+/** Starts the worker thread. Throws if the `assent` package is not installed, and on Bun. */
 export function spawnThread({ database, port, variables = {} }: EmbeddedOptions, instance: string): Worker {
+  refuseBun('An embedded coordinator');
   const inherited = Object.entries(process.env).filter(([name]) => DRIVER_VARIABLES.test(name));
   const given = Object.entries(variables).filter(([name, value]) => /^(?:ASSENT_|OTEL_|PG)/.test(name) && value !== undefined);
   const assent: ThreadData = { database, port, instance };

@@ -25,5 +25,5 @@ export function missingHooksWarning(): string | undefined {
   if (hasPromiseHooks()) return undefined;
   const { bun, deno } = process.versions;
   const runtime = (bun && `Bun ${bun}`) ?? (deno && `Deno ${deno}`) ?? 'This runtime';
-  return `${runtime} lacks V8's promise hooks, so a saga can commit although a step that it has not awaited was rejected, and the library notices neither the losers of a Promise.race nor which signals were read. Run saga functions on Node.js`;
+  return `${runtime} lacks V8's promise hooks, so a rejected step that is not awaited yet can end the process or let its saga commit, and the library notices neither the losers of a Promise.race nor which signals were read. Run saga functions on Node.js`;
 }
