@@ -74,7 +74,9 @@ export async function findPrimary(primary: Primary): Promise<ServerFacts> {
   } finally {
     await pool.end();
   }
-  throw connectionError(failures, primary.address);
+  const error = connectionError(failures, primary.address);
+  const { portAdvice } = primary.address;
+  throw portAdvice === undefined ? error : Object.assign(error, { message: `${error.message}. ${portAdvice}` });
 }
 
 const UNKNOWN_DATABASE = '3D000';

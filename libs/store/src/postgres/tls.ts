@@ -9,16 +9,21 @@ export interface Tls {
   readonly ssl: ConnectionOptions | false;
   readonly sslnegotiation?: 'direct' | 'postgres';
   readonly enableChannelBinding?: boolean;
+  /** Set if the connection continues without TLS where the server has none. The driver has no such option. */
+  readonly allowsPlainText?: true;
 }
 
 const FILES = ['sslrootcert', 'sslcert', 'sslkey'];
 export const TLS_PARAMETERS = ['sslmode', 'ssl', ...FILES, 'sslnegotiation', 'channel_binding', 'uselibpqcompat'];
 
-/** `require` verifies the certificate only if there is a file in `sslrootcert`, as in psql. */
-type Mode = 'disable' | 'no-verify' | 'require' | 'verify-ca' | 'verify-full';
+/**
+ * `require` verifies the certificate only if there is a file in `sslrootcert`, as in psql. `prefer` is `verify-full` if the server has TLS,
+ * and otherwise `disable`.
+ */
+type Mode = 'disable' | 'prefer' | 'no-verify' | 'require' | 'verify-ca' | 'verify-full';
 type Modes = Readonly<Record<string, Mode>>;
 
-/** No mode falls back to plain text. As in `pg`, those that would do so in psql verify the server instead. */
+/** No mode of the URL falls back to plain text. As in `pg`, those that would do so in psql verify the server instead. */
 const SSLMODE: Modes = {
   disable: 'disable',
   allow: 'verify-full',
@@ -29,8 +34,11 @@ const SSLMODE: Modes = {
   'verify-full': 'verify-full',
 };
 const LIBPQ_SSLMODE: Modes = { ...SSLMODE, prefer: 'no-verify' };
-/** The variable means what it means to `pg`, so that the coordinator is as well protected as the application beside it. */
-const PGSSLMODE: Modes = { ...SSLMODE, allow: 'disable', require: 'verify-full' };
+/**
+ * The variable means what it means to `pg`, so that the coordinator is as well protected as the application beside it. The exception is
+ * `prefer`, the default of psql, which is often set where no server has TLS.
+ */
+const PGSSLMODE: Modes = { ...SSLMODE, allow: 'disable', prefer: 'prefer', require: 'verify-full' };
 const SSL: Modes = {
   true: 'verify-full',
   1: 'verify-full',
@@ -53,11 +61,13 @@ export function tlsOf(parameters: URLSearchParams, environment: Environment): Tl
   const [ca, cert, key] = FILES.map((name) => readNamedFile(parameters.has(name) ? name : variableOf(name), setting(name)));
   const rejectUnauthorized = mode !== 'no-verify' && (mode !== 'require' || setting('sslrootcert') !== null);
   // Anyone can get a certificate from a public authority, so it proves nothing unless the host name is checked.
-  const checksName = mode === 'verify-full' || ca === undefined;
+  const checksName = mode === 'verify-full' || mode === 'prefer' || ca === undefined;
+  const enableChannelBinding = setting('channel_binding') === 'require';
   return {
     ssl: { ca, cert, key, rejectUnauthorized, ...(!checksName && { checkServerIdentity: () => undefined }) },
     sslnegotiation,
-    enableChannelBinding: setting('channel_binding') === 'require',
+    enableChannelBinding,
+    ...(mode === 'prefer' && sslnegotiation === 'postgres' && !enableChannelBinding && { allowsPlainText: true }),
   };
 }
 
