@@ -44,6 +44,10 @@ export class Stage {
     return this.#nowMs;
   }
 
+  get decision(): Transaction['decision'] {
+    return this.#memory.decision;
+  }
+
   /** The steps recorded since the last call. */
   takeLines(): readonly string[] {
     return this.#lines.splice(0);

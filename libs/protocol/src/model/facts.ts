@@ -154,9 +154,24 @@ export function deadlineMsOf({ definition, policy }: Pick<Transaction, 'definiti
   return definition.deadlineMs === undefined ? policy.deadlineMs : definition.deadlineMs;
 }
 
+/**
+ * Like `deadlineMsOf`, for a running transaction. XA branches prepare one at a time, so the built-in policy `xa` allows a full call for
+ * each prepared branch and for the next one. A deadline that somebody has chosen is never extended.
+ */
+export function presentDeadlineMs(tx: Transaction): number | null {
+  const { definition, policy } = tx;
+  const isDefault = definition.pattern === 'xa' && definition.deadlineMs === undefined && policy.name === 'xa' && policy.version === 1;
+  if (!isDefault || policy.deadlineMs === null) return deadlineMsOf(tx);
+  return Math.max(policy.deadlineMs, (preparedBranches(tx) + 1) * policy.forwardTimeoutMs);
+}
+
+export function preparedBranches({ branches }: Transaction): number {
+  return branches.filter(({ forward }) => forward.state.kind === 'succeeded').length;
+}
+
 /** Returns the deadline under the current policy, even if it has passed or the transaction is decided, or `null` if there is none. */
 export function deadlineAtMs(tx: Transaction): EpochMs | null {
-  const deadlineMs = tx.timing?.stoppedAtMs === undefined ? deadlineMsOf(tx) : null;
+  const deadlineMs = tx.timing?.stoppedAtMs === undefined ? presentDeadlineMs(tx) : null;
   return deadlineMs === null || isCommittedAtBegin(tx) ? null : momentAfter(tx.timing?.deadlineFromMs ?? tx.createdAtMs, deadlineMs);
 }
 

@@ -3,7 +3,7 @@
  * a check-back to the initiator. It has no effect after the decision, or once the pivot may have been called.
  */
 import { type EpochMs, momentAfter } from '../model/definition.js';
-import { deadlineAtMs, hasSlidingDeadline, isPastPivot, patternOf } from '../model/facts.js';
+import { deadlineAtMs, hasSlidingDeadline, isPastPivot, patternOf, preparedBranches, presentDeadlineMs } from '../model/facts.js';
 import { hasStepEnded, openOf } from '../model/journal.js';
 import { lacksLock, lockInWords } from '../model/lock.js';
 import { failureOf, freshOpState, isWaiting, renewed } from '../model/op-states.js';
@@ -35,9 +35,9 @@ export function applyDeadline(tx: Transaction, atMs: EpochMs): Transaction {
   return decideAbort(
     tx,
     missedDeadline(
-      tx.policy,
+      { ...tx.policy, deadlineMs: presentDeadlineMs(tx) },
       tx.definition.deadlineMs,
-      (waitForLock(tx) + problemOfCode(tx) + openInCode(tx)).slice(0, MAX_PROBLEM_LENGTH),
+      (waitForLock(tx) + queuedPrepares(tx) + problemOfCode(tx) + openInCode(tx)).slice(0, MAX_PROBLEM_LENGTH),
     ),
     atMs,
   );
@@ -56,6 +56,14 @@ export function slideDeadline(tx: Transaction, atMs: EpochMs): Transaction {
 function waitForLock(tx: Transaction): string {
   const { name = '', queuedBehind } = tx.definition.lock ?? {};
   return lacksLock(tx) ? `; it was waiting for ${lockInWords(name, queuedBehind)}` : '';
+}
+
+/** Says so if XA branches were still waiting for their turn, because their sum may simply not fit into the deadline. */
+function queuedPrepares(tx: Transaction): string {
+  const { definition, branches } = tx;
+  const prepared = definition.pattern === 'xa' && definition.driver !== 'initiator' ? preparedBranches(tx) : 0;
+  if (prepared === 0 || prepared === branches.length) return '';
+  return `; ${prepared} of ${branches.length} branches had prepared. They prepare one at a time, so set a deadline that covers their sum`;
 }
 
 /** Describes the last failed call to the saga function for the abort reason, because no branch shows that failure. */
