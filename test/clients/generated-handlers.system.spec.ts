@@ -1,10 +1,9 @@
-/** Runs generated handlers on every supported client and `@Transactional()` library. */
-import { createParticipant } from 'assent/participant/standalone';
-import { DataSource } from 'typeorm';
-import { checkGeneratedHandlers, HANDLER_TABLES, LOCK_ROW } from '../../libs/participant/test/support/generated-handlers.js';
-import { adapters, drivers } from './support/adapters.js';
+/** Runs generated handlers on every supported client and `@Transactional()` library, except those of the library's own suites. */
+import { checkHandlersOn } from '../../libs/participant/test/support/generated-handlers/index.js';
+import { describeInMatrix } from '../support/databases.js';
+import { adapters } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
-import { callStep, describeShop, KEY, quiet } from './support/shop.js';
+import { describeWithDatabase } from './support/stack.js';
 import { transactionalLibraries } from './support/transactional.js';
 
 type Handler = (tx: unknown) => Promise<void>;
@@ -34,36 +33,14 @@ beforeAll(() => {
 });
 afterAll(() => jest.restoreAllMocks());
 
-for (const { name, server, open, execute } of [...adapters, ...drivers, ...recipes, ...transactionalLibraries]) {
-  describeShop(`generated handlers with ${name}`, server, (shop) => {
-    it('write exactly once if they succeed, and otherwise not at all', async () => {
-      for (const sql of HANDLER_TABLES) await shop.query(sql);
-      const other = await new DataSource({ type: server.type, url: shop.url() }).initialize();
-      const locker = other.createQueryRunner();
-      for (const sql of ['BEGIN', LOCK_ROW]) await locker.query(sql);
-      const { database, client, close } = await open(shop.url());
-      const handlers: Handler[] = [];
-      const participantWith = (workMs: number) => {
-        const participant = createParticipant({ name: 'shop', keys: KEY, database, logger: quiet, lockWaitMs: 200, workMs });
-        participant.step('run', { action: (payload, { tx }) => handlers[(payload as { index: number }).index]!(tx), compensate: 'none' });
-        return participant;
-      };
-      const participants = { long: participantWith(60_000), short: participantWith(200) };
-      try {
-        await participants.long.start();
-        await checkGeneratedHandlers<unknown>({
-          call: async (handler, limit) =>
-            (await callStep(participants[limit], 'shop.run', { index: handlers.push(handler) - 1 })).status === 204,
-          inside: execute,
-          outside: (sql) => execute(client, sql),
-          nest: NESTING[name],
-          query: (sql) => shop.query(sql),
-        });
-      } finally {
-        await locker.query('ROLLBACK');
-        await Promise.all([participants.long.stop(), participants.short.stop(), other.destroy()]);
-        await close();
-      }
+for (const { name, server, open, execute } of [...adapters, ...recipes, ...transactionalLibraries]) {
+  const declare = () =>
+    describeWithDatabase(`generated handlers with ${name}`, server, (url) => {
+      it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {
+        await checkHandlersOn(url(), { open, execute, nest: NESTING[name] });
+      });
     });
-  });
+  // Prisma covers the driver mariadb, and the library's own suite covers mysql2.
+  if (server.type === 'postgres' || name === 'Prisma') declare();
+  else describeInMatrix('on a further server', declare);
 }

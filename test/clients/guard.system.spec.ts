@@ -61,9 +61,9 @@ for (const [server, open] of [
       expect(response.status).toBe(500);
     });
 
-    it('rejects a write through a second client for the same database, but lets it read', async () => {
+    it('rejects a write through a second client for the same database under strict, but lets it read', async () => {
       const [{ database }, { client: second }] = [closedLater(open(shop.url())), closedLater(open(shop.url()))];
-      expect(await runHandler(database, () => second.stock.create({ data }))).toMatchObject(invalid('`tx`'));
+      expect(await runHandler(database, () => second.stock.create({ data }), { strict: true })).toMatchObject(invalid('`tx`'));
       expect([await runHandler(database, () => second.stock.findMany()), await shop.skus()]).toEqual([{ status: 204 }, []]);
     });
 

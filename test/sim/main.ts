@@ -1,6 +1,7 @@
 /** `npm run sim`: simulates a whole installation with faults, once per seed. Exits with 0 if no invariant was violated. */
 import { Backends } from './backends.js';
 import { type Figures, provenance, writeFigures } from './figures.js';
+import { checkHandlers } from './handlers.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
 import { help, type Options, readOptions } from './options.js';
@@ -36,6 +37,7 @@ export async function main(args: readonly string[]): Promise<number> {
     say(options.help ? help : listOfFaults());
     return 0;
   }
+  if (options.handlers !== null) return checkHandlers(options.from, options.handlers);
   if (options.programs !== null) return checkPrograms(options.from, options.programs, say);
   if (options.invariants !== null) return checkInvariants(options.from, options.invariants, say);
   const backends = await Backends.prepare();

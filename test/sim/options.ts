@@ -9,6 +9,7 @@ export const help = `Usage: npm run sim -- [options]
   --minutes M          Run for this time instead of a number of seeds
   --programs N         Check N generated saga programs instead (without any option, 20000 follow the seeds)
   --invariants N       Check the invariants of saga functions on N generated programs instead (likewise)
+  --handlers N         Check N generated handlers on each database client instead, drawn with --seed
   --trace              Print all events
   --without A,B        Disable fault classes: ${faultNames.join(' ')}
   --list               List the fault classes
@@ -21,6 +22,7 @@ export interface Options {
   readonly seeds: number;
   readonly programs: number | null;
   readonly invariants: number | null;
+  readonly handlers: number | null;
   readonly from: number;
   readonly seed: number | null;
   readonly minutes: number | null;
@@ -44,6 +46,7 @@ export function readOptions(args: readonly string[]): Options {
       seeds: { type: 'string' },
       programs: { type: 'string' },
       invariants: { type: 'string' },
+      handlers: { type: 'string' },
       from: { type: 'string' },
       seed: { type: 'string' },
       minutes: { type: 'string' },
@@ -65,6 +68,7 @@ export function readOptions(args: readonly string[]): Options {
     seeds: seed === null ? (number('seeds', values.seeds) ?? DEFAULT_SEEDS) : 1,
     programs: number('programs', values.programs),
     invariants: number('invariants', values.invariants),
+    handlers: number('handlers', values.handlers),
     from: seed ?? number('from', values.from) ?? 1,
     seed,
     minutes: number('minutes', values.minutes),

@@ -87,6 +87,14 @@ function openRun(): Run | undefined {
   return undefined;
 }
 
+/** The participant's rules for the code of an attempt. */
+export interface AttemptWatcher {
+  /** Called for each action that the library blocks. */
+  refused(error: Error): void;
+  /** True if the code that a rolled-back attempt has left running no longer counts as its own. */
+  hasLapsed(): boolean;
+}
+
 /**
  * One run of a handler, including all code that it starts and does not await (docs/design.md#no-write-after-a-rollback).
  *
@@ -94,7 +102,7 @@ function openRun(): Run | undefined {
  * |---|---|---|
  * | `running` | the handler is running | is refused, and the transaction cannot commit |
  * | `returned` | the handler has finished, but its transaction has not | waits for one of the next two states |
- * | `undone` | the transaction was rolled back, or its outcome is unknown | is refused |
+ * | `undone` | the transaction was rolled back, or its outcome is unknown | is refused, until the attempt lapses |
  * | `released` | the transaction has committed | is allowed |
  */
 export class Attempt {
@@ -105,6 +113,9 @@ export class Attempt {
   failure: Error | undefined;
   /** True if the handler expects a rollback, and has started work that is meant to continue after it. */
   outlivesRollback = false;
+  /** While this is true, the code that `run` has started does not belong to the attempt. */
+  isSuspended = false;
+  watcher: AttemptWatcher | undefined;
   private waiting: (() => void)[] | undefined;
 
   /** `database` identifies the database of the handler's transaction. */
@@ -133,15 +144,17 @@ export class Attempt {
   }
 }
 
-/** Returns the attempt that has started the calling code, unless it has been released. */
+/** Returns the attempt that has started the calling code, unless it has been released or has lapsed. */
 export function currentAttempt(): Attempt | undefined {
   const attempt = runs.getStore()?.attempt;
-  return attempt?.state === 'released' ? undefined : attempt;
+  if (attempt === undefined || attempt.state === 'released' || attempt.isSuspended) return undefined;
+  return attempt.state === 'undone' && attempt.watcher?.hasLapsed() === true ? undefined : attempt;
 }
 
 /** Records that the library blocks an action with `error`, so that catching the error cannot lead to a success. Returns `error`. */
 export function noteRefusal(error: Error, attempt = currentAttempt()): Error {
-  if (attempt !== undefined) attempt.refusal ??= error;
+  if (attempt?.watcher !== undefined) attempt.watcher.refused(error);
+  else if (attempt !== undefined) attempt.refusal ??= error;
   return error;
 }
 

@@ -1,16 +1,18 @@
 /** The tests of Prisma 8 and MikroORM 7. `latest.system.spec.ts` runs them with the test runner of a newer Node. */
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, it, type TestContext } from 'node:test';
 import { schemaStatements } from '@assent/participant/schema';
 import { createPostgresControlClient } from '@prisma/orm-postgres/control';
-import { BusinessRejection } from 'assent/participant/standalone';
+import { BusinessRejection, type Database } from 'assent/participant/standalone';
 import pg from 'pg';
-import { checkGeneratedHandlers, HANDLER_TABLES, LOCK_ROW } from '../../../libs/participant/test/support/generated-handlers.js';
+import { checkHandlersOn } from '../../../libs/participant/test/support/generated-handlers/index.js';
 import { type DatabaseConformanceOptions, databaseConformance } from '../../../libs/testing/src/database/database-conformance.js';
 import { type DatabaseUnderTest, TestedDatabase } from '../../../libs/testing/src/database/tested-database.js';
+import { bypassChecks, NOTE_TABLE } from '../support/bypass-checks.js';
 import { contract, openMikro, openPrisma, Seat } from './clients.js';
 
 const url = process.env.DATABASE_URL ?? '';
@@ -30,34 +32,28 @@ async function start<Tx>(test: TestContext, opened: DatabaseUnderTest<Tx, unknow
   };
 }
 
+type Opening<Tx, Client> = DatabaseUnderTest<Tx, Client> | Promise<DatabaseUnderTest<Tx, Client>>;
+
 /** Declares the tests that every client passes. `nest` opens a nested transaction. */
 function conformance<Tx, Client>(
-  { open, execute }: DatabaseConformanceOptions<Tx, Client>,
+  { open, execute }: Pick<DatabaseConformanceOptions<Tx, Client>, 'execute'> & { open(url: string): Opening<Tx, Client> },
   nest: (tx: Tx, work: (tx: Tx) => Promise<void>) => Promise<unknown>,
-  { suspendsOuter = false } = {},
+  { adapter, suspendsOuter }: { readonly adapter: 'built-in' | 'custom'; readonly suspendsOuter?: true },
 ): void {
-  databaseConformance({ it: declare, open, execute });
+  databaseConformance({ it: declare, open: () => open(url), execute });
 
-  it('runs generated handlers, which write exactly once if they succeed, and otherwise not at all', async (test) => {
-    for (const sql of HANDLER_TABLES) await observer.query(sql);
-    const [opened, locker] = [await open(), await observer.connect()];
-    const [long, short] = [new TestedDatabase(opened, unused), new TestedDatabase(opened, unused)];
-    test.after(async () => {
-      locker.release(true);
-      await Promise.all([long.stop(), short.stop()]).finally(opened.close);
-      await observer.query(`DROP TABLE ${HANDLER_TABLES.flatMap((sql) => /^CREATE TABLE (\w+)/.exec(sql)?.[1] ?? []).join()}`);
-    });
-    for (const sql of ['BEGIN', LOCK_ROW]) await locker.query(sql);
-    await long.restart({ lockWaitMs: 200 });
-    await short.restart({ lockWaitMs: 200, workMs: 200 });
-    await checkGeneratedHandlers<Tx>({
-      call: async (handler, limit) => (await { long, short }[limit].call((tx) => handler(tx as Tx))).status === 204,
-      inside: execute,
-      outside: (sql) => execute(opened.client, sql),
-      nest,
-      suspendsOuter,
-      query: (sql) => long.query(sql),
-    });
+  it('runs generated handlers, which write exactly once if they succeed, and otherwise not at all', async () => {
+    await observer.query('DELETE FROM branch_barrier');
+    await checkHandlersOn(url, { open, execute, nest, suspendsOuter });
+  });
+
+  it('treats the writes that bypass a transaction like every other client', async (test) => {
+    const [{ database, client, close }, second] = [await open(url), await open(url)];
+    test.after(() => Promise.all([close(), second.close()]));
+    const takeNotes = async () =>
+      (await observer.query<{ name: string }>('DELETE FROM note RETURNING name')).rows.map(({ name }) => name).sort();
+    const clients = { database: database as Database<unknown>, client, second: second.client, adapter, execute, takeNotes };
+    for (const check of Object.values(bypassChecks)) await check(clients);
   });
 }
 
@@ -120,12 +116,12 @@ function prismaMigrations(): void {
   });
 }
 
-before(() => observer.query('CREATE TABLE seat (id INT PRIMARY KEY, day DATE)'));
+before(() => observer.query(`CREATE TABLE seat (id INT PRIMARY KEY, day DATE); ${NOTE_TABLE}`));
 
 describe('Prisma 8', () => {
   conformance(
     {
-      open: () => openPrisma(url),
+      open: openPrisma,
       execute: (through, sql) =>
         through.execute(
           through.raw
@@ -135,14 +131,29 @@ describe('Prisma 8', () => {
         ),
     },
     (tx, work) => tx.transaction(work),
-    { suspendsOuter: true },
+    { adapter: 'built-in', suspendsOuter: true },
   );
   prismaModels();
   prismaMigrations();
 });
 
 describe('MikroORM 7', () => {
-  conformance({ open: () => openMikro(url), execute: (em, sql) => em.execute(sql) }, (em, work) => em.transactional(work));
+  conformance({ open: openMikro, execute: (em, sql) => em.execute(sql) }, (em, work) => em.transactional(work), { adapter: 'custom' });
+
+  it('refuses a write that a subscriber has started in a flush that fails', async (test) => {
+    const opened = await openMikro(url);
+    const call = await start(test, opened);
+    let write = () => Promise.resolve<unknown>(undefined);
+    opened.client.getEventManager().registerSubscriber({
+      beforeCreate() {
+        write = AsyncLocalStorage.bind(() => opened.client.execute('INSERT INTO seat (id) VALUES (2)'));
+        throw new Error('no');
+      },
+    });
+    assert.equal(await call(async (em) => em.create(Seat, { id: 1 })), 500);
+    await assert.rejects(write(), /outsideHandler/);
+    assert.deepEqual(await seats(), []);
+  });
 
   it('flushes after the handler, nests transactions, and reads dates as it does with its own pool', async (test) => {
     const call = await start(test, await openMikro(url));

@@ -15,8 +15,9 @@ import pg from 'pg';
 import { mariadb as mariadbServer, postgres } from '../../support/databases.js';
 import { POOL_SIZE, type Stack, stack } from './stack.js';
 
+/** `end` resolves before the sockets have closed, so dropping the database may still end one of them with an error. */
 export function pgPool(connectionString: string): pg.Pool {
-  return guardPool(new pg.Pool({ connectionString, max: POOL_SIZE }));
+  return guardPool(new pg.Pool({ connectionString, max: POOL_SIZE }).on('error', () => undefined));
 }
 
 function mysqlPool(uri: string): mysql.Pool {

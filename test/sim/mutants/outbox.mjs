@@ -70,8 +70,8 @@ export const outboxMutants = [
   {
     name: 'draws a new gid for each attempt to begin a transaction',
     file: 'libs/client/src/builders.ts',
-    original: '...limits, gid, name,',
-    mutated: '...limits, gid: newGid(), name,',
+    original: 'gid, name, pattern, ...limits,',
+    mutated: 'gid: newGid(), name, pattern, ...limits,',
     suite: 'libs/client/src/assent-client.spec.ts',
   },
 ];

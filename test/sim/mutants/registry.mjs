@@ -11,6 +11,7 @@ import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
 import { familyMutants } from './families.mjs';
 import { firstCallMutants } from './first-calls.mjs';
+import { handlerMutants } from './handlers.mjs';
 import { journalMutants } from './journal.mjs';
 import { lockMutants } from './locks.mjs';
 import { machineMutants } from './machine.mjs';
@@ -45,6 +46,7 @@ export const mutants = [
   ...lockMutants,
   ...dispatchMutants,
   ...barrierMutants,
+  ...handlerMutants,
   ...storeMutants,
   ...byHandMutants,
   ...xaMutants,

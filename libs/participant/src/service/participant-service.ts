@@ -10,6 +10,7 @@ import { type AnnounceOptions, Announcer, schemaHashOf } from '../core/coordinat
 import { CoordinatorLink, type CoordinatorLinkParts } from '../core/coordinator/link.js';
 import { pollRequester } from '../core/coordinator/polls.js';
 import { recentAt } from '../core/coordinator/recent-transactions.js';
+import { Oversight, oversee } from '../core/local/index.js';
 import { readBarrierLagMs, SqlBarrierStore } from '../core/sql/index.js';
 import { Groups, MovementMetrics, type Mover } from '../features/movements/index.js';
 import type { DeadLetterService } from '../features/outcomes/index.js';
@@ -61,6 +62,7 @@ export class ParticipantService<Tx = unknown> {
   readonly movementMetrics: MovementMetrics;
   readonly admission: Admission;
   private readonly logger: Log;
+  private readonly oversight: Oversight;
   private readonly purging = new CleanupTask({
     round: (kind) => this.purge(kind),
     everyMs: PURGE_INTERVAL_MS,
@@ -92,6 +94,12 @@ export class ParticipantService<Tx = unknown> {
     const { now, retentionMs } = barrierOptions(options);
     const purgeLagMs = () => readBarrierLagMs(parts.storage.transactions.dialect.outside, now() - retentionMs);
     this.movementMetrics = new MovementMetrics(options.name, () => parts.movements.locked.size, purgeLagMs);
+    this.oversight = new Oversight({
+      isStrict: options.strict === true,
+      warn: (message, fields) => this.logger.warn({ message, ...fields }),
+      countLateWrite: () => this.movementMetrics.refusedLateWrite(),
+    });
+    oversee(parts.storage.transactions.dialect, this.oversight);
     this.keys = keysOf(options);
     const coordinator = parts.coordinator ?? undefined;
     // A service without keys sends no signed requests.
@@ -260,6 +268,7 @@ export class ParticipantService<Tx = unknown> {
       groups: new Groups(grouping, this.movementMetrics),
       xa: this.xa?.barrier ?? null,
       transactions,
+      oversight: this.oversight,
       dryRuns: new Barrier(rollingBack(new SqlBarrierStore(transactions)), { retentionMs, now }),
       errorDetails: this.options.errorDetails,
       admission: this.admission,

@@ -69,7 +69,7 @@ const methods = shared('branch-methods.v1', () => new WeakMap<object, Map<Handle
  */
 export function TccBranch<Schema extends StandardSchemaV1>(name: string, options: TccOptions<Schema> = {}): ClassDecorator {
   const moves = plannedMoves(options.try, options.confirm);
-  return declare({ pattern: 'tcc', contract: name, payload: options.payload, undo: 'handler', ...moves });
+  return declare({ pattern: 'tcc', contract: name, payload: options.payload, strict: options.strict, undo: 'handler', ...moves });
 }
 
 /**
@@ -98,6 +98,7 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
     pattern: 'saga',
     contract: name,
     payload: options.payload,
+    strict: options.strict,
     undo: undoIn(options),
     ...plannedMoves(options.action, undefined),
   });
@@ -122,7 +123,7 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
  * ```
  */
 export function XaBranch(name: string, options: BranchOptions = {}): ClassDecorator {
-  return declare({ pattern: 'xa', contract: name, payload: options.payload, undo: 'none' });
+  return declare({ pattern: 'xa', contract: name, payload: options.payload, strict: options.strict, undo: 'none' });
 }
 
 /** A method that is decorated with `@Saga`. */

@@ -296,7 +296,8 @@ export abstract class Definitions<Tx> {
       const handler: unknown = Reflect.get(definition, role);
       if (typeof handler === 'function') handlers[role] = (handler as Handler).bind(definition);
     }
-    contracts.push({ ...declaration, by, contract, payload: definition.payload, handlers, nameOf: (role) => `handler "${role}"` });
+    const { payload, strict } = definition;
+    contracts.push({ ...declaration, by, contract, payload, strict, handlers, nameOf: (role) => `handler "${role}"` });
   }
 
   /** Adds a consumer. Its default name must not depend on the name of its function, because bundlers change that. */

@@ -89,6 +89,10 @@ export interface Dialect<Tx = unknown, Connection = unknown> {
   readOnly<T>(work: () => Promise<T>): Promise<T>;
   /** True if the client may wrap the library's errors in its own. */
   readonly wrapsErrors?: boolean;
+  /** True if the client has no ambient transaction, so that the handle is the only way into a handler's transaction. */
+  readonly hasOnlyTx?: boolean;
+  /** Identifies the guarded pool from which transactions take their connections. */
+  readonly pool?: object;
   /** The application's hook that runs in the transaction of each branch handler and event handler, before the handler. */
   beforeHandler?(tx: Tx, call: HandledCall): PromiseLike<unknown> | undefined;
   /** Returns a boundary that gives a transaction a shorter time limit, and does not retry it after a lock wait timeout. */
@@ -152,6 +156,9 @@ interface DriverError {
   readonly code?: string;
   /** The MySQL or MariaDB error number. */
   readonly errno?: number;
+  /** The SQLSTATE on MySQL and MariaDB. */
+  readonly sqlState?: string;
+  readonly message?: string;
   /** True if the connection is lost. */
   readonly fatal?: boolean;
 }

@@ -1,5 +1,6 @@
 /** Transactions in the service's own database (docs/design.md#local-transactions), on any client. `Transactions` runs them. */
 
+export { type Conduct, conductOf, nameHandler, type SentStatement } from './conduct.js';
 export {
   type DatabaseKind,
   type Dialect,
@@ -37,6 +38,8 @@ export {
 export { bothNames, handlesOf, transactionOf } from './handles.js';
 export type { Brackets, LocalTransaction } from './local-transaction.js';
 export { currentNesting } from './nesting.js';
+export { BEGIN, COMMIT, RefusedTransaction, ROLLBACK, refuseStatement } from './outside-writes.js';
+export { Oversight, oversee } from './oversight.js';
 export { Savepoints } from './savepoints.js';
 export { effectOfStatement, isNotification, isPlainRead } from './statement-filter.js';
 export { changedOwnRows, type OwnTables, queryOwn, type Statements } from './statements.js';

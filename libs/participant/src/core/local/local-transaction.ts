@@ -4,8 +4,10 @@
  * because they could otherwise run in the next transaction on the same connection.
  */
 import { Attempt, BusinessRejection, isErrorOf, noteRefusal, shared } from '@assent/context';
+import { Conduct } from './conduct.js';
 import {
   type Dialect,
+  driverErrorOf,
   type Gate,
   type LocalTransactionLimits,
   NoAnswerError,
@@ -42,6 +44,9 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   /** The number of times that the work has rolled back to a savepoint. */
   partialRollbacks = 0;
   readonly attempt: Attempt;
+  /** True if the work has thrown a `BusinessRejection`. */
+  hasRejected = false;
+  private readonly conduct: Conduct;
   private readonly session: Session<Tx>;
   private readonly nestedRollbacks: NestedRollbacks;
   /** The handle is usable only in the state `working`. In the state `over`, only COMMIT or ROLLBACK may follow. */
@@ -67,10 +72,12 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   constructor(
     connection: unknown,
     private readonly dialect: Dialect<Tx>,
-    private readonly limits: Pick<LocalTransactionLimits, 'answerMs' | 'lockWaitMs'>,
-    boundary: TransactionBoundary | null,
+    private readonly limits: Pick<LocalTransactionLimits, 'answerMs' | 'lockWaitMs' | 'workMs'>,
+    private readonly boundary: TransactionBoundary | null,
   ) {
     this.attempt = new Attempt(dialect);
+    this.conduct = new Conduct(this.attempt, dialect, limits.workMs);
+    this.attempt.watcher = this.conduct;
     this.nestedRollbacks = new NestedRollbacks(this.attempt, dialect.name);
     this.tables = dialect.tables;
     this.session = dialect.sessionOn(connection, this.gate, boundary);
@@ -100,6 +107,11 @@ export class LocalTransaction<Tx = unknown> implements Statements {
     return this.attempt.failure ?? this.fatalError;
   }
 
+  /** The failure of the database that may be the true cause of the work's rejection, if any. */
+  get trouble(): Error | undefined {
+    return this.conduct.trouble;
+  }
+
   /** Runs a statement that is not part of the work, such as one for deduplication. It times out after the lock wait plus `answerMs`. */
   query<T>(sql: string, parameters?: unknown[]): Promise<T> {
     return this.queue(this.isOpen, () => this.answeredAfterLock(this.session.query(sql, parameters))) as Promise<T>;
@@ -126,6 +138,7 @@ export class LocalTransaction<Tx = unknown> implements Statements {
         } catch (error) {
           throw unwrap(this.dialect, attempt, error);
         } finally {
+          this.conduct.hasEnded = true;
           attempt.markReturned();
         }
         if (this.unfinished > 0) throw new UnfinishedStatementsError(this.unfinished);
@@ -134,6 +147,9 @@ export class LocalTransaction<Tx = unknown> implements Statements {
       if (attempt.refusal !== undefined) throw attempt.refusal;
       this.nestedRollbacks.check();
       return result;
+    } catch (error) {
+      this.hasRejected = isErrorOf(BusinessRejection, error);
+      throw error;
     } finally {
       if (this.state === 'working') this.state = 'idle';
     }
@@ -160,10 +176,15 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   /** Rolls back after the running statement has ended. If that takes longer than `limitMs`, or ROLLBACK fails, closes the connection. */
   async rollBack(limitMs: number): Promise<void> {
     this.attempt.end('undone');
+    const isBusy = this.unfinished > 0;
     try {
-      if (this.unfinished > 0) await this.session.interrupt();
+      if (isBusy) await this.session.interrupt();
       await withinMs(limitMs, this.last);
-      await this.answered(this.session.rollBack());
+      await this.answered(this.session.rollBack()).catch((error: unknown) => {
+        // An interruption may hit the ROLLBACK instead of the statement before it.
+        if (!isBusy || this.boundary === null) this.noteFailedRollback(error);
+        throw error;
+      });
     } catch {
       await this.session.discard();
     }
@@ -172,6 +193,15 @@ export class LocalTransaction<Tx = unknown> implements Statements {
   /** Releases the connection. If an application hook fails to reset the session, that does not change the transaction's outcome. */
   release(): Promise<void> {
     return this.session.release().catch(() => this.session.discard());
+  }
+
+  /**
+   * A client that knows of a lost connection may throw into the handler without sending anything, so only the ROLLBACK reveals the loss.
+   * The errors of the application's rollback hooks do not count, and on SQLite, a trigger may already have rolled back.
+   */
+  private noteFailedRollback(error: unknown): void {
+    const isOfDatabase = driverErrorOf(error) !== undefined || error instanceof NoAnswerError || this.dialect.isUnsent?.(error) === true;
+    if (isOfDatabase && error !== this.fatalError && this.dialect.name !== 'sqlite') this.conduct.trouble ??= error as Error;
   }
 
   private statementsBy(gate: Gate): Statements {
@@ -210,7 +240,11 @@ export class LocalTransaction<Tx = unknown> implements Statements {
       const name = nameOfStatement(sql);
       throw noteRefusal(new StatementForbiddenError(name, /^ROLLBACK/i.test(name) ? USE_REJECTION : undefined), this.attempt);
     }
-    return this.nestedRollbacks.follow(sql, effect === 'none' ? send() : this.sendAndProve(sql, send));
+    this.conduct.noteSent(sql, parameters);
+    return this.nestedRollbacks.follow(sql, effect === 'none' ? send() : this.sendAndProve(sql, send)).catch((error: unknown) => {
+      this.conduct.noteError(error, [sql, parameters]);
+      throw error;
+    });
   }
 
   /** Sends a statement, and uses a savepoint to verify that the transaction is still open afterwards, even if the statement failed. */

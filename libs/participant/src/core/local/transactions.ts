@@ -4,7 +4,7 @@
  * survives a rollback: once an error has ended the transaction in the database, every later statement fails, even if the work caught it.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Attempt, currentAttempt, isErrorOf, isRepeatable, runRepeatable } from '@assent/context';
+import { Attempt, BusinessRejection, currentAttempt, isErrorOf, isRepeatable, runRepeatable } from '@assent/context';
 import { type Dialect, type ErrorKind, type Handles, type LocalTransactionLimits, type TransactionBoundary, withinMs } from './dialect.js';
 import { CommitFailedError, LockWaitError, refuseOutsideWrite, SessionEndedError, WorkTooLongError } from './errors.js';
 import { handlesOf } from './handles.js';
@@ -139,7 +139,8 @@ export class Transactions<Tx = unknown, Connection = unknown> {
     const outer = currentAttempt();
     if (outer?.state === 'returned') await outer.settled();
     // This also applies to a different data source: if the outer transaction were retried, this one would already have committed.
-    if (isRepeatable() || currentAttempt() !== undefined) throw refuseOutsideWrite(this.dialect.handleName);
+    const isLeftover = outer !== undefined && outer.state !== 'released';
+    if (isRepeatable() || isLeftover) throw refuseOutsideWrite(this.dialect.handleName, outer);
     for (let run = 1; ; run += 1) {
       try {
         return await this.runOnce(body, run === 1 ? start : 'immediate');
@@ -197,13 +198,16 @@ export class Transactions<Tx = unknown, Connection = unknown> {
       // A `LockWaitError` means that another call holds the barrier row, so this transaction is not retried.
       if (isErrorOf(LockWaitError, error)) throw error;
       // Keep the work's own error after a failed statement, because it may be a rejection, for example for a unique key violation.
-      throw transaction.fatal === null || this.dialect.kindOf(transaction.fatal) === 'failed' ? error : transaction.fatal;
+      if (transaction.fatal !== null && this.dialect.kindOf(transaction.fatal) !== 'failed') throw transaction.fatal;
+      throw isErrorOf(BusinessRejection, error) ? (transaction.trouble ?? error) : error;
     }
     transaction.close();
     const { attempt } = transaction;
     if (ending.end === 'rollback' && attempt.outlivesRollback && transaction.fatal === null) attempt.end('released');
     if (ending.end === 'rollback' || transaction.fatal !== null) await this.rollBack(transaction);
     if (transaction.fatal !== null) throw transaction.fatal;
+    // The barrier catches the rejection of a commit or rollback operation.
+    if (ending.end === 'rollback' && transaction.hasRejected && transaction.trouble !== undefined) throw transaction.trouble;
     return ending;
   }
 

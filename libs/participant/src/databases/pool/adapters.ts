@@ -1,4 +1,5 @@
 /** The adapters for common database clients. None of them imports its client; the type of the handle is inferred from the argument. */
+import { shared } from '@assent/context';
 import { MAX_TIMER_MS } from '@assent/protocol';
 import { type HandledCall } from '../../core/local/index.js';
 
@@ -32,6 +33,19 @@ export interface Database<Tx> {
   beforeHandler?(tx: Tx, call: HandledCall): PromiseLike<unknown> | undefined;
 }
 
+/** The mark is on the function, so that an adapter that copies a built-in one and replaces `transaction` loses it. */
+const builtInTransactions = shared('built-in-transactions.v1', () => new WeakSet<object>());
+
+function builtIn<Tx>(pool: object, transaction: Database<Tx>['transaction']): Database<Tx> {
+  builtInTransactions.add(transaction);
+  return { pool, transaction };
+}
+
+/** True if the adapter is known to open no ambient transaction, so that a handler can reach its transaction only through `tx`. */
+export function hasOnlyTx({ transaction }: { readonly transaction: object }): boolean {
+  return builtInTransactions.has(transaction);
+}
+
 interface Prisma7<Tx> {
   $transaction(work: Work<Tx>, options?: object): Promise<unknown>;
 }
@@ -56,8 +70,8 @@ function isPrisma7<Tx>(prisma: Prisma7<Tx> | Prisma8<Tx>): prisma is Prisma7<Tx>
  * ```
  */
 export function prismaDatabase<Tx>(prisma: Prisma7<Tx> | Prisma8<Tx>, pool: object): Database<Tx> {
-  if (!isPrisma7(prisma)) return { pool, transaction: (work) => prisma.transaction(work, { timeout: null }) };
-  return { pool, transaction: (work) => prisma.$transaction(work, { maxWait: MAX_TIMER_MS, timeout: MAX_TIMER_MS }) };
+  if (!isPrisma7(prisma)) return builtIn(pool, (work) => prisma.transaction(work, { timeout: null }));
+  return builtIn(pool, (work) => prisma.$transaction(work, { maxWait: MAX_TIMER_MS, timeout: MAX_TIMER_MS }));
 }
 
 /**
@@ -70,7 +84,7 @@ export function prismaDatabase<Tx>(prisma: Prisma7<Tx> | Prisma8<Tx>, pool: obje
  * ```
  */
 export function drizzleDatabase<Tx>(db: { transaction(work: Work<Tx>): Promise<unknown> }, pool: object): Database<Tx> {
-  return { pool, transaction: (work) => db.transaction(work) };
+  return builtIn(pool, (work) => db.transaction(work));
 }
 
 /**
@@ -83,7 +97,7 @@ export function drizzleDatabase<Tx>(db: { transaction(work: Work<Tx>): Promise<u
  * ```
  */
 export function kyselyDatabase<Tx>(db: { transaction(): { execute(work: Work<Tx>): Promise<unknown> } }, pool: object): Database<Tx> {
-  return { pool, transaction: (work) => db.transaction().execute(work) };
+  return builtIn(pool, (work) => db.transaction().execute(work));
 }
 
 interface Queryable {
@@ -105,14 +119,11 @@ type PromisePool<Tx> = { getConnection(): Promise<Tx> } | { connect(): Promise<T
 export function poolDatabase<Tx extends Queryable>(pool: PromisePool<Tx>): Database<Tx> {
   if ('promise' in pool)
     throw new TypeError('poolDatabase needs the promise API of mysql2. Pass pool.promise(), or import mysql2/promise.');
-  return {
-    pool,
-    // The connection is a stand-in: the library rolls back and releases the real one.
-    async transaction(work) {
-      const connection = await ('getConnection' in pool ? pool.getConnection() : pool.connect());
-      await connection.query('BEGIN');
-      await work(connection);
-      await connection.query('COMMIT');
-    },
-  };
+  // The connection is a stand-in: the library rolls back and releases the real one.
+  return builtIn(pool, async (work) => {
+    const connection = await ('getConnection' in pool ? pool.getConnection() : pool.connect());
+    await connection.query('BEGIN');
+    await work(connection);
+    await connection.query('COMMIT');
+  });
 }

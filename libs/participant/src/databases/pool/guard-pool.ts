@@ -5,14 +5,16 @@
 import { AsyncResource } from 'node:async_hooks';
 import { type Attempt, currentAttempt, noteOutsideRead, shared, withoutScopes } from '@assent/context';
 import type { Pool as Mysql2Pool } from 'mysql2';
+import { conductOf, type Dialect } from '../../core/local/index.js';
 import type { Driver, Method, Methods } from './driver.js';
 import { type MariadbPool, mariadbDriver, mysql2Driver } from './mysql-drivers.js';
-import { readOnlySender, readOnlyStandIn } from './outside-reads.js';
+import { isRead, readOnlySender, readOnlyStandIn } from './outside-reads.js';
 import { type PgPool, pgDriver } from './pg-driver.js';
 import { announce } from './prisma-checkout.js';
 import { DatabaseComparison } from './same-database.js';
+import { type SecondPoolUse, secondPoolSender, secondPoolStandIn } from './second-pool.js';
 import { type Guard, newGuard } from './shared-pool.js';
-import { inCallersStyle, isStreaming, overlay } from './stand-in.js';
+import { inCallersStyle, isStreaming, overlay, textOf } from './stand-in.js';
 
 export interface GuardPoolOptions {
   /** The maximum number of connections. Defaults to the configured size of a `pg` or `mysql2` pool, and otherwise to 10. */
@@ -84,40 +86,59 @@ function driverOf(pool: object): Driver {
   throw new TypeError('guardPool needs a pool of pg or mysql2, or one of the promise API of mariadb');
 }
 
+/** Who calls a method of the pool, as of the moment of the call. `second` is set if that is a handler which may write through this pool. */
+interface Caller {
+  readonly attempt: Attempt | undefined;
+  readonly second: SecondPoolUse | undefined;
+}
+
+function callerOf(guard: Guard): Caller {
+  const attempt = currentAttempt();
+  if (attempt === undefined) return { attempt, second: undefined };
+  noteOutsideRead();
+  const conduct = conductOf(attempt);
+  const mayWrite = (attempt.database as Dialect).pool !== guard && conduct?.allowsSecondPool(attempt) === true;
+  return { attempt, second: mayWrite ? { guard, attempt, conduct } : undefined };
+}
+
 function guardedMethods(pool: Methods, guard: Guard): Methods {
   const { driver, inside, beforeEnd } = guard;
   const comparison = new DatabaseComparison(driver);
-  /** True if the calling code may only read. Returns a promise if that is not known yet. */
-  const isRestricted = (attempt: Attempt | undefined): boolean | Promise<void> => {
-    if (attempt === undefined) return inside.isOpen;
+  /** True if the library has to see the caller's statements. Returns a promise if that is not known yet. */
+  const isRestricted = ({ attempt, second }: Caller): boolean | Promise<void> => {
+    if (second !== undefined) return comparison.isDatabaseOf(second.attempt);
+    if (attempt === undefined || attempt.state === 'released') return inside.isOpen;
     if (attempt.state === 'returned') return attempt.settled();
-    return attempt.state === 'undone' || inside.isOpen || comparison.isDatabaseOf(attempt);
+    return attempt.state === 'undone' || (attempt.database as Dialect).pool === guard || comparison.isDatabaseOf(attempt);
   };
-  const guarded = (method: string, restricted: (attempt: Attempt | undefined, parameters: unknown[]) => unknown): Method => {
-    const call: Method = (...parameters) => {
-      const attempt = currentAttempt();
-      if (attempt !== undefined) noteOutsideRead();
-      let verdict = isRestricted(attempt);
+  const guarded = (method: string, restricted: (caller: Caller, parameters: unknown[]) => unknown): Method => {
+    const call = (caller: Caller, parameters: unknown[]): unknown => {
+      const { attempt, second } = caller;
+      const isStream = method !== driver.checkout && isStreaming(driver, parameters);
+      let verdict = isRestricted(caller);
       if (typeof verdict !== 'boolean') {
-        if (!isStreaming(driver, parameters)) return callAfter(verdict, call, parameters);
+        if (!isStream) return callAfter(verdict, (...same) => call(caller, same), parameters);
         verdict.catch(() => undefined);
         verdict = attempt?.state === 'returned';
       }
-      if (verdict) return restricted(attempt ?? inside.value?.attempt, parameters);
+      if (verdict && !(isStream && second !== undefined)) return restricted(caller, parameters);
+      if (verdict && !isRead(driver, textOf(parameters) ?? '', undefined)) second?.conduct.noteSecondPool();
       const bound = parameters.map(inCallersContext);
       // A new socket would keep the async context of a handler that uses a second database.
       return attempt === undefined ? pool[method]?.(...bound) : withoutScopes(() => pool[method]?.(...bound));
     };
-    return call;
+    return (...parameters) => call(callerOf(guard), parameters);
   };
+  const senderFor = ({ attempt, second }: Caller) =>
+    second === undefined ? readOnlySender(guard, attempt ?? inside.value?.attempt) : secondPoolSender(second);
   const end: Method = (...parameters) => pool.end?.(...parameters);
   const own: Methods = {
-    [driver.checkout]: guarded(driver.checkout, (attempt, [done]) => checkOut(pool, guard, attempt, done as Method | undefined)),
+    [driver.checkout]: guarded(driver.checkout, (caller, [done]) => checkOut(pool, guard, caller, done as Method | undefined)),
     end: (...parameters) =>
       beforeEnd.length === 0 ? end(...parameters) : callAfter(Promise.allSettled(beforeEnd.map((stop) => stop())), end, parameters),
   };
   for (const method of driver.senders)
-    own[method] = guarded(method, (attempt, parameters) => inCallersStyle(driver, method, parameters, readOnlySender(guard, attempt)));
+    own[method] = guarded(method, (caller, parameters) => inCallersStyle(driver, method, parameters, senderFor(caller)));
   return own;
 }
 
@@ -138,11 +159,12 @@ function inCallersContext(parameter: unknown): unknown {
   return typeof parameter === 'function' ? AsyncResource.bind(parameter as Method) : parameter;
 }
 
-function checkOut(pool: Methods, guard: Guard, attempt: Attempt | undefined, done: Method | undefined): Promise<object> | undefined {
+function checkOut(pool: Methods, guard: Guard, { attempt, second }: Caller, done: Method | undefined): Promise<object> | undefined {
   const work = guard.inside.value ?? {};
   const { offer } = work;
   work.offer = undefined;
-  const taken = offer === undefined ? readOnlyStandIn(guard, attempt) : Promise.resolve(offer);
+  const open = () => (second === undefined ? readOnlyStandIn(guard, attempt ?? work.attempt) : secondPoolStandIn(second));
+  const taken = offer === undefined ? open() : Promise.resolve(offer);
   const connection = taken.then((one) => announce(guard.driver, pool, one));
   if (done === undefined) return connection;
   // pg also passes the function that releases the connection.

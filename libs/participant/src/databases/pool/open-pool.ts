@@ -21,7 +21,7 @@ import {
   postgresSettings,
   silenceMsOf,
 } from '../servers/index.js';
-import { type Database, ISOLATION_LEVELS, type IsolationLevel } from './adapters.js';
+import { type Database, hasOnlyTx, ISOLATION_LEVELS, type IsolationLevel } from './adapters.js';
 import type { Connection } from './driver.js';
 import { guardOf } from './guard-pool.js';
 import { PoolSession, type SessionParts } from './pool-session.js';
@@ -53,6 +53,8 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   readonly name: 'mysql' | 'postgres';
   readonly handleName = 'tx';
   readonly wrapsErrors = true;
+  readonly hasOnlyTx: boolean;
+  readonly pool: object;
   readonly kindOf: Dialect['kindOf'];
   readonly tables: OwnTables = { qualify: (sql) => this.qualify(sql) };
   readonly outside: Statements = {
@@ -70,6 +72,8 @@ class PoolDialect<Tx> implements Dialect<Tx, Begun> {
   ) {
     const { driver, schema } = parts.guard;
     this.name = driver.database;
+    this.hasOnlyTx = hasOnlyTx(parts.database);
+    this.pool = parts.guard;
     this.deferred = new DeferredStart(`START ${postgresSettings({ ...limits, isolation: parts.database.isolationLevel })}`, limits);
     const kindOf = driver.database === 'mysql' ? kindOfMysqlError : kindOfPostgresError;
     this.kindOf = (error) => (isErrorOf(PoolDeadlockError, error) ? 'conflict' : kindOf(error));

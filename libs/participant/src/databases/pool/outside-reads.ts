@@ -4,18 +4,22 @@
  */
 import { type Attempt, currentAttempt, noteFailure, withoutScopes } from '@assent/context';
 import {
+  conductOf,
   defaultLimits,
   effectOfStatement,
   type Gate,
   isNotification,
   isPlainRead,
-  refuseOutsideWrite,
+  RefusedTransaction,
+  ROLLBACK,
+  refuseStatement,
+  type SentStatement,
   withinMs,
 } from '../../core/local/index.js';
 import { isLostConnection, isWriteInReadOnlyTransaction } from '../servers/index.js';
 import type { Connection, Driver } from './driver.js';
 import type { Guard } from './shared-pool.js';
-import { ROLLBACK, type Sender, senderOn, standIn } from './stand-in.js';
+import { type Sender, senderOn, standIn } from './stand-in.js';
 
 /** Returns a read-only connection proxy, for code that checks out a connection from the guarded pool. */
 export async function readOnlyStandIn(guard: Guard, attempt: Attempt | undefined): Promise<object> {
@@ -26,7 +30,8 @@ export async function readOnlyStandIn(guard: Guard, attempt: Attempt | undefined
 /** Returns a read-only sender, for statements that are sent directly through the guarded pool. */
 export function readOnlySender(guard: Guard, attempt: Attempt | undefined): Sender {
   return async (method, statement) => {
-    if (!isRead(guard.driver, statement.sql, statement.values) && !ROLLBACK.test(statement.sql)) throw refuseOutsideWrite('tx', attempt);
+    const { sql, values } = statement;
+    if (!isRead(guard.driver, sql, values) && !ROLLBACK.test(sql)) throw refuseStatement('tx', [sql, values], attempt);
     const reader = await openReader(guard, attempt);
     try {
       return await senderOn(guard.driver, reader.connection, reader.gate)(method, statement);
@@ -36,24 +41,31 @@ export function readOnlySender(guard: Guard, attempt: Attempt | undefined): Send
   };
 }
 
-function isRead({ database }: Driver, sql: string, parameters: unknown): boolean {
+export function isRead({ database }: Driver, sql: string, parameters: unknown): boolean {
   return isPlainRead(sql, database) && !isNotification(sql) && effectOfStatement(sql, database, parameters) !== 'forbidden';
 }
 
-async function openReader({ driver, opened }: Guard, attempt: Attempt | undefined): Promise<Reader> {
+/** True if the code that an attempt has left running may write. */
+function isFree(attempt: Attempt | undefined): boolean {
+  return attempt?.state === 'released' || (attempt?.state === 'undone' && attempt.watcher?.hasLapsed() === true);
+}
+
+export async function openReader({ driver, opened }: Guard, attempt: Attempt | undefined): Promise<Reader> {
   try {
     const connection = await (opened?.takeForRead(attempt) ?? withoutScopes(() => driver.take()));
     return new Reader(driver, connection, attempt, (opened?.limits ?? defaultLimits).workMs);
   } catch (error) {
     noteFailure(error, attempt);
+    conductOf(attempt)?.noteTrouble(error);
     throw error;
   }
 }
 
-class Reader {
+export class Reader {
+  isReleased = false;
   /** Settles when the last statement has ended. Never rejects. */
   private last: Promise<unknown> = Promise.resolve();
-  private isReleased = false;
+  private readonly refused = new RefusedTransaction('tx');
 
   constructor(
     private readonly driver: Driver,
@@ -62,44 +74,60 @@ class Reader {
     private readonly limitMs: number,
   ) {}
 
-  release(): void {
+  release(how: 'release' | 'destroy' = 'release'): void {
     this.isReleased = true;
-    void this.last.then(() => this.end('release'));
+    void this.last.then(() => this.end(how));
   }
 
   readonly gate: Gate = async (sql, parameters, send) => {
     const { attempt, driver } = this;
+    const statement = [sql, parameters] as const;
     // The client's own code around the handler must not wait for the outcome, because the COMMIT waits for that code.
     if (attempt?.state === 'returned' && currentAttempt() === attempt) await attempt.settled();
-    if (attempt?.state === 'released' && !this.isReleased) return this.inTurn(send);
+    // A refused transaction needs no connection.
+    if (this.refused.absorbs(statement, attempt)) {
+      this.release();
+      return driver.emptyResponse();
+    }
+    if (!this.isReleased && isFree(attempt)) return this.inTurn(send);
     // A client rolls back after its BEGIN was rejected. Failing that ROLLBACK would hide the original error.
     if (ROLLBACK.test(sql)) return driver.emptyResponse();
     // Drizzle does not release a connection whose BEGIN has failed.
     if (!isRead(driver, sql, parameters)) this.release();
-    if (this.isReleased) throw refuseOutsideWrite('tx', attempt);
-    return this.inTurn(() => this.readInTime(send));
+    if (this.isReleased) throw refuseStatement('tx', statement, attempt);
+    return this.read(statement, send, () => Promise.reject(refuseStatement('tx', statement, attempt)));
   };
 
-  private inTurn(send: () => Promise<unknown>): Promise<unknown> {
+  inTurn(send: () => Promise<unknown>): Promise<unknown> {
     const response = this.last.then(send);
     this.last = response.catch(() => undefined);
     return response;
   }
 
-  private async readInTime(send: () => Promise<unknown>): Promise<unknown> {
-    try {
-      return await withinMs(this.limitMs, this.read(send));
-    } catch (error) {
-      if (isWriteInReadOnlyTransaction(error)) throw refuseOutsideWrite('tx', this.attempt);
-      if (isLostConnection(this.driver.database, error)) {
-        this.end('destroy');
-        noteFailure(error, this.attempt);
+  /** Sends a statement in a read-only transaction, and continues with `onWrite` if the server finds that it writes. */
+  read(statement: SentStatement, send: () => Promise<unknown>, onWrite: () => Promise<unknown>): Promise<unknown> {
+    return this.inTurn(async () => {
+      try {
+        return await withinMs(this.limitMs, this.sendReadOnly(send));
+      } catch (error) {
+        if (isWriteInReadOnlyTransaction(error)) return onWrite();
+        if (this.noteError(error, statement) === 'lost') noteFailure(error, this.attempt);
+        throw error;
       }
-      throw error;
-    }
+    });
   }
 
-  private async read(send: () => Promise<unknown>): Promise<unknown> {
+  /** Keeps the handler from turning a failure of the database into a rejection, and closes a connection that is lost. */
+  noteError(error: unknown, statement: SentStatement): 'lost' | 'usable' {
+    const conduct = conductOf(this.attempt);
+    conduct?.noteOutsideError(error, statement);
+    if (!isLostConnection(this.driver.database, error)) return 'usable';
+    conduct?.noteTrouble(error);
+    this.end('destroy');
+    return 'lost';
+  }
+
+  private async sendReadOnly(send: () => Promise<unknown>): Promise<unknown> {
     const timeout = this.driver.database === 'postgres' ? `; SET LOCAL statement_timeout = ${this.limitMs}` : '';
     try {
       await this.connection.query(`START TRANSACTION READ ONLY${timeout}`);

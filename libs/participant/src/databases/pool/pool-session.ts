@@ -5,8 +5,11 @@
 
 import { type Attempt, currentAttempt, noteFailure } from '@assent/context';
 import {
+  BEGIN,
+  COMMIT,
   type Gate,
   isPlainRead,
+  ROLLBACK,
   type Session,
   StatementForbiddenError,
   TransactionOverError,
@@ -14,8 +17,9 @@ import {
 } from '../../core/local/index.js';
 import type { Database } from './adapters.js';
 import type { Connection, Driver } from './driver.js';
+import { Flush } from './flush.js';
 import type { Guard, SharedPool } from './shared-pool.js';
-import { BEGIN, COMMIT, ROLLBACK, standIn } from './stand-in.js';
+import { standIn } from './stand-in.js';
 
 export interface SessionParts<Tx> {
   readonly guard: Guard;
@@ -103,6 +107,7 @@ class Loan<Tx, T> {
   /** Settles when the real transaction has ended, and rejects unless it has committed. */
   private readonly committed = settleable<void>();
   private hasEnded = false;
+  private readonly flush: Flush;
 
   constructor(
     private readonly driver: Driver,
@@ -110,6 +115,7 @@ class Loan<Tx, T> {
     private readonly work: (tx: Tx) => Promise<T>,
     readonly attempt: Attempt,
   ) {
+    this.flush = new Flush(attempt);
     this.committed.promise.catch(() => undefined);
   }
 
@@ -120,7 +126,7 @@ class Loan<Tx, T> {
   /** Runs the work in the client's transaction. Resolves at the client's COMMIT, or rejects with the work's original, unwrapped error. */
   run(database: Database<Tx>): Promise<T> {
     const transaction = async () => database.transaction((tx) => this.runWork(tx));
-    transaction().then(
+    this.flush.around(transaction).then(
       () => this.phase === 'over' || this.clientHasEnded(new Error('database.transaction has returned without committing its transaction')),
       (error: unknown) => this.clientHasEnded(error),
     );
@@ -130,12 +136,14 @@ class Loan<Tx, T> {
   end(outcome: 'committed' | 'rolled back'): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
+    this.flush.end(outcome === 'committed' || this.attempt.state === 'released' ? 'released' : 'undone');
     if (outcome === 'committed') this.committed.resolve();
     else this.committed.reject(new TransactionOverError());
   }
 
   readonly gate: Gate = async (sql, parameters, send) => {
     const { phase } = this;
+    if (phase === 'flushing' && !COMMIT.test(sql)) this.flush.noteStatement();
     if (phase === 'new' && BEGIN.test(sql)) this.phase = 'begun';
     else if (phase === 'flushing' && COMMIT.test(sql)) await this.commit();
     else if (!ROLLBACK.test(sql) || (phase === 'working' && currentAttempt() === this.attempt)) return this.pass(sql, parameters, send);
@@ -176,11 +184,12 @@ class Loan<Tx, T> {
   }
 
   /** Handles the client's COMMIT. It waits for the real one, so that after-commit hooks run neither early nor after a rollback. */
-  private commit(): Promise<void> {
+  private async commit(): Promise<void> {
     if (this.unfinished > 0) this.fail(new UnfinishedStatementsError(this.unfinished));
     this.phase = 'over';
+    this.flush.finish();
     this.result.resolve(this.value as T);
-    return this.committed.promise;
+    await this.committed.promise.finally(() => this.flush.yieldToHooks());
   }
 
   private async runWork(tx: Tx): Promise<void> {
@@ -193,7 +202,9 @@ class Loan<Tx, T> {
       // The client must not wait for a handler that hangs after the time limit has rolled the transaction back.
       this.value = (await Promise.race([this.work(tx), this.committed.promise])) as T;
       if (this.attempt.refusal !== undefined) throw this.attempt.refusal;
-      if (this.phase === 'working') this.phase = 'flushing';
+      if (this.phase !== 'working') return;
+      this.phase = 'flushing';
+      this.flush.begin(tx);
     } catch (error) {
       this.fail(error);
       throw error;

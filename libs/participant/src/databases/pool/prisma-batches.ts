@@ -2,7 +2,7 @@
  * Prisma 7 collects the queries of one tick, and sends them all in the async context of the first. The guard would then block a request's
  * write as if it were a handler's, or let a handler's write pass. Prisma has no public hook at that point, so its batcher is patched.
  */
-import { captureScopes, shared } from '@assent/context';
+import { captureScopes, shared, withoutScopes } from '@assent/context';
 import { currentNesting } from '../../core/local/index.js';
 
 interface Loaders {
@@ -24,6 +24,7 @@ export function bindPrismaBatches(tx: unknown): void {
   const batcher = (tx as { readonly _requestHandler?: { readonly dataloader?: Partial<Batcher> } } | undefined)?._requestHandler
     ?.dataloader;
   if (typeof batcher?.options?.batchLoader !== 'function') return;
+  freeDisconnect(tx as object);
   const prototype = Object.getPrototypeOf(batcher) as Batcher;
   if (patched.has(prototype)) return;
   patched.add(prototype);
@@ -33,6 +34,17 @@ export function bindPrismaBatches(tx: unknown): void {
     scopesOf.set(request, captureScopes());
     return enqueue.call(this, request);
   };
+}
+
+/** `$disconnect` rolls back all open transactions. If a handler calls it, that must not count as the handler's own ROLLBACK statement. */
+function freeDisconnect({ _originalClient: client = {} }: { readonly _originalClient?: object }): void {
+  let owner: object | null = client;
+  while (owner !== null && !Object.hasOwn(owner, '$disconnect')) owner = Reflect.getPrototypeOf(owner);
+  const disconnect: unknown = owner === null ? undefined : Reflect.get(owner, '$disconnect');
+  if (owner === null || typeof disconnect !== 'function' || patched.has(disconnect)) return;
+  const freed = new Proxy(disconnect, { apply: (...call) => withoutScopes((): unknown => Reflect.apply(...call)) });
+  patched.add(freed);
+  Reflect.defineProperty(owner, '$disconnect', { value: freed });
 }
 
 function bindLoaders(loaders: Loaders): void {

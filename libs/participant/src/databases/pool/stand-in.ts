@@ -24,17 +24,22 @@ export interface Statement {
   readonly call: readonly unknown[];
 }
 
-export const BEGIN = /^\s*(?:BEGIN|START\s+TRANSACTION)\s*;?\s*$/i;
-export const COMMIT = /^\s*COMMIT\s*;?\s*$/i;
-export const ROLLBACK = /^\s*ROLLBACK\s*;?\s*$/i;
-
 const TRANSACTION_METHODS = { beginTransaction: 'BEGIN', commit: 'COMMIT', rollback: 'ROLLBACK' };
 
 /** These methods would bypass the gate, or change the session. */
 const FORBIDDEN_METHODS = ['prepare', 'queryStream', 'importFile', 'changeUser', 'reset'];
 
-/** Returns a connection proxy whose statements pass through `gate`. Releasing or closing it removes its listeners and calls `released`. */
-export function standIn(driver: Driver, connection: Connection, gate: Gate, released?: () => void): object {
+/**
+ * Returns a connection proxy whose statements pass through `gate`. Releasing or closing it removes its listeners and calls `released`.
+ * Cursors, streams and prepared statements are refused, unless `permitsUnseen` returns true.
+ */
+export function standIn(
+  driver: Driver,
+  connection: Connection,
+  gate: Gate,
+  released?: (how?: 'destroy') => void,
+  permitsUnseen?: (sql: string | undefined) => boolean,
+): object {
   const send = senderOn(driver, connection, gate);
   const raw = connection.raw as Methods;
   // A client adds its listeners to every new stand-in, so they would pile up on the connection.
@@ -44,18 +49,27 @@ export function standIn(driver: Driver, connection: Connection, gate: Gate, rele
     raw.on?.(...listener);
     return proxy;
   };
-  const release = (callback?: unknown) => {
+  const giveBack = (callback: unknown, how?: 'destroy') => {
     for (const listener of listeners.splice(0)) raw.off?.(...listener);
-    released?.();
+    released?.(how);
     if (typeof callback === 'function') (callback as Method)();
     return Promise.resolve();
   };
-  const own: Methods = { on, release, end: release, destroy: release, close: release };
-  for (const method of driver.senders) own[method] = (...call) => inCallersStyle(driver, method, call, send, released);
+  const destroy = (callback?: unknown) => giveBack(callback, 'destroy');
+  // pg closes a connection that is released with an error or with `true`.
+  const release = (reason?: unknown) => (reason && typeof reason !== 'function' ? destroy() : giveBack(reason));
+  const own: Methods = { on, release, end: destroy, destroy, close: destroy };
+  for (const method of driver.senders) {
+    own[method] = (...call) =>
+      isStreaming(driver, call) && permitsUnseen?.(textOf(call)) === true
+        ? raw[method]?.(...call)
+        : inCallersStyle(driver, method, call, send, released);
+  }
   for (const [method, sql] of Object.entries(TRANSACTION_METHODS))
     own[method] = (...call) => inCallersStyle(driver, 'query', [sql, ...call], send);
   for (const method of FORBIDDEN_METHODS) {
-    own[method] = () => {
+    own[method] = (...call) => {
+      if (permitsUnseen?.(textOf(call)) === true) return raw[method]?.(...call);
       released?.();
       throw noteRefusal(new StatementForbiddenError(`${method}()`, 'Use query() or execute().'));
     };
@@ -72,6 +86,12 @@ export function senderOn(driver: Driver, connection: Connection, gate: Gate): Se
       const response = driver.style === 'callbacks' ? viaCallback((done) => raw[method]?.(...call, done)) : raw[method]?.(...call);
       return (response as Promise<unknown>).catch(throwAsDriverError);
     });
+}
+
+/** The SQL in the arguments of a query method. */
+export function textOf([first]: readonly unknown[]): string | undefined {
+  const { text, sql } = (first ?? {}) as StatementOptions;
+  return typeof first === 'string' ? first : (text ?? sql);
 }
 
 /** True if a call of a query method has to return a cursor or stream at once, instead of responding with a promise or callback. */
@@ -92,8 +112,8 @@ export function inCallersStyle(
   release?: () => void,
 ): unknown {
   const [first, ...rest] = parameters;
-  const options = (typeof first === 'string' ? { sql: first } : (first ?? {})) as StatementOptions;
-  const sql = options.text ?? options.sql;
+  const options = (first ?? {}) as StatementOptions;
+  const sql = textOf(parameters);
   const done = (typeof rest.at(-1) === 'function' ? rest.pop() : options.callback) as Method | undefined;
   if (sql === undefined || isStreaming(driver, parameters)) {
     release?.();

@@ -1,33 +1,55 @@
-import type { EntityManager } from 'typeorm';
+import { DataSource, type DataSourceOptions, type EntityManager } from 'typeorm';
+import { aCall, DAY_MS, NOW_MS } from '../../../test/support/barriers.js';
 import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
-import { checkGeneratedHandlers, HANDLER_TABLES, LOCK_ROW } from '../../../test/support/generated-handlers.js';
+import {
+  checkGeneratedHandlers,
+  createHandlerTables,
+  type HandlerTarget,
+  openHandlerServer,
+} from '../../../test/support/generated-handlers/index.js';
 import { Latch } from '../../../test/support/latch.js';
+import { Barrier } from '../../core/barrier/index.js';
+import { Oversight, oversee } from '../../core/local/index.js';
+import { SqlBarrierStore } from '../../core/sql/index.js';
 import { LocalTransactions } from './local-transactions.js';
 
+function targetOn(dataSource: DataSource, lockWaitMs: number): Omit<HandlerTarget<EntityManager>, 'database'> {
+  const long = LocalTransactions.of(dataSource, { lockWaitMs });
+  oversee(long.dialect, new Oversight({ isStrict: false, warn: () => undefined }));
+  const transactions = { long, short: long.within(long.dialect.limited(200)) };
+  return {
+    async call(gid, handler, limit) {
+      const barrier = new Barrier(new SqlBarrierStore(transactions[limit]), { retentionMs: DAY_MS, now: () => NOW_MS });
+      const answer = await barrier
+        .answer(aCall('action', gid), async (manager) => {
+          await handler(manager);
+          return { kind: 'done', result: null };
+        })
+        .catch(() => null);
+      return answer?.kind === 'succeeded' || answer?.kind === 'rejected' ? answer.kind : 'failed';
+    },
+    transaction: (work) => long.run(work),
+    inside: (manager, sql) => manager.query(sql),
+    outside: (sql) => dataSource.query(sql),
+    nest: (manager, work) => manager.transaction(work),
+    query: (sql) => dataSource.query(sql),
+  };
+}
+
 describeOnEachDatabase('generated handlers with TypeORM', (open, database) => {
-  it('write exactly once if they succeed, and otherwise not at all', async () => {
-    const { dataSource, close } = await openDataSource(open, { migrationsRun: false });
-    for (const sql of HANDLER_TABLES) await dataSource.query(sql);
-    // SQLite has no row locks, and its transactions wait for each other.
-    const long = LocalTransactions.of(dataSource, { lockWaitMs: database === 'sqlite' ? 60_000 : 200 });
-    const transactions = { long, short: long.within(long.dialect.limited(200)) };
-    const locker = database === 'sqlite' ? undefined : dataSource.createQueryRunner();
-    for (const sql of ['BEGIN', LOCK_ROW]) await locker?.query(sql);
+  it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {
+    const { options, drop } = await open({ migrationsRun: false });
+    const server = 'url' in options && options.url !== undefined ? await openHandlerServer(options.url) : null;
+    const dataSource = await new DataSource({ ...options, url: server?.url, migrationsRun: true } as DataSourceOptions).initialize();
     try {
-      await checkGeneratedHandlers<EntityManager>({
-        call: (handler, limit) =>
-          transactions[limit].run(handler).then(
-            () => true,
-            () => false,
-          ),
-        inside: (manager, sql) => manager.query(sql),
-        outside: (sql) => dataSource.query(sql),
-        nest: (manager, work) => manager.transaction(work),
-        query: (sql) => dataSource.query(sql),
-      });
+      if (server === null) await createHandlerTables('sqlite', (sql) => dataSource.query(sql));
+      // SQLite has no row locks, and its transactions wait for each other.
+      const target = targetOn(dataSource, database === 'sqlite' ? 60_000 : 200);
+      await checkGeneratedHandlers({ ...target, database: 'sqlite', ...server?.parts });
     } finally {
-      await locker?.query('ROLLBACK');
-      await close();
+      await dataSource.destroy();
+      await server?.close();
+      await drop();
     }
   });
 

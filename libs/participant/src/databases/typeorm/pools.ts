@@ -7,17 +7,18 @@ import type { EventEmitter } from 'node:events';
 import { currentAttempt, isErrorOf, noteFailure, noteOutsideRead } from '@assent/context';
 import { DataSource, type Driver, type QueryRunner } from 'typeorm';
 import {
+  conductOf,
   isNotification,
   isPlainRead,
   type LocalTransactionLimits,
-  refuseOutsideWrite,
+  refuseStatement,
   withinMs,
   XidInUseError,
 } from '../../core/local/index.js';
 import { isLostConnection, MAX_CONNECTIONS_TRIED, withHandshakeLimit } from '../servers/index.js';
 import { prepareSessions } from './mysql-sessions.js';
 import { postgresPoolsOf, surviveEarlyErrors } from './postgres-pools.js';
-import { ownRunner, type Statement } from './query-runners.js';
+import { hasFailedToConnect, ownRunner, type Statement } from './query-runners.js';
 import { databaseOf } from './tables.js';
 
 interface ConnectionPool {
@@ -97,21 +98,29 @@ export class OutsideReads {
    */
   async query(...statement: Statement): Promise<unknown> {
     const { connections, dataSource } = this;
-    const [sql] = statement;
+    const [sql, values] = statement;
     const database = databaseOf(dataSource);
     const attempt = currentAttempt();
-    if (!isPlainRead(sql, database) || (attempt?.state === 'undone' && isNotification(sql))) throw refuseOutsideWrite();
+    if (!isPlainRead(sql, database) || (attempt?.state === 'undone' && isNotification(sql)))
+      throw refuseStatement('manager', [sql, values]);
+    const conduct = conductOf(attempt);
     noteOutsideRead();
     this.opened ??= this.open();
-    const driver = withPoolsOf((await this.opened).driver, dataSource.driver);
+    const opened = await this.opened.catch((error: unknown) => {
+      conduct?.noteTrouble(error);
+      throw error;
+    });
+    const driver = withPoolsOf(opened.driver, dataSource.driver);
     // Use a runner from the application's data source, so that its hooks apply. With the `replication` option, it reads from a replica.
     const runner = Object.assign(ownRunner(dataSource, 'slave'), { driver });
     try {
       return await withinMs(this.limits.workMs, connections.read(runner, statement));
     } catch (error) {
       if (!connections.isReusableAfter(error)) await connections.discard(runner);
-      if (connections.isWrite(error)) throw refuseOutsideWrite();
+      if (connections.isWrite(error)) throw refuseStatement('manager', [sql, values]);
+      conduct?.noteOutsideError(error, [sql, values]);
       if (isLostConnection(database, error)) noteFailure(error);
+      else if (await hasFailedToConnect(runner)) conduct?.noteTrouble(error);
       throw error;
     } finally {
       await runner.release().catch(() => connections.discard(runner));

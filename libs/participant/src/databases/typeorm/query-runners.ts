@@ -4,7 +4,7 @@
  */
 import { currentAttempt, Scope } from '@assent/context';
 import type { DataSource, QueryRunner, ReplicationMode } from 'typeorm';
-import { refuseOutsideWrite } from '../../core/local/index.js';
+import { RefusedTransaction, refuseOutsideWrite } from '../../core/local/index.js';
 
 export type Statement = [sql: string, parameters?: unknown[], isStructured?: boolean];
 export type Send = (...statement: Statement) => Promise<unknown>;
@@ -55,16 +55,18 @@ export function watchQueryRunners({ driver }: DataSource, { inside, original, se
     const kind = hasMethods(runner, original) ? 'plain' : 'hooked';
     const connect = runner.connect.bind(runner);
     const send = sender(runner, runner.query.bind(runner) as Send, kind);
-    const isForeign = () => !watch.isOwn && mustNotWrite(inside);
+    const refused = new RefusedTransaction('manager');
+    const isForeign = () => !watch.isOwn && (refused.isOpen || mustNotWrite(inside));
+    const sendForeign: Send = async (...statement) => (refused.absorbs([statement[0], statement[1]]) ? [] : sendOutside(...statement));
     const whenDecided = <T>(action: () => Promise<T>) => (watch.isOwn ? action() : afterOutcome(action));
     runner.connect = () => whenDecided(() => (isForeign() ? Promise.reject(refuseOutsideWrite()) : connect()));
     runner.query = ((...statement: Statement) =>
-      whenDecided(() => (isForeign() ? sendOutside(...statement) : send(...statement)))) as QueryRunner['query'];
+      whenDecided(() => (isForeign() ? sendForeign(...statement) : send(...statement)))) as QueryRunner['query'];
     if (mustNotWrite(inside)) {
       const release = () => (original.release as QueryRunner['release']).call(runner);
       // A runner that already has a connection is released through the hooks, so that they can reset its session.
       const isUnused = () => isForeign() && (runner as ConnectingRunner).databaseConnectionPromise === undefined;
-      bypassHooks(runner, 'query', isForeign, sendOutside);
+      bypassHooks(runner, 'query', isForeign, sendForeign);
       bypassHooks(runner, 'release', isUnused, release);
     }
     const watch: Watch = { isOwn: false, plain: kind === 'plain' ? methodsOf(runner) : null };
@@ -137,6 +139,11 @@ export function exemptHooks(runner: QueryRunner, plain: Methods | null): void {
       },
     });
   }
+}
+
+/** True if a runner has asked for a connection, and has not got one. */
+export async function hasFailedToConnect(runner: QueryRunner): Promise<boolean> {
+  return (runner as ConnectingRunner).databaseConnectionPromise !== undefined && (await connectionOf(runner)) === null;
 }
 
 /**

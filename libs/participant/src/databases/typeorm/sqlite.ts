@@ -17,7 +17,10 @@ import {
   isPlainRead,
   type LocalTransactionLimits,
   LockWaitError,
+  RefusedTransaction,
   refuseOutsideWrite,
+  refuseStatement,
+  type SentStatement,
   TooManyWaitingError,
   TransactionOverError,
 } from '../../core/local/index.js';
@@ -171,10 +174,10 @@ class SqliteGate {
    * `OutsideTransactionError` for a forbidden write, and also for a read inside a local transaction, which would deadlock with that
    * transaction.
    */
-  async enter(purpose: 'read' | 'write' = 'write'): Promise<void> {
+  async enter(purpose: 'read' | 'write', statement: SentStatement): Promise<void> {
     const attempt = currentAttempt();
     if (attempt?.state === 'returned') await attempt.settled();
-    if (purpose === 'read' ? this.inside.isOpen : this.isForbidden) throw refuseOutsideWrite();
+    if (purpose === 'read' ? this.inside.isOpen : this.isForbidden) throw refuseStatement('manager', statement, attempt);
     await this.lock.acquire(this.limits.lockWaitMs);
     // A plain BEGIN statement may have left a transaction open.
     if (this.inTransaction) this.connection.exec('ROLLBACK');
@@ -186,10 +189,10 @@ class SqliteGate {
   }
 
   /** Runs one plain statement with exclusive use of the writer connection. */
-  async alone<T>(purpose: 'read' | 'write', statement: () => Promise<T>): Promise<T> {
-    await this.enter(purpose);
+  async alone<T>(purpose: 'read' | 'write', statement: SentStatement, send: () => Promise<T>): Promise<T> {
+    await this.enter(purpose, statement);
     try {
-      return await statement();
+      return await send();
     } finally {
       this.leave();
     }
@@ -229,6 +232,7 @@ function isOtherRead(sql: string): boolean {
 class GatedQueryRunner extends BetterSqlite3QueryRunner {
   /** True while this runner holds the writer connection, which is for the duration of its transaction. */
   private holdsLock = false;
+  private readonly refused = new RefusedTransaction('manager');
 
   constructor(private readonly gate: SqliteGate) {
     super(gate.driver);
@@ -242,16 +246,26 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
   override query(...statement: Parameters<Runner['query']>): ReturnType<Runner['query']> {
     if (this.isReleased) return Promise.reject(new TransactionOverError());
     if (this.holdsLock) return this.gate.writer.query(...statement);
+    const sent = [statement[0], statement[1]] as const;
+    if (this.refused.isOpen) return Promise.resolve().then(() => this.refused.absorbs(sent));
     if (currentAttempt() !== undefined) noteOutsideRead();
     const purpose = READS.test(statement[0]) || (this.gate.isForbidden && isOtherRead(statement[0])) ? 'read' : 'write';
     if (this.gate.reader !== null && purpose === 'read') return this.gate.reader.query(...statement);
-    return this.gate.alone(purpose, () => this.gate.writer.query(...statement));
+    return this.gate.alone(purpose, sent, () => this.gate.writer.query(...statement));
   }
 
   /** Uses BEGIN IMMEDIATE, because a deferred transaction could find the file locked at its first write, after it has already read. */
   override async startTransaction(...isolation: Parameters<Runner['startTransaction']>): Promise<void> {
     if (this.isTransactionActive) return super.startTransaction(...isolation);
-    await this.gate.enter();
+    const isRefused = this.gate.isForbidden && this.refused.absorbs(['BEGIN', undefined]);
+    if (!isRefused) await this.beginImmediate();
+    this.isTransactionActive = true;
+    this.transactionDepth = 1;
+    if (!isRefused) await this.broadcaster.broadcast('AfterTransactionStart');
+  }
+
+  private async beginImmediate(): Promise<void> {
+    await this.gate.enter('write', ['BEGIN', undefined]);
     this.holdsLock = true;
     try {
       await this.broadcaster.broadcast('BeforeTransactionStart');
@@ -260,9 +274,6 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
       this.end();
       throw error;
     }
-    this.isTransactionActive = true;
-    this.transactionDepth = 1;
-    await this.broadcaster.broadcast('AfterTransactionStart');
   }
 
   override async commitTransaction(): Promise<void> {

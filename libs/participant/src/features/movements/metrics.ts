@@ -21,6 +21,7 @@ const CALLS = [1, 2, 4, 8, 16, 32, 64];
 export class MovementMetrics {
   private calls: Histogram | null = null;
   private reruns: Counter | null = null;
+  private lateWrites: Counter | null = null;
 
   /** @param service the value of the label `service`. */
   constructor(
@@ -29,7 +30,7 @@ export class MovementMetrics {
     private readonly purgeLagMs?: ReadPurgeLag,
   ) {}
 
-  /** Adds the metrics `assent_service_group_*`, `assent_service_rows_locked` and `assent_service_purge_lag_seconds`. Call it only once. */
+  /** Adds the metrics of batches, locked rows, late writes and the purge of deduplication records. Call it only once. */
   registerIn(registry: MetricRegistry): void {
     const { service } = this;
     const { Counter, Histogram } = promClient();
@@ -38,6 +39,9 @@ export class MovementMetrics {
     const reruns = 'Times that a batch of calls was retried or split, by reason';
     this.calls = new Histogram({ name: 'assent_service_group_calls', help: calls, labelNames: ['service'], buckets: CALLS, registers });
     this.reruns = new Counter({ name: 'assent_service_group_reruns_total', help: reruns, labelNames: ['service', 'reason'], registers });
+    const lateWrites = 'Writes that were refused because the handler that had started them was rolled back';
+    this.lateWrites = new Counter({ name: 'assent_service_late_writes_total', help: lateWrites, labelNames: ['service'], registers });
+    this.lateWrites.inc({ service }, 0);
     this.calls.zero({ service });
     for (const reason of REASONS) this.reruns.inc({ service, reason }, 0);
     const locked = { name: 'assent_service_rows_locked', help: 'Rows for which calls wait, because another program has locked them' };
@@ -47,6 +51,10 @@ export class MovementMetrics {
 
   grouped(calls: number): void {
     this.calls?.observe({ service: this.service }, calls);
+  }
+
+  refusedLateWrite(): void {
+    this.lateWrites?.inc({ service: this.service });
   }
 
   ranAgain(reason: RerunReason): void {

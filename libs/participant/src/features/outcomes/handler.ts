@@ -82,6 +82,8 @@ export interface OutcomeHandler {
   readonly order: EventOrdering;
   readonly retry: RetryRule;
   readonly concurrency: number;
+  /** The consumers' `strict`, which also applies to the writes with which this handler bypasses its transaction. */
+  readonly isStrict?: boolean | undefined;
   readonly handle: (event: AnyEvent, context: EventContext) => unknown;
 }
 
@@ -134,6 +136,7 @@ export function handlerOf(
     order: needsEveryEvent ? (options.order ?? (service.strict === true ? 'hold' : 'report')) : 'ignore',
     retry: withDefaults(withDefaults(defaultRetryRule, service.retry), retry),
     concurrency: options.concurrency ?? DEFAULT_CONCURRENCY,
+    isStrict: service.strict,
     handle,
   };
 }

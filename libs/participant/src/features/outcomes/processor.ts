@@ -4,7 +4,7 @@
  */
 
 import { errorOf, isErrorOf, runInContext } from '@assent/context';
-import { bothNames, type LocalTransaction, TransactionLostError, type Transactions } from '../../core/local/index.js';
+import { bothNames, type LocalTransaction, nameHandler, TransactionLostError, type Transactions } from '../../core/local/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import { type CrashGuard, EventCrashError } from './crash-guard.js';
 import { matches, type OutcomeHandler } from './handler.js';
@@ -159,6 +159,7 @@ export class OutcomeProcessor {
     const carried = { gid, traceparent: event.trace, role: 'observer' as const };
     await transaction.work((tx) =>
       runInContext(carried, async () => {
+        nameHandler({ name: consumer, isStrict: handler.isStrict });
         await this.transactions.dialect.beforeHandler?.(tx, { kind: 'event', consumer, payload: event });
         return handler.handle(event, { ...bothNames(tx), consumer, attempt });
       }),

@@ -13,6 +13,8 @@ export interface BranchOptions<Schema extends StandardSchemaV1 = StandardSchemaV
    * `payload_invalid`.
    */
   readonly payload?: Schema;
+  /** Refuses what the library would otherwise allow with a warning. Defaults to the participant's `strict`. */
+  readonly strict?: boolean | undefined;
 }
 
 /**
@@ -29,6 +31,7 @@ export interface Declaration {
   readonly pattern: 'tcc' | 'saga' | 'xa';
   readonly contract: string;
   readonly payload: StandardSchemaV1 | undefined;
+  readonly strict?: boolean | undefined;
   /** How the branch is rolled back: by a `handler`, with no action (`none`), or not at all because it is a pivot (`impossible`). */
   readonly undo: 'handler' | 'none' | 'impossible';
   /** The declared movements of the forward op and the commit op. Absent if the branch uses handlers instead. */

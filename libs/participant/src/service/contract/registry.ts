@@ -4,7 +4,7 @@
  */
 
 import type { SagaDefaults } from '@assent/context';
-import { DEAD_LETTERS_OP, isLegalId, reconcileChecks, reconcileContract } from '@assent/protocol';
+import { checkOptions, DEAD_LETTERS_OP, isLegalId, reconcileChecks, reconcileContract, trueOrFalse } from '@assent/protocol';
 import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { BusinessRejection, CHECK } from '../../core/barrier/index.js';
@@ -148,6 +148,8 @@ export interface BranchContract extends NamedContract {
   readonly moves?: ReadonlyMap<string, PlannedMoves>;
   /** True for a saga step that cannot be compensated. */
   readonly isPivot?: boolean;
+  /** Overrides the participant's `strict`. */
+  readonly isStrict?: boolean | undefined;
 }
 
 /** A contract that is served by a saga function. */
@@ -209,9 +211,11 @@ function contractOf(declaration: DeclaredBranch, movements: Mover | undefined): 
       movements?.requireStorable(commit(given));
     });
   }
-  const { contract: name, pattern, payload } = declaration;
+  const { by, contract: name, pattern, payload, strict: isStrict } = declaration;
+  checkOptions(`"${name}" of ${by}`, declaration, { strict: trueOrFalse });
   const roles = permittedRoles[pattern].filter((role) => role !== 'compensate' || declaration.undo === 'handler');
-  return { name, pattern, payload, handlers, roles, isPivot: declaration.undo === 'impossible', ...(moves !== undefined && { moves }) };
+  const isPivot = declaration.undo === 'impossible';
+  return { name, pattern, payload, handlers, roles, isPivot, isStrict, ...(moves !== undefined && { moves }) };
 }
 
 /** Returns the declared movements by op, where a rollback reverses the forward op. Returns `undefined` if the contract uses handlers. */

@@ -4,7 +4,7 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { currentAttempt, errorOf, isErrorOf, runInContext, thrownOf } from '@assent/context';
+import { errorOf, isErrorOf, thrownOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
 import { header, MAX_TIMER_MS, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
 import { type ContinuedAnswer, isInlineOp, type SagaAnswer } from '@assent/saga';
@@ -12,25 +12,21 @@ import {
   type Barrier,
   type BarrierAnswer,
   type BarrierCall,
-  type BranchWork,
-  BusinessRejection,
   dryRunOp,
-  type ForwardEnd,
   followsForward,
-  PREPARE,
-  ResultError,
   resultText,
   sealedOp,
 } from '../../core/barrier/index.js';
-import { bothNames, LockWaitError, TooManyWaitingError, type Transactions } from '../../core/local/index.js';
+import { LockWaitError, type Oversight, TooManyWaitingError, type Transactions } from '../../core/local/index.js';
 import { ProblemError, problems } from '../../core/problems.js';
 import type { Groups, Mover, MovingCall } from '../../features/movements/index.js';
 import type { Reconciliation } from '../../features/reconciliation/index.js';
-import type { Branch, BranchOp, Handler, PlannedMoves } from '../contract/declarations.js';
+import type { PlannedMoves } from '../contract/declarations.js';
 import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
 import { type BranchContract, type ContractRegistry, NEXT } from '../contract/registry.js';
 import { type Admission } from './admission.js';
-import { isForbidden, mistakeBehind } from './handler-errors.js';
+import { type CallDetails, type CallFields, HandlerCalls } from './handler-calls.js';
+import { isForbidden } from './handler-errors.js';
 import { answerSagaCall, continueSaga, type SagaSurroundings } from './saga-calls.js';
 import type { SignatureVerifier, VerifiedCall } from './signature.js';
 
@@ -43,6 +39,9 @@ const UNSIGNED_LOG_MS = 60_000;
 
 /** The maximum number of unknown contracts that are logged. */
 const MAX_UNKNOWN_LOGGED = 100;
+
+const DISCLOSED =
+  "The coordinator runs in development mode, so it receives and stores the errors of handlers. If they may contain real data, set errorDetails: 'withheld'.";
 
 /** The largest payload limit that a coordinator can be configured with, in bytes. */
 const LARGEST_PAYLOAD_BYTES = 1_048_576;
@@ -80,6 +79,8 @@ interface EndpointParts {
   readonly groups: Groups;
   /** Used to run saga functions with writes blocked. */
   readonly transactions: Transactions;
+  /** Judges the writes with which handlers bypass their transactions. Defaults to that of the database. */
+  readonly oversight?: Oversight;
   /** `null` if the service has no XA branches. */
   readonly xa: Pick<Barrier, 'answer'> | null;
   /** The barrier for `dry-run-<op>` calls, which rolls back every local transaction. */
@@ -93,23 +94,19 @@ interface EndpointParts {
   readonly monotonicMs: () => number;
 }
 
-/** The details from a call's headers that are passed to handlers and included in log lines. */
-interface CallDetails {
-  /** The time at which the call times out, on the monotonic clock. */
-  readonly endsAtMs: number;
-  readonly traceparent: string | undefined;
-  readonly fields: CallFields;
-  readonly isDryRun: boolean;
-}
-
 export class BranchEndpoint {
   private unsignedLoggedAtMs = Number.NEGATIVE_INFINITY;
+  private hasDisclosed = false;
   /** The unknown contracts that have been called. Each is logged only once, because the coordinator keeps retrying its calls. */
   private readonly unknownLogged = new Set<string>();
   /** The pivots that a saga has used without marking them as pivots. Each is logged only once. */
   private readonly pivotsLogged = new Set<string>();
 
-  constructor(private readonly parts: EndpointParts) {}
+  private readonly handlers: HandlerCalls;
+
+  constructor(private readonly parts: EndpointParts) {
+    this.handlers = new HandlerCalls({ ...parts, remainingMs: (endsAtMs) => this.remainingMs(endsAtMs) });
+  }
 
   /** Handles one call. Throws `ProblemError`, or an error from the handler or the database, in which case the outcome is unknown. */
   async answer(request: BranchRequest): Promise<EndpointAnswer> {
@@ -124,7 +121,11 @@ export class BranchEndpoint {
   disclosed(error: unknown, { headers, local }: Pick<BranchRequest, 'headers' | 'local'>): ThrownError | undefined {
     const { errorDetails, verifier } = this.parts;
     if (error instanceof ProblemError || errorDetails === 'withheld') return undefined;
-    return errorDetails === 'sent' || local?.mode === 'development' || verifier.isFromDevelopment(headers) ? thrownOf(error) : undefined;
+    if (errorDetails === 'sent' || local?.mode === 'development') return thrownOf(error);
+    if (!verifier.isFromDevelopment(headers)) return undefined;
+    if (!this.hasDisclosed) this.parts.warn(DISCLOSED, callFields(headers));
+    this.hasDisclosed = true;
+    return thrownOf(error);
   }
 
   private async answerVerified(request: BranchRequest): Promise<EndpointAnswer> {
@@ -151,7 +152,7 @@ export class BranchEndpoint {
     if (!followsForward(call.op) && request.body.length > this.parts.maxBodyBytes) throw new ProblemError('body_too_large');
     if (contract.isPivot === true && request.headers[header.undoneBy] !== undefined) this.warnOfPivot(contract.name, details.fields);
     const payload = await payloadOf(contract, call);
-    const work = this.workOf(handler, call, payload, details);
+    const work = this.handlers.workOf(contract, handler, call, payload, details);
     const { gid, branch, op, begunAtMs } = call;
     const endedBeforeMs = this.endedBefore(request);
     const remainingMs = () => this.remainingMs(endsAtMs);
@@ -255,93 +256,6 @@ export class BranchEndpoint {
     }
   }
 
-  private workOf(handler: Handler, call: VerifiedCall, payload: CheckedPayload, details: CallDetails): BranchWork<unknown> {
-    return async (tx, forward) => {
-      if (payload.kind === 'refused') this.refuseUnlessAccepted(call, payload.rejection, details.fields);
-      const { context, pendingAfter } = this.contextOf(call, payload.value, tx, forward, details);
-      // The client library and the outbox use this context to continue the trace.
-      const carried = { gid: call.gid, traceparent: details.traceparent, role: 'branch' as const };
-      const { gid, contract, op } = call;
-      const result = await runInContext(carried, async () => {
-        const preparing = this.parts.transactions.dialect.beforeHandler?.(tx, {
-          kind: 'branch',
-          gid,
-          contract,
-          op,
-          payload: payload.value,
-        });
-        if (preparing !== undefined) await preparing;
-        return handler(payload.value, context);
-      }).catch((error: unknown) => {
-        throw this.refusalOf(this.parts.transactions.unwrap(error), call, details.fields);
-      });
-      const attempt = currentAttempt();
-      if (attempt?.refusal !== undefined) throw this.refusalOf(attempt.refusal, call, details.fields);
-      const pending = pendingAfter();
-      // Most ops roll back when they are pending, and later check on the work that they have started.
-      if (attempt !== undefined) attempt.outlivesRollback = pending !== null && !details.isDryRun;
-      return pending === null ? { kind: 'done', result: this.textOf(result, call, details.fields) } : { kind: 'pending', ...pending };
-    };
-  }
-
-  /** Throws the rejection, unless the forward op has accepted the payload. The branch must finish even if the schema has changed. */
-  private refuseUnlessAccepted(call: VerifiedCall, rejection: BusinessRejection, fields: CallFields): void {
-    if (!followsForward(call.op)) throw rejection;
-    this.parts.warn(
-      `Payload of ${call.contract} ${call.op} no longer matches the schema, passed on unchanged: ${rejection.message}`,
-      fields,
-    );
-  }
-
-  /** Serializes a handler's result. An invalid result becomes a rejection instead of a failure, because retrying would not help. */
-  private textOf(result: unknown, { contract, op }: VerifiedCall, fields: CallFields): string | null {
-    try {
-      return resultText(result, (message) => this.parts.warn(`${contract} ${op}: ${message}`, fields));
-    } catch (error) {
-      if (!(error instanceof ResultError)) throw error;
-      this.parts.warn(`${contract} ${op} rejected: ${error.message}`, fields);
-      throw new BusinessRejection('result_invalid', error.message);
-    }
-  }
-
-  /** Converts an error about a forbidden action in a local transaction into a rejection, because retrying would not help. */
-  private refusalOf(error: unknown, { contract, op }: VerifiedCall, fields: CallFields): unknown {
-    const message = mistakeBehind(error);
-    if (message === undefined) return error;
-    this.parts.warn(`${contract} ${op} rejected: ${message}`, fields);
-    return new BusinessRejection('handler_invalid', message);
-  }
-
-  /** Builds the handler's second argument. `pendingAfter` gives the options passed to `pending`, or `null` if it was not called. */
-  private contextOf(
-    call: VerifiedCall,
-    payload: unknown,
-    tx: unknown,
-    forward: ForwardEnd,
-    details: CallDetails,
-  ): { context: Branch; pendingAfter: () => { retryAfterMs?: number } | null } {
-    let pending: { retryAfterMs?: number } | null = null;
-    const context: Branch = {
-      gid: call.gid,
-      branch: call.branch,
-      contract: call.contract,
-      op: call.op as BranchOp,
-      attempt: call.attempt,
-      ...bothNames(tx),
-      begunAt: new Date(call.begunAtMs),
-      payload,
-      traceparent: details.traceparent,
-      forward: forward.state,
-      forwardResult: forward.result === null ? undefined : (JSON.parse(forward.result) as unknown),
-      remainingMs: () => this.remainingMs(details.endsAtMs),
-      pending: (options = {}) => {
-        if (call.op === PREPARE) throw new BusinessRejection('handler_invalid', 'An XA branch holds row locks and cannot answer "pending"');
-        pending = options;
-      },
-    };
-    return { context, pendingAfter: () => pending };
-  }
-
   private remainingMs(endsAtMs: number): number {
     return Math.max(0, endsAtMs - this.parts.monotonicMs());
   }
@@ -373,14 +287,7 @@ function parseBody(text: string): CheckedPayload {
   }
 }
 
-/** The structured log fields for a branch call, which let you find a transaction's log lines by gid or by trace. */
-export interface CallFields {
-  readonly gid?: string;
-  readonly branch?: string;
-  readonly op?: string;
-  readonly attempt?: number;
-  readonly traceId?: string;
-}
+export type { CallFields };
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 

@@ -1,0 +1,124 @@
+/**
+ * Records what one run of a handler has done and met, and applies the rules that depend on that: which refusals it has made good, when the
+ * refusal of its leftover code ends, and which failures of the database override its result (docs/design.md#no-write-after-a-rollback).
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { type Attempt, type AttemptWatcher, currentAttempt, errorOf } from '@assent/context';
+import type { Dialect } from './dialect.js';
+import { failureOf, limitSetBy } from './failures.js';
+import { type OverseenHandler, type Oversight, oversightOf } from './oversight.js';
+import { isPlainRead, isWrite } from './statement-filter.js';
+
+export type SentStatement = readonly [sql: string, values: unknown];
+
+interface Refusal {
+  readonly error: Error;
+  /** The statement that the handler may still send through its transaction. */
+  statement?: SentStatement;
+}
+
+const UNNAMED: OverseenHandler = { name: 'A local transaction' };
+
+export class Conduct implements AttemptWatcher {
+  handler = UNNAMED;
+  /** The first failure of the database that the handler may do without, but must not turn into a rejection. */
+  trouble: Error | undefined;
+  /** True once the handler's function has returned or thrown. */
+  hasEnded = false;
+  private readonly refusals: Refusal[] = [];
+  private hasOwnLimit = false;
+  private firstLateWriteAtMs: number | undefined;
+  private isLongLived = false;
+
+  constructor(
+    private readonly attempt: Attempt,
+    private readonly dialect: Pick<Dialect, 'name' | 'hasOnlyTx'>,
+    private readonly workMs: number,
+  ) {}
+
+  refused(error: Error): void {
+    const { attempt } = this;
+    if (attempt.state === 'released') return;
+    attempt.refusal ??= error;
+    if (attempt.state !== 'undone') this.refusals.push({ error });
+    else {
+      this.firstLateWriteAtMs ??= performance.now();
+      this.oversight.report('lateWrite', this.handler);
+    }
+  }
+
+  /** Without an ambient transaction, a part of the handler would write through `tx`. Code that keeps using the pool is a background loop. */
+  hasLapsed(): boolean {
+    if (this.isLongLived) return true;
+    if (this.firstLateWriteAtMs === undefined || !this.hasEnded || this.dialect.hasOnlyTx !== true || this.isStrict) return false;
+    this.isLongLived = performance.now() - this.firstLateWriteAtMs > this.workMs;
+    if (this.isLongLived) this.oversight.report('longLived', this.handler);
+    return this.isLongLived;
+  }
+
+  /** True if the code of `attempt`, which is the handler's or that of its flush, may now write through a second pool. */
+  allowsSecondPool(attempt: Attempt): boolean {
+    return attempt.state === 'running' && this.attempt.state !== 'undone' && !this.isStrict;
+  }
+
+  noteSecondPool(): void {
+    this.oversight.report('secondPool', this.handler);
+  }
+
+  /** Lets the handler make good a refusal by sending the refused statement through its transaction. */
+  expectInstead(error: Error, [sql, values]: SentStatement): void {
+    const refusal = this.refusals.findLast((one) => one.error === error);
+    if (refusal !== undefined) refusal.statement ??= [sql, values ?? []];
+  }
+
+  /** Call this for each of the handler's statements that its transaction sends. One statement makes good one refusal. */
+  noteSent(sql: string, values: unknown): void {
+    this.hasOwnLimit ||= limitSetBy(sql, values) === 'transaction';
+    const index = this.refusals.findIndex(({ statement }) => isDeepStrictEqual(statement, [sql, values ?? []]));
+    if (index < 0) return;
+    this.refusals.splice(index, 1);
+    this.attempt.refusal = this.refusals[0]?.error;
+  }
+
+  /** Judges the error of a statement in the transaction. A handler may do without a read, but not without a write or a lock. */
+  noteError(error: unknown, [sql, values]: SentStatement): void {
+    if (!this.isFailure(error, this.hasOwnLimit ? 'transaction' : limitSetBy(sql, values))) return;
+    this.noteTrouble(error);
+    const { name } = this.dialect;
+    if (!isPlainRead(sql, name) || isWrite(sql, name)) this.attempt.failure ??= errorOf(error);
+  }
+
+  /** Judges the error of a statement on another connection. */
+  noteOutsideError(error: unknown, [sql, values]: SentStatement): void {
+    if (this.isFailure(error, limitSetBy(sql, values))) this.noteTrouble(error);
+  }
+
+  noteTrouble(error: unknown): void {
+    if (this.attempt.state !== 'undone') this.trouble ??= errorOf(error);
+  }
+
+  private isFailure(error: unknown, ownLimit: ReturnType<typeof limitSetBy>): boolean {
+    // The library itself interrupts a statement that is running at the rollback.
+    const failure = this.attempt.state === 'undone' ? undefined : failureOf(this.dialect.name, error);
+    return failure === 'failure' || (failure === 'timeout' && ownLimit === undefined);
+  }
+
+  private get oversight(): Oversight {
+    return this.handler.oversight ?? oversightOf(this.dialect);
+  }
+
+  private get isStrict(): boolean {
+    return this.handler.isStrict ?? this.oversight.isStrict;
+  }
+}
+
+/** Returns `undefined` outside a local transaction, for example in a saga function. */
+export function conductOf(attempt: Attempt | undefined): Conduct | undefined {
+  return attempt?.watcher as Conduct | undefined;
+}
+
+/** Says which handler the calling code is about to run. */
+export function nameHandler(handler: OverseenHandler): void {
+  const conduct = conductOf(currentAttempt());
+  if (conduct !== undefined) conduct.handler = handler;
+}

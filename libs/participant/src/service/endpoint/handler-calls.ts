@@ -1,0 +1,143 @@
+/** Runs a branch handler in the barrier's local transaction, and turns its result or its mistake into the end of the operation. */
+import { currentAttempt, runInContext } from '@assent/context';
+import {
+  type BranchWork,
+  BusinessRejection,
+  type ForwardEnd,
+  followsForward,
+  PREPARE,
+  ResultError,
+  resultText,
+} from '../../core/barrier/index.js';
+import { bothNames, nameHandler, type Oversight, type Transactions } from '../../core/local/index.js';
+import type { Branch, BranchOp, Handler } from '../contract/declarations.js';
+import type { CheckedPayload } from '../contract/payload.js';
+import type { BranchContract } from '../contract/registry.js';
+import { mistakeBehind } from './handler-errors.js';
+import type { VerifiedCall } from './signature.js';
+
+const CAUGHT =
+  ' The handler has caught this error, which does not help, because the dropped work may matter. Remove that call, or repeat exactly the same statement in the transaction.';
+
+/** The structured log fields for a branch call, which let you find a transaction's log lines by gid or by trace. */
+export interface CallFields {
+  readonly gid?: string;
+  readonly branch?: string;
+  readonly op?: string;
+  readonly attempt?: number;
+  readonly traceId?: string;
+}
+
+/** The details from a call's headers that are passed to handlers and included in log lines. */
+export interface CallDetails {
+  /** The time at which the call times out, on the monotonic clock. */
+  readonly endsAtMs: number;
+  readonly traceparent: string | undefined;
+  readonly fields: CallFields;
+  readonly isDryRun: boolean;
+}
+
+interface HandlerParts {
+  readonly transactions: Transactions;
+  readonly oversight?: Oversight;
+  readonly warn: (message: string, fields: CallFields) => void;
+  readonly remainingMs: (endsAtMs: number) => number;
+}
+
+export class HandlerCalls {
+  constructor(private readonly parts: HandlerParts) {}
+
+  workOf(
+    { name, isStrict }: BranchContract,
+    handler: Handler,
+    call: VerifiedCall,
+    payload: CheckedPayload,
+    details: CallDetails,
+  ): BranchWork<unknown> {
+    return async (tx, forward) => {
+      nameHandler({ name: `${name} ${call.op}`, isStrict, fields: details.fields, oversight: this.parts.oversight });
+      if (payload.kind === 'refused') this.refuseUnlessAccepted(call, payload.rejection, details.fields);
+      const { context, pendingAfter } = this.contextOf(call, payload.value, tx, forward, details);
+      // The client library and the outbox use this context to continue the trace.
+      const carried = { gid: call.gid, traceparent: details.traceparent, role: 'branch' as const };
+      const { gid, contract, op } = call;
+      const result = await runInContext(carried, async () => {
+        const preparing = this.parts.transactions.dialect.beforeHandler?.(tx, {
+          kind: 'branch',
+          gid,
+          contract,
+          op,
+          payload: payload.value,
+        });
+        if (preparing !== undefined) await preparing;
+        return handler(payload.value, context);
+      }).catch((error: unknown) => {
+        throw this.refusalOf(this.parts.transactions.unwrap(error), call, details.fields);
+      });
+      const attempt = currentAttempt();
+      if (attempt?.refusal !== undefined) throw this.refusalOf(attempt.refusal, call, details.fields, CAUGHT);
+      const pending = pendingAfter();
+      // Most ops roll back when they are pending, and later check on the work that they have started.
+      if (attempt !== undefined) attempt.outlivesRollback = pending !== null && !details.isDryRun;
+      return pending === null ? { kind: 'done', result: this.textOf(result, call, details.fields) } : { kind: 'pending', ...pending };
+    };
+  }
+
+  /** Throws the rejection, unless the forward op has accepted the payload. The branch must finish even if the schema has changed. */
+  private refuseUnlessAccepted(call: VerifiedCall, rejection: BusinessRejection, fields: CallFields): void {
+    if (!followsForward(call.op)) throw rejection;
+    this.parts.warn(
+      `Payload of ${call.contract} ${call.op} no longer matches the schema, passed on unchanged: ${rejection.message}`,
+      fields,
+    );
+  }
+
+  /** Serializes a handler's result. An invalid result becomes a rejection instead of a failure, because retrying would not help. */
+  private textOf(result: unknown, { contract, op }: VerifiedCall, fields: CallFields): string | null {
+    try {
+      return resultText(result, (message) => this.parts.warn(`${contract} ${op}: ${message}`, fields));
+    } catch (error) {
+      if (!(error instanceof ResultError)) throw error;
+      this.parts.warn(`${contract} ${op} rejected: ${error.message}`, fields);
+      throw new BusinessRejection('result_invalid', error.message);
+    }
+  }
+
+  /** Converts an error about a forbidden action in a local transaction into a rejection, because retrying would not help. */
+  private refusalOf(error: unknown, { contract, op }: VerifiedCall, fields: CallFields, advice = ''): unknown {
+    const message = mistakeBehind(error);
+    if (message === undefined) return error;
+    this.parts.warn(`${contract} ${op} rejected: ${message}${advice}`, fields);
+    return new BusinessRejection('handler_invalid', message);
+  }
+
+  /** Builds the handler's second argument. `pendingAfter` gives the options passed to `pending`, or `null` if it was not called. */
+  private contextOf(
+    call: VerifiedCall,
+    payload: unknown,
+    tx: unknown,
+    forward: ForwardEnd,
+    details: CallDetails,
+  ): { context: Branch; pendingAfter: () => { retryAfterMs?: number } | null } {
+    let pending: { retryAfterMs?: number } | null = null;
+    const context: Branch = {
+      gid: call.gid,
+      branch: call.branch,
+      contract: call.contract,
+      op: call.op as BranchOp,
+      attempt: call.attempt,
+      ...bothNames(tx),
+      begunAt: new Date(call.begunAtMs),
+      payload,
+      traceparent: details.traceparent,
+      forward: forward.state,
+      forwardResult: forward.result === null ? undefined : (JSON.parse(forward.result) as unknown),
+      remainingMs: () => this.parts.remainingMs(details.endsAtMs),
+      pending: (options = {}) => {
+        if (call.op === PREPARE) throw new BusinessRejection('handler_invalid', 'An XA branch holds row locks and cannot answer "pending"');
+        pending = options;
+      },
+    };
+    return { context, pendingAfter: () => pending };
+  }
+}
