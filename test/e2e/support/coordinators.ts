@@ -50,6 +50,7 @@ export async function startCoordinator(
   folder: TestFolder,
   environment: Readonly<Record<string, string>>,
   readiness: 'ready' | 'listening' = 'ready',
+  log?: Parameters<typeof Coordinator.start>[2],
 ): Promise<TestCoordinator> {
   const keysFile = join(folder.path, 'keys.json');
   const configuration = readConfiguration({
@@ -64,7 +65,7 @@ export async function startCoordinator(
     ASSENT_RECONCILE_AT: 'off',
     ...environment,
   });
-  const coordinator = await Coordinator.start(configuration);
+  const coordinator = await Coordinator.start(configuration, undefined, log);
   const started: TestCoordinator = {
     url: coordinator.url,
     keysFile,

@@ -47,7 +47,18 @@ export class Holds {
     if (unhandled !== undefined) throw unhandled.error;
     for (const { request } of final.filter((entry) => strays.includes(entry)))
       warnings.doubt('loser', `"${request.id}" cannot be undone, and starts for code that has lost a race. Use saga.race to stop a loser`);
+    for (const entry of ready) this.hintAtOvertaking(entry, work);
     return { ready, held };
+  }
+
+  /** Under the earlier rules, every step waited for those that were not awaited yet, and a function may rely on that order. */
+  private hintAtOvertaking({ request, arm }: Entry, work: readonly Entry[]): void {
+    const isPassed = (other: Entry) =>
+      !other.isNew && isStep(other.request) && other.usage?.isAwaited === false && !other.arm.competesWith(arm);
+    const passed = isStep(request) ? work.find(isPassed) : undefined;
+    if (passed === undefined) return;
+    const order = `"${request.id}" starts while "${passed.request.id}", which is not awaited yet, is still running`;
+    this.parts.warnings.hintAtRules('order', `${order}. Await it first if the order matters`);
   }
 
   refuseAbandonedSteps(): void {

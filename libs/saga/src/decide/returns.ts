@@ -81,6 +81,9 @@ export class Returns {
     const { ledger, warnings } = this.parts;
     ledger.drop(sleep);
     if (sleep.usage?.isAwaited === true && !sleep.usage.isOutrun)
-      warnings.notice('sleep', `the sleep "${sleep.request.id}" was dropped at the return, so the code after it never runs`);
+      warnings.notice(
+        'sleep',
+        `the sleep "${sleep.request.id}" was dropped at the return, so the code after it never runs. Await that code, or move it into a detached child`,
+      );
   }
 }

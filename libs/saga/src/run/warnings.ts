@@ -41,6 +41,11 @@ export class Warnings {
     if (!this.isMuted) this.advise(`hint ${topic}`, message);
   }
 
+  /** Points out behaviour that the earlier rules lacked, unless the function has chosen its rules. */
+  hintAtRules(topic: string, message: string): void {
+    if (this.call.rules === undefined) this.hint(topic, `${message}, or set the option rules: 2 if this is intended`);
+  }
+
   notice(topic: string, message: string): void {
     this.log(this.call.warn, topic, message);
   }

@@ -1,4 +1,5 @@
 /** Runs a scenario with given faults, and collects the failures and warnings of all its runs. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { errorOf } from '@assent/context';
 import type { TransactionView } from '@assent/protocol';
 import { StuckError } from '../node/index.js';
@@ -32,10 +33,14 @@ export interface Run {
   doubt?: string;
 }
 
+/** The first aborted run counts as hanging after this many pauses without a call, plus twice the time of the run without faults. */
+const [QUIET_PAUSES, PAUSE_MS] = [20, 100];
+
 export class Runs<Result = unknown> {
   readonly all: Run[] = [];
   readonly warnings = new Set<string>();
   private readonly replays: Replays;
+  private firstRunMs: number | undefined;
 
   constructor(
     private readonly stage: Stage,
@@ -86,12 +91,18 @@ export class Runs<Result = unknown> {
     const { stage, scenario } = this;
     let result: Awaited<Result> | undefined;
     let error: unknown;
-    try {
-      result = await scenario.run();
-    } catch (thrown) {
-      if (thrown instanceof StuckError) throw thrown;
-      error = thrown;
-    }
+    const startedAtMs = performance.now();
+    const running = (async () => {
+      try {
+        result = await scenario.run();
+      } catch (thrown) {
+        if (thrown instanceof StuckError) throw thrown;
+        error = thrown;
+      }
+    })();
+    const isAborted = ({ faults }: Run) => faults.some(({ kind }) => kind === 'abort');
+    await (isAborted(run) && !this.all.some(isAborted) ? this.unlessHanging(running) : running);
+    this.firstRunMs ??= performance.now() - startedAtMs;
     const threw = error === undefined ? '' : `\n"run" threw ${String(errorOf(error))}`;
     await stage.settle(scenario.withinMs).catch((cause: Error) => {
       throw threw === '' || cause instanceof StuckError ? cause : new Error(cause.message + threw, { cause });
@@ -114,6 +125,18 @@ export class Runs<Result = unknown> {
     if (lasting === undefined || run.faults.length === 0 || this.all[0]?.calls.some((call) => call.error !== undefined)) return;
     run.doubt = 'The data is consistent, but a call fails until the coordinator gives up.';
     throw new Error(lasting);
+  }
+
+  /** A scenario may wait for an effect that an abort prevents. Pauses are counted, because a stalled process must not look like that. */
+  private async unlessHanging(running: Promise<void>): Promise<void> {
+    const { log } = this.stage.services;
+    const ended = running.then(() => true);
+    for (let quiet = 0; quiet < QUIET_PAUSES + (2 * (this.firstRunMs ?? 0)) / PAUSE_MS; ) {
+      const calls = log.length;
+      if (await Promise.race([ended, pause(PAUSE_MS, false)])) return;
+      quiet = log.length === calls ? quiet + 1 : 0;
+    }
+    throw new Error('"run" has not returned after the abort.');
   }
 
   private warn(warnings: readonly string[]): void {

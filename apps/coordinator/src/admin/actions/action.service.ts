@@ -14,11 +14,11 @@ import {
 } from '@assent/engine';
 import type { Attention, Op, TransactionView } from '@assent/protocol';
 import { payloadOf } from '@assent/transport/api';
-import { Injectable } from '@nestjs/common';
+import { Injectable, Optional } from '@nestjs/common';
 import type { Principal } from '../../rest/access/index.js';
 import { apiErrorOf, transactionBody } from '../../rest/api/responses.js';
 import { ApiError, isErrorCode } from '../../rest/errors.js';
-import { EngineHandle, StoreHandle } from '../../rest/handles.js';
+import { EngineHandle, Log, StoreHandle } from '../../rest/handles.js';
 import { type JsonResponse, runOnce } from '../../rest/idempotency.js';
 import { BranchRules } from '../../transactions/branch-rules.js';
 import { Policies } from '../../transactions/policies.js';
@@ -32,12 +32,16 @@ const PREVIEW_ID = '-';
 
 @Injectable()
 export class ActionService implements ActionRunner {
+  /** The actions that reach child sagas without being asked to, and have not yet been logged for it. */
+  private readonly unlogged = new Set(['pause', 'resume', 'retry']);
+
   constructor(
     private readonly store: StoreHandle,
     private readonly engine: EngineHandle,
     private readonly policies: Policies,
     private readonly branchRules: BranchRules,
     private readonly rules: ApprovalRules,
+    @Optional() private readonly log?: Log,
   ) {}
 
   /** Lists all actions with their targets and, for each one that is not currently allowed, the reason. Throws `EngineError`. */
@@ -169,7 +173,10 @@ export class ActionService implements ActionRunner {
       return { ...check, operatorAction: boundTo(check.preview, requested, read) };
     });
     if (required !== null && approvals !== undefined) return approvals.ask(requested, required, by, id);
-    return answerOf(action, id, await this.engine.get().runAction(gid, await this.sealed(gid, operatorAction, parameters, preview)));
+    const result = await this.engine.get().runAction(gid, await this.sealed(gid, operatorAction, parameters, preview));
+    if ((result.descendants ?? 0) > 0 && this.unlogged.delete(action))
+      this.log?.warn({ gid, action }, 'An operator action has also reached child sagas. To pause or resume one of them, use its own gid');
+    return answerOf(action, id, result);
   }
 
   private async previewOf(requested: RequestedAction, by: Pick<Principal, 'name'>): Promise<ActionPreview> {

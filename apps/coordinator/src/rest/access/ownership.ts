@@ -73,7 +73,8 @@ export class Ownership {
     this.refusals.refused(refusalOf(reply.request, isHidden ? 'not_found' : 'forbidden', principal));
     if (isHidden) return null;
     const who = found.listed === undefined ? 'the principal that began it' : 'the principals that "signalsFrom" lists';
-    const detail = `Only ${who} may send "${signal}" to transaction ${gid}. People use the operator action "signal".`;
+    const inherited = isCreator ? ` Add "${name}" to that list, which a child saga inherits from its parent.` : '';
+    const detail = `Only ${who} may send "${signal}" to transaction ${gid}. People use the operator action "signal".${inherited}`;
     throw new ApiError('forbidden', detail, { gid });
   }
 

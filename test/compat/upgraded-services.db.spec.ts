@@ -1,0 +1,108 @@
+/** The services of version 0.2.0 that the notes of 0.3.0 concern. Each works again, or gets a warning that names the remedy. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { AssentClient } from 'assent/client';
+import { BusinessRejection, createParticipant, guardPool, OutsideTransactionError } from 'assent/participant/standalone';
+import { databaseConformance } from 'assent/testing';
+import { Pool } from 'pg';
+import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../libs/participant/test/support/barriers.js';
+import { openDataSource, openSqlite } from '../../libs/participant/test/support/data-sources.js';
+import { until } from '../../libs/participant/test/support/latch.js';
+import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
+import { KEY } from '../../libs/participant/test/support/running-service.js';
+import { describeOnPostgres } from '../support/databases.js';
+
+describeOnPostgres('a service', (server) => {
+  let db: PlainPool;
+  beforeAll(async () => {
+    db = await openPlainPool(server);
+  });
+  afterAll(() => db.close());
+  const settings = () => (db.pool as Pool).options;
+
+  /** Runs the handler of an order, and returns the response together with the log. */
+  async function order(gid: string, action: (tx: Sql) => unknown, workMs?: number) {
+    const logger = keptLog();
+    const shop = createParticipant({ name: 'shop', keys: KEY, database: db.database, logger, workMs });
+    shop.step('order', { action: async (_, { tx }) => void (await action(tx)), compensate: 'none' });
+    const { status, body } = await callAt('http://localhost', { gid, contract: 'shop.order', op: 'action' }, shop.fetch);
+    await shop.stop();
+    return { outcome: body.code ?? status, log: logger.lines };
+  }
+
+  it('falls back to tx after a refusal', async () => {
+    const effect = { gid: 'fallback', op: 'order' };
+    const { outcome } = await order(effect.gid, (tx) =>
+      writeEffect(db.pool, effect).catch((error: unknown) =>
+        error instanceof OutsideTransactionError ? writeEffect(tx, effect) : undefined,
+      ),
+    );
+    expect([outcome, await db.effects(effect.gid)]).toEqual([204, ['order']]);
+  });
+
+  const coordinator = new AssentClient({ baseUrl: 'http://localhost:1' });
+  it.each<[string, (tx: Sql) => Promise<unknown>]>([
+    ['write', () => writeEffect(db.pool, { gid: 'dropped', op: 'order' })],
+    ['statement', (tx) => tx.query('CREATE TABLE IF NOT EXISTS effect (n INT)')],
+    ['request', () => coordinator.saga('mail').step('mail.send', {}).run()],
+  ])('is told to remove a refused %s that it drops', async (gid, refused) => {
+    const { outcome, log } = await order(gid, (tx) => refused(tx).catch(() => undefined));
+    expect([outcome, log]).toEqual(['handler_invalid', [expect.stringMatching(/has caught this error.*Remove that call/)]]);
+  });
+
+  it('logs its attempts on a second pool', async () => {
+    const attempts = guardPool(new Pool(settings()).on('error', () => undefined));
+    const gid = 'logged';
+    const { outcome, log } = await order(gid, (tx) =>
+      writeEffect(attempts, { gid, op: 'attempt' }).then(() => writeEffect(tx, { gid, op: 'order' })),
+    );
+    await attempts.end();
+    expect([outcome, await db.effects(gid), log]).toEqual([204, ['attempt', 'order'], [expect.stringContaining('outsideHandler')]]);
+  });
+
+  it('has an audit buffer whose timer a rejected order has started', async () => {
+    const gid = 'audit';
+    let flushed: Promise<void> | undefined;
+    const flush = async () => {
+      while (
+        await writeEffect(db.pool, { gid, op: 'audit' }).then(
+          () => false,
+          () => true,
+        )
+      )
+        await pause(5);
+    };
+    const { outcome, log } = await order(gid, () => {
+      flushed = flush();
+      throw new BusinessRejection('SOLD_OUT', 'Sold out');
+    });
+    await until('a write is refused', () => log.length > 0);
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now() + 120_000);
+    await flushed?.finally(() => clock.mockRestore());
+    expect([outcome, await db.effects(gid)]).toEqual(['SOLD_OUT', ['audit']]);
+    expect(log).toEqual(
+      [/was refused.*outsideHandler/, /no longer refused.*outsideHandler/].map((words) => expect.stringMatching(words) as string),
+    );
+  });
+
+  describe('with its own adapter passes the new conformance check, which', () => {
+    databaseConformance<Sql, Sql>({
+      it: (title, test, timeoutMs) => void (title.includes('after a rollback') && it(title, test, timeoutMs)),
+      open: () => ({ database: { pool: db.pool, transaction: (work) => db.database.transaction(work) }, client: db.pool, close() {} }),
+      execute: (through, sql) => through.query(sql),
+    });
+  });
+});
+
+it('a service with a backlog and two installations deletes all expired records, and none that is younger than the retention', async () => {
+  const { dataSource, close } = await openDataSource(openSqlite());
+  const oldMs = NOW_MS - 40 * DAY_MS;
+  const backlog = Array.from({ length: 2_500 }, (_, n) => `('old-${n}', 'b', 1, 'action', 'succeeded', NULL, ${oldMs}, ${oldMs})`);
+  await dataSource.query(`INSERT INTO branch_barrier VALUES ${backlog.join()}`);
+  const begunAtMs = NOW_MS - 20 * DAY_MS;
+  await answer(newBarrier(dataSource, begunAtMs), aCall('action', 'of-one', { begunAtMs, endedBeforeMs: begunAtMs }));
+  const barrier = newBarrier(dataSource);
+  await answer(barrier, aCall('action', 'of-another', { endedBeforeMs: NOW_MS - 1_000 }));
+  const found = [await barrier.purge(), (await heldRows(dataSource, 'of-one')).length];
+  await close();
+  expect(found).toEqual([2_500, 1]);
+});
