@@ -154,6 +154,15 @@ function encryption(): void {
     await expect(isEncrypted('sslmode=verify-full')).rejects.toThrow(/rejected.*self.signed/i);
   });
 
+  it('is verified with PGSSLMODE=prefer, and never given up for a certificate that is not trusted', async () => {
+    const withVariables = (variables: Record<string, string>) => {
+      const replaced = jest.replaceProperty(process, 'env', { PGSSLMODE: 'prefer', ...variables });
+      return isEncrypted('schema=assent').finally(() => replaced.restore());
+    };
+    expect(await withVariables({ PGSSLROOTCERT: fileOf('server.crt') })).toBe(true);
+    await expect(withVariables({})).rejects.toThrow(/self.signed.*PGSSLMODE/i);
+  });
+
   it('presents the certificate in sslcert and sslkey to a server that requires one', async () => {
     // The method `cert` admits the role that the certificate names.
     await administer(server.url, 'CREATE ROLE localhost LOGIN');

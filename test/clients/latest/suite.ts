@@ -150,7 +150,7 @@ describe('MikroORM 7', () => {
         throw new Error('no');
       },
     });
-    assert.equal(await call(async (em) => em.create(Seat, { id: 1 })), 500);
+    assert.equal(await call(async (em) => em.create(Seat, { id: 1 })), 'internal');
     await assert.rejects(write(), /outsideHandler/);
     assert.deepEqual(await seats(), []);
   });
