@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { checkOptions, header, isLegalId, type OptionRule } from '@assent/protocol';
+import { TRACEPARENT } from './open-telemetry.js';
 import { shared } from './scope.js';
 
 /** Describes the global transaction and the trace in which code is running. */
@@ -75,8 +76,6 @@ export function runInContext<T>(context: Partial<TransactionContext>, work: () =
 /** Returns the value of a header, given its lower-case name. */
 export type HeaderReader = (name: string) => string | undefined;
 
-/** https://www.w3.org/TR/trace-context/#traceparent-header */
-const TRACEPARENT = /^[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
 /** A valid join token consists of printable ASCII characters and is short enough for a header. */
 const JOIN_TOKEN = /^[!-~]{1,512}$/;
 

@@ -13,11 +13,12 @@ import { randomBytes } from 'node:crypto';
 // These are not the globals, which a test may replace with fake timers.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import type { Worker } from 'node:worker_threads';
-import { errorOf } from '@assent/context';
+import { activeTraceparent, errorOf, inSpanOf } from '@assent/context';
 import { checkOptions, required, textLike } from '@assent/protocol';
 import { spawnThread } from './coordinator-thread.js';
 import { checkEmbeddedOptions, type EmbeddedOptions, type LogLine } from './embedded-options.js';
 import type { LocalBranches, LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from './local-coordinator.js';
+import { RegistryMetrics } from './registry-metrics.js';
 import type { FromThread, ToThread } from './thread-messages.js';
 
 /** The restart backoff doubles from the first delay up to the maximum. It is reset once a thread has run for a minute. */
@@ -26,6 +27,8 @@ const MAX_RESTART_MS = 10_000;
 const HEALTHY_AFTER_MS = 60_000;
 /** A stopping thread is terminated if it is still running this long after its drain period has ended. */
 const CLOSE_MS = 15_000;
+/** The first read of the metrics competes with the recovery of transactions, and may take longer than a scrape. */
+const FIRST_METRICS_MS = 30_000;
 
 /** Captured when the module loads, because fake timers also replace `process.hrtime`. */
 const nowNs = process.hrtime.bigint.bind(process.hrtime);
@@ -55,6 +58,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   private restartMs = FIRST_RESTART_MS;
   private restartTimer: NodeJS.Timeout | undefined;
   private lastId = 0;
+  private metrics: RegistryMetrics | null = null;
 
   /** There is no thread until `start` is called, so a coordinator that is never started needs no `stop`. */
   constructor(
@@ -67,17 +71,30 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     return this.started?.url ?? null;
   }
 
-  start(participant: LocalParticipant): Promise<string> {
-    return new Promise((resolve, reject) => {
+  async start(participant: LocalParticipant): Promise<string> {
+    const key = await new Promise<string>((resolve, reject) => {
       if (this.phase !== 'idle') throw new Error('An embedded coordinator cannot be started while it runs, or after it has been stopped.');
       this.begin(participant);
       this.phase = 'starting';
       this.participant = participant;
       this.firstStart = { resolve, reject };
     });
+    if (this.options.metrics !== undefined) await this.showMetrics(new RegistryMetrics(this.options.metrics, this));
+    return key;
   }
 
-  send(request: LocalRequest): Promise<LocalResponse> {
+  /** A failure is only logged, because transactions matter more than their metrics. */
+  private async showMetrics(metrics: RegistryMetrics): Promise<void> {
+    this.metrics = metrics;
+    await metrics.register(FIRST_METRICS_MS).catch((thrown: unknown) => {
+      const msg = `The embedded coordinator cannot add its metrics to the registry: ${errorOf(thrown).message}`;
+      if (this.phase !== 'stopped') this.log({ level: 'error', code: 'metrics_not_registered', msg });
+    });
+  }
+
+  send(given: LocalRequest): Promise<LocalResponse> {
+    const traceparent = activeTraceparent(given.headers.traceparent);
+    const request = traceparent === undefined ? given : { ...given, headers: { ...given.headers, traceparent } };
     return new Promise((resolve, reject) => {
       if (this.phase === 'stopped') throw failure('closed', 'The embedded coordinator has stopped.');
       // Waiting for the start would deadlock, because the coordinator starts only after the caller's lifecycle hook has returned.
@@ -102,6 +119,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     const limit = setTimeout(() => void worker?.terminate(), (this.started?.drainMs ?? 0) + CLOSE_MS);
     await this.exited;
     clearTimeout(limit);
+    this.metrics?.unregister();
     this.rejectPending(failure('closed', 'The embedded coordinator has stopped.'));
   }
 
@@ -140,12 +158,13 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   }
 
   private async answer(worker: Worker, { id, call, endsAtNs }: Extract<FromThread, { kind: 'call' }>): Promise<void> {
+    const { participant } = this;
     const timeoutMs = msUntil(endsAtNs);
     // Skip a call that timed out while the event loop was blocked, because the coordinator no longer waits for it.
-    if (timeoutMs <= 0 || this.participant === null) return;
+    if (timeoutMs <= 0 || participant === null) return;
     let response: LocalResponse;
     try {
-      const { status, headers, body } = await this.participant.answer({ ...call, timeoutMs });
+      const { status, headers, body } = await inSpanOf(call, () => participant.answer({ ...call, timeoutMs }));
       response = { status, headers, body };
     } catch (thrown) {
       this.log({ level: 'error', msg: `${call.contract} ${call.op} failed: ${errorOf(thrown).message}`, gid: call.gid });

@@ -1,6 +1,7 @@
 /** The options of an embedded coordinator and their validation (docs/embedding.md#options). */
 import { checkOptions, OptionError, optionGroup, required, textLike, wholeNumberFrom } from '@assent/protocol';
 import { isLocalCoordinator } from './local-coordinator.js';
+import type { PrometheusRegistry } from './registry-metrics.js';
 
 /**
  * Configures a coordinator that runs inside the application: its database URL, and optionally an HTTP port and further settings in the form
@@ -19,6 +20,8 @@ export interface EmbeddedOptions {
    * `process.env` unless you pass it here, except for the `PG*` variables of the PostgreSQL driver.
    */
   readonly variables?: Readonly<Record<string, string | undefined>> | undefined;
+  /** A `Registry` of prom-client, such as its `register`, that shows the coordinator's metrics for as long as the coordinator runs. */
+  readonly metrics?: PrometheusRegistry | undefined;
 }
 
 /** One line of an embedded coordinator's log. Further fields, such as `gid` and `code`, depend on the message. */
@@ -40,6 +43,10 @@ export function checkEmbeddedOptions(owner: string, options: EmbeddedOptions): v
     database: required({ ...textLike(/^[a-z]+:./, 'a database URL such as sqlite:.assent/coordinator.sqlite'), isSecret: true }),
     port: wholeNumberFrom(0, 65_535),
     variables: { ...optionGroup, isSecret: true },
+    metrics: {
+      allowed: 'a Registry of prom-client',
+      accepts: (value) => typeof (value as Partial<PrometheusRegistry> | null)?.registerMetric === 'function',
+    },
   });
   const { ASSENT_AUTH: auth, ASSENT_DATABASE_URL: url } = options.variables ?? {};
   if ((options as { readonly urls?: unknown }).urls !== undefined)

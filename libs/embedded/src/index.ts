@@ -11,4 +11,5 @@ export {
   type LocalRequest,
   type LocalResponse,
 } from './local-coordinator.js';
+export { METRICS_REQUEST } from './registry-metrics.js';
 export type { FromThread, ThreadData, ToThread } from './thread-messages.js';

@@ -92,7 +92,7 @@ export interface ParticipantSetup extends Omit<ParticipantOptions, 'keys' | 'coo
   /**
    * The coordinator to use: `{ database }` embeds one in the application, and `{ urls, key }` connects to one that runs separately.
    *
-   * `true`, or `{ port, variables }` without a database, embeds one on the application's PostgreSQL database. Other applications get the
+   * `true`, or an object without a database, embeds one on the application's PostgreSQL database. Other applications get the
    * file `.assent/coordinator.sqlite`, except in production, where they must name a database.
    */
   readonly coordinator?: CoordinatorOptions | EmbeddedOptions | DefaultCoordinator | LocalCoordinator | undefined;
@@ -105,7 +105,7 @@ export type DefaultCoordinator = true | (Omit<EmbeddedOptions, 'database'> & { r
 /** A `database` or `urls` that is present but undefined usually comes from an unset variable, and must not select the default. */
 export function isDefaultCoordinator(value: unknown): value is DefaultCoordinator {
   const names = optionGroup.accepts(value) && !isLocalCoordinator(value) ? Object.keys(value as object) : [];
-  return value === true || (names.length > 0 && names.every((name) => name === 'port' || name === 'variables'));
+  return value === true || (names.length > 0 && names.every((name) => ['port', 'variables', 'metrics'].includes(name)));
 }
 
 export function isProduction({ NODE_ENV, ASSENT_MODE }: Readonly<Record<string, string | undefined>> = process.env): boolean {

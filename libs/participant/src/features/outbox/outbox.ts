@@ -3,7 +3,7 @@
  * start the global transactions and publish the events (docs/design.md#outbox-of-a-participant).
  */
 
-import { type ContractRef, currentContext, nameForRequest, newId } from '@assent/context';
+import { activeTraceparent, type ContractRef, currentContext, nameForRequest, newId } from '@assent/context';
 import { checkOptions, type Failpoints, harmfulContentIn, isLegalId, required, writeFiniteJson } from '@assent/protocol';
 import { type Dialect, type Handles, handlesOf, queryOwn, type Statements, USE_LENT_HANDLE } from '../../core/local/index.js';
 import { insertAllOrNone } from '../../core/sql/index.js';
@@ -268,7 +268,7 @@ export class Outbox<Tx = unknown> {
   private async append(tx: Tx, rows: readonly NewRow[]): Promise<boolean> {
     const savepoints = this.handles.savepointsOf(tx);
     if (savepoints === null) throw new OutboxError('no_local_transaction', NO_TRANSACTION[this.parts.dialect.handleName]);
-    const present = currentContext()?.traceparent ?? null;
+    const present = activeTraceparent(currentContext()?.traceparent) ?? null;
     const nowMs = this.parts.now();
     const values = rows.flatMap((row) => {
       return [row.kind, row.topic, checkedId(row.id), row.key, textOf(row.content), row.trace ?? present, nowMs];
