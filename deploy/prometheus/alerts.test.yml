@@ -281,6 +281,144 @@ tests:
               runbook: docs/alerts.md#assentphaseslow
               console: /
 
+  - name: a flow whose aborts by deadlines rise and fall, beside one with many rejections and few errors
+    interval: 1m
+    input_series:
+      - series: 'assent_flow_aborts_total{instance="coordinator:4100",job="assent-coordinator",flow="checkout",cause="deadline"}'
+        values: '0x20 20+20x19 400x20'
+      - series: 'assent_flow_finished_total{instance="coordinator:4100",job="assent-coordinator",flow="checkout",outcome="aborted"}'
+        values: '0x20 20+20x19 400x20'
+      - series: 'assent_flow_finished_total{instance="coordinator:4100",job="assent-coordinator",flow="checkout",outcome="committed"}'
+        values: '0+80x60'
+      - series: 'assent_flow_aborts_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",cause="rejection"}'
+        values: '0+40x60'
+      - series: 'assent_flow_aborts_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",cause="operator"}'
+        values: '0+9x60'
+      - series: 'assent_flow_aborts_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",cause="error"}'
+        values: '0+1x60'
+      - series: 'assent_flow_finished_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",outcome="aborted"}'
+        values: '0+50x60'
+      - series: 'assent_flow_finished_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",outcome="committed"}'
+        values: '0+50x60'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: AssentFlowAborting
+        exp_alerts: []
+      - eval_time: 35m
+        alertname: AssentFlowAborting
+        exp_alerts:
+          - exp_labels: { flow: 'checkout', severity: 'warning' }
+            exp_annotations:
+              summary: '20% of the transactions named checkout abort because of errors or deadlines'
+              runbook: docs/alerts.md#assentflowaborting
+              console: /
+      - eval_time: 55m
+        alertname: AssentFlowAborting
+        exp_alerts: []
+
+  - name: the first aborts of a flow, before its first scrape
+    interval: 1m
+    input_series:
+      - series: 'assent_flow_aborts_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",cause="error"}'
+        values: '_x20 3x20'
+      - series: 'assent_flow_finished_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",outcome="aborted"}'
+        values: '_x20 3x20'
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: AssentFlowAborting
+        exp_alerts: []
+      - eval_time: 23m
+        alertname: AssentFlowAborting
+        exp_alerts:
+          - exp_labels: { flow: 'refund', severity: 'warning' }
+            exp_annotations:
+              summary: '100% of the transactions named refund abort because of errors or deadlines'
+              runbook: docs/alerts.md#assentflowaborting
+              console: /
+      - eval_time: 35m
+        alertname: AssentFlowAborting
+        exp_alerts: []
+
+  - name: aborts that bring the counter of a restarted node back to its previous value
+    interval: 1m
+    input_series:
+      - series: 'assent_flow_aborts_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",cause="error"}'
+        values: '3x40'
+      - series: 'assent_flow_finished_total{instance="coordinator:4100",job="assent-coordinator",flow="refund",outcome="aborted"}'
+        values: '3x40'
+      - series: 'process_start_time_seconds{instance="coordinator:4100",job="assent-coordinator"}'
+        values: '0x19 1190x20'
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: AssentFlowAborting
+        exp_alerts: []
+      - eval_time: 23m
+        alertname: AssentFlowAborting
+        exp_alerts:
+          - exp_labels: { flow: 'refund', severity: 'warning' }
+            exp_annotations:
+              summary: '100% of the transactions named refund abort because of errors or deadlines'
+              runbook: docs/alerts.md#assentflowaborting
+              console: /
+
+  - name: time in sleeps, waits, locks and pauses
+    interval: 1m
+    input_series:
+      - series: 'assent_transaction_phase_duration_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",outcome="committed",le="5"}'
+        values: '0x20'
+      - series: 'assent_transaction_phase_duration_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",outcome="committed",le="10"}'
+        values: '0+100x20'
+      - series: 'assent_transaction_phase_duration_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",outcome="committed",le="+Inf"}'
+        values: '0+100x20'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="5"}'
+        values: '0+100x20'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="10"}'
+        values: '0+100x20'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="+Inf"}'
+        values: '0+100x20'
+      - series: 'assent_transaction_phase_work_seconds_count{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward"}'
+        values: '0+100x20'
+      - series: 'assent_oldest_unfinished_age_seconds{instance="coordinator:4100",job="assent-coordinator"}'
+        values: '3600+60x20'
+      - series: 'assent_oldest_working_age_seconds{instance="coordinator:4100",job="assent-coordinator"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AssentPhaseSlow
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: AssentOldestUnfinished
+        exp_alerts: []
+
+  - name: transactions that are slow or stuck without waiting
+    interval: 1m
+    input_series:
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="5"}'
+        values: '0+90x20'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="10"}'
+        values: '0+100x20'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="+Inf"}'
+        values: '0+100x20'
+      - series: 'assent_oldest_working_age_seconds{instance="coordinator:4100",job="assent-coordinator"}'
+        values: '1000x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AssentPhaseSlow
+        exp_alerts:
+          - exp_labels: { pattern: 'saga', phase: 'forward', severity: 'warning' }
+            exp_annotations:
+              summary: 'P99 of phase forward of saga transactions is 9.5s'
+              runbook: docs/alerts.md#assentphaseslow
+              console: /
+      - eval_time: 15m
+        alertname: AssentOldestUnfinished
+        exp_alerts:
+          - exp_labels: { severity: 'warning' }
+            exp_annotations:
+              summary: 'The oldest unfinished transaction is 16m 40s old'
+              runbook: docs/alerts.md#assentoldestunfinished
+              console: /transactions?view=running&order=oldest
+
   - name: failing calls
     interval: 15s
     input_series:

@@ -124,8 +124,29 @@ groups:
           runbook: docs/alerts.md#assentmixed
           console: '{{ $externalLabels.assent_console }}/transactions?attention=mixed'
 
+      - alert: AssentFlowAborting
+        # A series that is new, or whose process is, counts with its whole value.
+        expr: |
+          sum by (flow) (
+            (assent_flow_aborts_total{cause=~"error|deadline"}
+              unless last_over_time(assent_flow_aborts_total{cause=~"error|deadline"}[1d] offset 10m))
+            or (assent_flow_aborts_total{cause=~"error|deadline"} and on (instance, job) time() - process_start_time_seconds < 600)
+            or increase(assent_flow_aborts_total{cause=~"error|deadline"}[10m])
+          ) / sum by (flow) (
+            (assent_flow_finished_total unless last_over_time(assent_flow_finished_total[1d] offset 10m))
+            or (assent_flow_finished_total and on (instance, job) time() - process_start_time_seconds < 600)
+            or increase(assent_flow_finished_total[10m])
+          ) > 0.05
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the transactions named {{ $labels.flow }} abort because of errors or deadlines'
+          runbook: docs/alerts.md#assentflowaborting
+          console: '{{ $externalLabels.assent_console }}/'
+
       - alert: AssentOldestUnfinished
-        expr: max(assent_oldest_unfinished_age_seconds) > 900
+        # The second metric serves nodes of older versions, which lack the first.
+        expr: max(assent_oldest_working_age_seconds or assent_oldest_unfinished_age_seconds) > 900
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -145,7 +166,13 @@ groups:
           console: '{{ $externalLabels.assent_console }}/'
 
       - alert: AssentPhaseSlow
-        expr: histogram_quantile(0.99, sum by (pattern, phase, le) (rate(assent_transaction_phase_duration_seconds_bucket[5m]))) > 5
+        # The second metric, which includes waits, serves nodes of older versions, which lack the first.
+        expr: |
+          histogram_quantile(0.99, sum by (pattern, phase, le) (
+            rate(assent_transaction_phase_work_seconds_bucket[5m])
+            or (rate(assent_transaction_phase_duration_seconds_bucket[5m])
+              unless on (instance, job) last_over_time(assent_transaction_phase_work_seconds_count[5m]))
+          )) > 5
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -20,8 +20,8 @@ const DEMO_PORTS = 8;
 const JOBS = ['assent-coordinator', 'assent-shop', 'assent-shop', 'assent-shop'];
 
 describe('the dashboards', () => {
-  it('are two, linked by their tag', () => {
-    expect(dashboards.map(({ uid }) => uid).sort()).toEqual(['assent-overview', 'assent-transactions']);
+  it('are three, linked by their tag', () => {
+    expect(dashboards.map(({ uid }) => uid).sort()).toEqual(['assent-flows', 'assent-overview', 'assent-transactions']);
     for (const { tags, links } of dashboards) {
       expect(tags).toContain('assent');
       expect(links).toContainEqual(expect.objectContaining({ type: 'dashboards', tags: ['assent'] }));
@@ -91,6 +91,13 @@ describeOnPrometheus('the dashboards, on a running demo', () => {
     const numbers = (answer.data?.result ?? []).flatMap(({ values }) => values.map(([, value]) => Number(value)));
     // A quantile of nothing is NaN: an empty panel.
     expect(numbers.some(Number.isFinite)).toBe(true);
+  });
+
+  it('show the four services of the shop among the flows', async () => {
+    const [, expr = ''] = queries.find(([panel]) => panel.includes('business flows / Calls by service')) ?? [];
+    const answer = await queryRange(prometheus.url, filledIn(expr), { start: startedAt, end: Date.now() / 1_000, step: 1 });
+    const participants = answer.data?.result.map(({ metric }) => metric.participant);
+    expect(participants).toEqual(expect.arrayContaining(['order', 'inventory', 'payment', 'shipping']));
   });
 
   // A name or the value of a label that is misspelt never fires, and nobody hears of it.

@@ -7,6 +7,7 @@ import type { Outcome, TransactionView } from '@assent/protocol';
 import type { Logger } from 'pino';
 import { coordinatorMessage } from './logger.js';
 import type { EngineMetrics } from './metrics/engine-metrics.js';
+import { OTHER } from './metrics/instruments.js';
 import type { TransactionTracer } from './tracing/transaction-tracer.js';
 
 /** A listener that is notified when a call or a transaction finishes, for example to print failures. */
@@ -42,8 +43,9 @@ export class EngineMonitor implements Monitor {
 
   constructor(private readonly parts: MonitorParts) {}
 
-  started(pattern: string): void {
+  started(pattern: string, name = OTHER): void {
     this.parts.metrics.started(pattern);
+    this.parts.metrics.flows.started(name);
   }
 
   refused(participant: string | null, detail: string): void {
@@ -56,8 +58,9 @@ export class EngineMonitor implements Monitor {
     this.hasSeenLock = true;
   }
 
-  finished(view: TransactionView, decidedAtMs: number | null): void {
-    this.parts.metrics.finished(view, decidedAtMs);
+  finished(view: TransactionView, decidedAtMs: number | null, waitedUntilMs?: number): void {
+    this.parts.metrics.finished(view, decidedAtMs, waitedUntilMs);
+    this.parts.metrics.flows.finished(view);
     this.parts.tracer?.finished(view, decidedAtMs);
     this.parts.watch?.finished(view, decidedAtMs);
     if (view.unreadSignals?.length) {
@@ -83,8 +86,9 @@ export class EngineMonitor implements Monitor {
     );
   }
 
-  called(call: BranchCall, participant: string, outcome: Outcome, durationMs: number): void {
+  called(call: BranchCall, participant: string, outcome: Outcome, durationMs: number, name = OTHER): void {
     this.parts.metrics.called(call, participant, outcome, durationMs);
+    this.parts.metrics.flows.called(name, call, participant, outcome);
     this.parts.tracer?.called(call, participant, outcome, durationMs);
     this.parts.watch?.called(call, participant, outcome, durationMs);
     const code = codeIn(outcome);

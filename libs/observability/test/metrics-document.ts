@@ -20,8 +20,8 @@ const introduction = `# Metrics
 Every coordinator, and every service of the demo shop, serves \`GET /metrics\` in the Prometheus text format. Scrape each node. Alert rules and dashboards
 are described under [monitoring](monitoring.md).
 
-Labels never hold ids, business keys or business error codes, so the number of series does not grow with the number of transactions.
-After 2,000 combinations of label values, further combinations are counted together under the value \`other\`.
+Labels never hold gids, business keys or business error codes, so the number of series does not grow with the number of transactions.
+After 2,000 combinations of label values, further combinations are counted together under the value \`other\`; [business flows](#business-flows) have limits of their own.
 
 This page is generated from \`libs/observability/src/metrics\`, and a test checks that it is up to date.
 To update it, run \`UPDATE_DOCS=1 npx jest libs/observability\`.
@@ -32,6 +32,7 @@ const rest = `## Process
 Each node also reports the default metrics of \`prom-client\`, including \`process_cpu_seconds_total\`,
 \`process_resident_memory_bytes\`, \`nodejs_gc_duration_seconds\` and \`nodejs_eventloop_lag_p99_seconds\`.
 A persistently high event loop lag means that the node has more work than one core can handle.
+An embedded coordinator leaves them out of the application's registry, and under \`node:cluster\` it adds the label \`worker\` to all its series there.
 
 ## Event consumers
 

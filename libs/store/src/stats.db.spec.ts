@@ -61,6 +61,28 @@ describeEveryDatabase('how everything stands', (opened, name) => {
     expect(await readStoreStats(opened().dataSource)).toMatchObject({ oldestGid: 'stuck' });
   });
 
+  it('leave pauses and waits for locks out of the age of the oldest working transaction', async () => {
+    const node = await Node.enter(opened().store, 'a');
+    const old = { createdAtMs: BEGUN_AT_MS - 9_000, dueAtMs: BEGUN_AT_MS + 60_000 };
+    const locked = (lock: object) => ({ ...old, definition: JSON.stringify({ branches: [], lock: { name: 'k', ...lock } }) });
+    const stats = () => readStoreStats(opened().dataSource);
+    await node.commit({
+      begins: [aBegin('paused', null, { ...old, paused: true }), aBegin('held', null, old), aBegin('waiter', null, locked({}))],
+      attention: [
+        { gid: 'paused', rows: [anAttention({ kind: 'paused', code: 'paused' })] },
+        { gid: 'held', rows: [anAttention({ kind: 'waiting', code: 'dispatch_paused' })] },
+      ],
+    });
+    await opened().store.locks.enqueue('k', ['waiter', 'holder'], 0);
+    expect(await stats()).toMatchObject({ oldestSinceMs: old.createdAtMs, workingSinceMs: null });
+    await node.commit({ begins: [aBegin('holder', null, locked({ acquiredAtMs: BEGUN_AT_MS + 5 }))] });
+    expect(await stats()).toMatchObject({ workingSinceMs: BEGUN_AT_MS + 5 });
+    await node.commit({ begins: [aBegin('driven', node.incarnation, { createdAtMs: BEGUN_AT_MS + 1 })] });
+    expect(await stats()).toMatchObject({ workingSinceMs: BEGUN_AT_MS + 1 });
+    await node.commit({ begins: [aBegin('parked', null)], attention: [{ gid: 'parked', rows: [anAttention()] }] });
+    expect(await stats()).toMatchObject({ workingSinceMs: BEGUN_AT_MS });
+  });
+
   it('include the time before which all transactions have ended, whichever node drives the others', async () => {
     const node = await Node.enter(opened().store, 'a');
     const days = (count: number) => BEGUN_AT_MS - count * 86_400_000;

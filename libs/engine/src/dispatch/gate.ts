@@ -53,6 +53,7 @@ export class Gate<Waiting> {
   /** The bit that a transaction sets in `servedBy` once it has called this participant. Several participants may share a bit. */
   mark = 1;
   private operatorPause: GatePause | null = null;
+  private resumedAtMs = Number.NEGATIVE_INFINITY;
   /** The lanes, keyed by priority and contract. A lane is the throttle of one contract, with the transactions that are waiting for it. */
   private readonly lanes: Readonly<Record<CallPriority, Map<string, Lane<Waiting>>>> = {
     unlocks: new Map(),
@@ -85,6 +86,11 @@ export class Gate<Waiting> {
 
   get pause(): GatePause | null {
     return this.operatorPause;
+  }
+
+  /** True if the participant is paused, or has been at some time after `sinceMs`. */
+  wasPausedSince(sinceMs: number): boolean {
+    return this.operatorPause !== null || this.resumedAtMs > sinceMs;
   }
 
   /** True when no transaction waits here, the participant is not paused and the breaker is closed. */
@@ -247,6 +253,7 @@ export class Gate<Waiting> {
   endPause(): void {
     if (this.operatorPause === null) return;
     this.operatorPause = null;
+    this.resumedAtMs = this.nowMs();
     this.resumeCalls();
   }
 

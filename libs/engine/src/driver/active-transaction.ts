@@ -13,6 +13,7 @@ import {
   type Transaction,
   type TransactionView,
   view,
+  waitedUntilMsOf,
 } from '@assent/protocol';
 import type { EngineError } from '../api.js';
 import { ChurnMap } from '../churn-map.js';
@@ -96,6 +97,8 @@ export class ActiveTransaction implements WriteItem {
   mustAdvanceAgain = false;
   /** True once the monitor has been told that the transaction has finished. */
   isEndReported = false;
+  /** True if this node knows that a pause of the transaction or of a participant has held it up. */
+  wasPaused: boolean;
   /** The attention rows for which alarms were raised, in the form of `attention`. */
   alarmedAttention: string | null;
   /** Fires at `wakeAtMs` (database time), when the next retry, poll or deadline is due. */
@@ -139,6 +142,7 @@ export class ActiveTransaction implements WriteItem {
     public attention: string | null,
   ) {
     this.alarmedAttention = attention;
+    this.wasPaused = current.paused !== null;
   }
 
   /** Records the size and the stored texts of the row from which this transaction was loaded. */
@@ -174,6 +178,12 @@ export class ActiveTransaction implements WriteItem {
     return view(this.durable ?? this.current, this.version, this.finishedAtMs);
   }
 
+  /** When the finished transaction last waited on purpose. The end of a pause is not recorded, so a pause counts until the very end. */
+  get waitedUntilMs(): number {
+    const finishedAtMs = this.finishedAtMs ?? 0;
+    return this.wasPaused ? finishedAtMs : waitedUntilMsOf(this.durable ?? this.current, finishedAtMs);
+  }
+
   notifyWatchers(): void {
     const { watchers, current } = this;
     for (let index = watchers.length - 1; index >= 0; index -= 1) if (watchers[index]?.observe(current)) watchers.splice(index, 1);
@@ -204,6 +214,7 @@ export class ActiveTransaction implements WriteItem {
     this.flushing = null;
     this.version += 1;
     this.durable = image.tx;
+    this.wasPaused ||= image.tx.paused !== null;
     this.planned = { tx: image.tx, durable: image.tx, plan: image.plan };
     this.owner = image.owner;
     this.attention = image.attention;

@@ -39,6 +39,12 @@ export const transactionMetrics = {
     'phase',
     'outcome',
   ),
+  work: histogram(
+    'assent_transaction_phase_work_seconds',
+    'Duration of a phase after the last sleep, wait, delay or lock wait of its transaction',
+    'pattern',
+    'phase',
+  ),
   lockWait: histogram(
     'assent_lock_wait_seconds',
     'Time that finished transactions waited for their lock, which they `acquired` or `missed`',
@@ -65,6 +71,38 @@ export const transactionMetrics = {
     'assent_events_ignored_total',
     'Protocol events that were ignored, such as a response that arrived after its timeout (`late_reply`)',
     'mark',
+  ),
+} satisfies Catalogue;
+
+/** How many flows, and how many combinations of flow, contract, step and op, have series of their own. */
+export const MAX_FLOWS = 200;
+export const MAX_FLOW_STEPS = 1_000;
+
+/** Metrics by business flow, which is the name of a transaction. */
+export const flowMetrics = {
+  started: counter('assent_flow_started_total', 'Accepted transactions, by name', 'flow'),
+  finished: counter('assent_flow_finished_total', 'Finished transactions, by name', 'flow', 'outcome'),
+  aborts: counter(
+    'assent_flow_aborts_total',
+    'Aborted transactions, by kind of cause: `rejection`, `deadline`, `error` or `operator`',
+    'flow',
+    'cause',
+  ),
+  duration: histogram(
+    'assent_flow_duration_seconds',
+    'Time from acceptance to the end of a transaction, waits included',
+    'flow',
+    'outcome',
+  ),
+  calls: counter(
+    'assent_flow_calls_total',
+    'Branch calls, retries included, that ended as `succeeded`, `pending`, `rejected` or `unknown` (failed)',
+    'flow',
+    'participant',
+    'contract',
+    'step',
+    'op',
+    'outcome',
   ),
 } satisfies Catalogue;
 
@@ -196,6 +234,10 @@ export const storeStatsMetrics = {
     'assent_oldest_unfinished_age_seconds',
     'Age of the oldest unfinished transaction, or 0; if it was delayed or slept, counted from the end of that wait',
   ),
+  oldestWorking: gauge(
+    'assent_oldest_working_age_seconds',
+    'The same age without paused transactions and those of a paused participant, and without the wait for a lock',
+  ),
   attention: gauge(
     'assent_attention',
     'Branches and transactions that are not progressing normally: `retrying`, `waiting`, `parked`, `paused` or `mixed`',
@@ -234,7 +276,21 @@ export const metricSections: readonly (readonly [string, Catalogue, string?])[] 
     'Transactions',
     transactionMetrics,
     '`assent_transaction_phase_duration_seconds` omits a transaction if an older version of the coordinator made the decision to ' +
-      'commit it, because that version did not store the time of the decision.',
+      'commit it, because that version did not store the time of the decision.\n' +
+      '`assent_transaction_phase_work_seconds` also counts child sagas and pending operations as waits.\n' +
+      'It omits a phase that ended in a wait, and a transaction that a pause of its own or of a participant has held up.',
+  ],
+  [
+    'Business flows',
+    flowMetrics,
+    [
+      'A flow is the name of a transaction, such as `checkout`, and [the design](design.md#kinds-of-aborts) defines the kinds of causes.',
+      'A handler that keeps throwing until the deadline counts as `deadline`.',
+      'Only inline steps have a `step`, which is their id without its item, as in `pay-*` for `pay-17`. A branch with URLs has no `contract`.',
+      '',
+      `A node keeps series for ${MAX_FLOWS} flows and for ${MAX_FLOW_STEPS.toLocaleString('en')} combinations of flow, contract, step and op, and counts the rest as \`other\`.`,
+      'Once a limit is reached, a name that recurs replaces the least used one when it has been used more than twice as often.',
+    ].join('\n'),
   ],
   ['Branch calls', callMetrics, 'The `_count` of `assent_branch_call_duration_seconds` is the number of calls, retries included.'],
   ['Protection of participants', protectionMetrics],

@@ -76,7 +76,8 @@ describe('the metrics of a coordinator', () => {
         monitor.finished(aView({ status: 'aborted' }), 1_020);
       })
     ).join('\n');
-    expect(text).not.toMatch(/g-1|stock"|OUT_OF_STOCK|order-77|checkout/);
+    expect(text).not.toMatch(/g-1|stock"|OUT_OF_STOCK|order-77/);
+    expect(text.replaceAll(/^assent_flow_.*$/gm, '')).not.toContain('checkout');
   });
 
   it('show flushes, ignored events and alarms', async () => {
@@ -132,7 +133,7 @@ describe('the metrics of a coordinator', () => {
     expect(lines).toContain('assent_transactions_taken_up_total{from="dead_node"} 42');
   });
 
-  it('have as many series after 10,000 transactions as after one of each kind', async () => {
+  it('have as many series after 10,000 transactions as after one of each kind, apart from those by flow', async () => {
     const { monitor, metrics } = monitorAt('info');
     const live = (gid: string, at: number) => {
       monitor.started('tcc');
@@ -142,7 +143,7 @@ describe('the metrics of a coordinator', () => {
       monitor.finished(aView({ gid, key: `order-${at}`, name: `name-${at}`, status: at % 2 === 0 ? 'committed' : 'aborted' }), 1_020);
     };
     const seriesNow = async () =>
-      (await metrics.registry.metrics()).split('\n').filter((line) => line !== '' && !line.startsWith('#')).length;
+      (await metrics.registry.metrics()).split('\n').filter((line) => line !== '' && !/^(#|assent_flow_)/.test(line)).length;
     for (let at = 0; at < 4; at++) live(`gid-${at}`, at);
     const before = await seriesNow();
     for (let at = 4; at < 10_000; at++) live(`gid-${at}`, at);

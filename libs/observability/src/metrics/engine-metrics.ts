@@ -6,6 +6,7 @@ import type { BranchCall } from '@assent/engine';
 import { type BranchView, heldMsOf, type Outcome, patterns, type TransactionView } from '@assent/protocol';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { alarmCodes, callMetrics, nodeMetrics, storeMetrics, transactionMetrics } from './catalogue.js';
+import { FlowMetrics } from './flow-metrics.js';
 import { type Series, SeriesHistogram, Tally } from './instruments.js';
 
 /** Histogram buckets in seconds. Calls on a local network take one to ten milliseconds, and timeouts range from 0.3 to 30 s. */
@@ -26,10 +27,13 @@ interface Ends {
   readonly duration: Series;
   readonly forward: Series;
   readonly end: Series;
+  readonly forwardWork: Series;
+  readonly endWork: Series;
 }
 
 export class EngineMetrics {
   readonly registry = new Registry();
+  readonly flows = new FlowMetrics(this.registry);
   readonly #started = new Tally(transactionMetrics.started, this.registry);
   readonly #mixed = new Tally(transactionMetrics.mixed, this.registry);
   readonly #finished = new Tally(transactionMetrics.finished, this.registry);
@@ -41,6 +45,7 @@ export class EngineMetrics {
   readonly #alarms = new Tally(nodeMetrics.alarms, this.registry);
   readonly #durations = new SeriesHistogram(transactionMetrics.duration, TRANSACTION_SECONDS, this.registry);
   readonly #phases = new SeriesHistogram(transactionMetrics.phase, TRANSACTION_SECONDS, this.registry);
+  readonly #work = new SeriesHistogram(transactionMetrics.work, TRANSACTION_SECONDS, this.registry);
   readonly #lockWait = new SeriesHistogram(transactionMetrics.lockWait, TRANSACTION_SECONDS, this.registry);
   readonly #held = new SeriesHistogram(transactionMetrics.held, TRANSACTION_SECONDS, this.registry);
   readonly #calls = new SeriesHistogram(callMetrics.calls, CALL_SECONDS, this.registry);
@@ -70,7 +75,7 @@ export class EngineMetrics {
   }
 
   /** Records a finished transaction. If the time of its decision is unknown (`null`), the durations of its phases are not recorded. */
-  finished(view: TransactionView, decidedAtMs: number | null): void {
+  finished(view: TransactionView, decidedAtMs: number | null, waitedUntilMs = 0): void {
     const { pattern, status, createdAtMs, finishedAtMs } = view;
     this.#finished.add(pattern, status);
     if (view.mixed) this.#mixed.add(pattern);
@@ -83,6 +88,8 @@ export class EngineMetrics {
     if (decidedAtMs === null) return;
     ends.forward.observe((decidedAtMs - createdAtMs) / 1_000);
     ends.end.observe(Math.max(0, finishedAtMs - decidedAtMs) / 1_000);
+    if (waitedUntilMs < decidedAtMs) ends.forwardWork.observe((decidedAtMs - Math.max(createdAtMs, waitedUntilMs)) / 1_000);
+    if (waitedUntilMs < finishedAtMs) ends.endWork.observe(Math.max(0, finishedAtMs - Math.max(decidedAtMs, waitedUntilMs)) / 1_000);
   }
 
   called(call: BranchCall, participant: string, outcome: Outcome, durationMs: number): void {
@@ -156,6 +163,8 @@ export class EngineMetrics {
       duration: this.#durations.series(pattern, outcome),
       forward: this.#phases.series(pattern, 'forward', outcome),
       end: this.#phases.series(pattern, 'end', outcome),
+      forwardWork: this.#work.series(pattern, 'forward'),
+      endWork: this.#work.series(pattern, 'end'),
     };
     this.#ends.set(key, ends);
     return ends;

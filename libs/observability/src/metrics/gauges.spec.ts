@@ -19,6 +19,7 @@ const storeStats = {
   nowMs: 100_000,
   atRest: 12,
   oldestSinceMs: 40_000,
+  workingSinceMs: 93_000,
   attention: [{ kind: 'parked', participant: 'payment', count: 2 }],
   nodes: [{ state: 'alive', count: 3 }],
 };
@@ -64,6 +65,11 @@ describe('the gauges of a coordinator', () => {
         'assent_database_pool_connections{state="idle"} 4',
       ]),
     );
+  });
+
+  it('show the age of the oldest transaction with and without pauses and waits for locks', async () => {
+    const ages = ['assent_oldest_unfinished_age_seconds 60', 'assent_oldest_working_age_seconds 7'];
+    expect(await linesOf(registered())).toEqual(expect.arrayContaining(ages));
   });
 
   it('show why a node is not ready', async () => {

@@ -29,6 +29,8 @@ interface StoreStats {
   readonly atRest: number;
   /** When the oldest unfinished transaction started, or when its delay or last sleep ended. It is `null` if there is none. */
   readonly oldestSinceMs: number | null;
+  /** The same time without pauses and waits for locks. */
+  readonly workingSinceMs: number | null;
   readonly attention: readonly { readonly kind: string; readonly participant: string; readonly count: number }[];
   readonly nodes: readonly { readonly state: string; readonly count: number }[];
 }
@@ -95,9 +97,9 @@ function registerStoreStats(registry: Registry, read: () => Promise<StoreStats>)
       if (storeStats !== null) show(storeStats, write);
     });
   storeGauge(storeStatsMetrics.atRest, ({ atRest }, write) => write({}, atRest));
-  storeGauge(storeStatsMetrics.oldest, ({ oldestSinceMs, nowMs }, write) =>
-    write({}, oldestSinceMs === null ? 0 : Math.max(0, nowMs - oldestSinceMs) / 1_000),
-  );
+  const ageOf = (sinceMs: number | null, nowMs: number) => Math.max(0, nowMs - (sinceMs ?? nowMs)) / 1_000;
+  storeGauge(storeStatsMetrics.oldest, ({ oldestSinceMs, nowMs }, write) => write({}, ageOf(oldestSinceMs, nowMs)));
+  storeGauge(storeStatsMetrics.oldestWorking, ({ workingSinceMs, nowMs }, write) => write({}, ageOf(workingSinceMs, nowMs)));
   storeGauge(storeStatsMetrics.attention, ({ attention }, write) => {
     // Report 0 for a kind without rows, because Prometheus detects no increase in a series that has only just appeared.
     for (const kind of KINDS) if (!attention.some((row) => row.kind === kind)) write({ kind, participant: '' }, 0);

@@ -9,7 +9,7 @@ import type { MetricEntry } from './catalogue.js';
 
 /** The limit on label combinations per metric, which bounds the size of a scrape. Further combinations are counted as `other`. */
 const MAX_SERIES = 2_000;
-const OTHER = 'other';
+export const OTHER = 'other';
 const SEPARATOR = '\n';
 
 /** A fast counter for events that happen thousands of times a second. It counts in a map, which prom-client reads only at a scrape. */
@@ -63,7 +63,7 @@ export class Series {
 
   constructor(
     readonly labelValues: readonly string[],
-    private readonly bounds: readonly number[],
+    readonly bounds: readonly number[],
   ) {
     this.counts = Array.from({ length: bounds.length + 1 }, () => 0);
   }
@@ -92,19 +92,11 @@ export class SeriesHistogram {
 
   /** `bounds` lists the upper bounds of the buckets in ascending order. */
   constructor(
-    private readonly entry: MetricEntry,
+    entry: MetricEntry,
     private readonly bounds: readonly number[],
     registry: Registry,
   ) {
-    const { name, help } = entry;
-    const described = { name, help, type: 'histogram', aggregator: 'sum' };
-    const metric = {
-      ...described,
-      get: async () => ({ ...described, values: [...this.#series.values()].flatMap((series) => this.#samplesOf(series)) }),
-      reset: () => this.#series.clear(),
-    };
-    // A registry needs only `name`, `get` and `reset`, but prom-client's types permit only its own four classes.
-    registry.registerMetric(metric as unknown as Metric);
+    histogram(registry, entry, () => [...this.#series.values()]);
   }
 
   /** Returns all series that have been created so far. */
@@ -125,18 +117,25 @@ export class SeriesHistogram {
     this.#series.set(key, series);
     return series;
   }
+}
 
-  /** Converts a series to Prometheus samples, whose buckets are cumulative. */
-  #samplesOf(series: Series): Sample[] {
-    const { name } = this.entry;
-    const labels = Object.fromEntries(this.entry.labels.map((label, at) => [label, series.labelValues[at] ?? '']));
-    let count = 0;
-    const buckets = series.counts.map((inBucket, at) => {
-      count += inBucket;
-      return { metricName: `${name}_bucket`, labels: { le: this.bounds[at] ?? '+Inf', ...labels }, value: count };
-    });
-    return [...buckets, { metricName: `${name}_sum`, labels, value: series.sum }, { metricName: `${name}_count`, labels, value: count }];
-  }
+/** Registers a histogram whose series are kept elsewhere. `read` returns them at each scrape. */
+export function histogram(registry: Registry, entry: MetricEntry, read: () => readonly Series[]): void {
+  const described = { name: entry.name, help: entry.help, type: 'histogram', aggregator: 'sum' };
+  const get = async () => ({ ...described, values: read().flatMap((series) => samplesOf(entry, series)) });
+  // A registry needs only `name`, `get` and `reset`, but prom-client's types permit only its own four classes.
+  registry.registerMetric({ ...described, get, reset: () => undefined } as unknown as Metric);
+}
+
+/** Converts a series to Prometheus samples, whose buckets are cumulative. */
+function samplesOf({ name, labels: labelNames }: MetricEntry, series: Series): Sample[] {
+  const labels = Object.fromEntries(labelNames.map((label, at) => [label, series.labelValues[at] ?? '']));
+  let count = 0;
+  const buckets = series.counts.map((inBucket, at) => {
+    count += inBucket;
+    return { metricName: `${name}_bucket`, labels: { le: series.bounds[at] ?? '+Inf', ...labels }, value: count };
+  });
+  return [...buckets, { metricName: `${name}_sum`, labels, value: series.sum }, { metricName: `${name}_count`, labels, value: count }];
 }
 
 /** How long a database read is cached: long enough to serve all metrics of one scrape, but less than the usual interval of 15 s. */

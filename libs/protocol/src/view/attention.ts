@@ -149,7 +149,12 @@ function locationOf({ definition: { code, branches }, graph, name }: Transaction
 
 /** The name under which failures of a step are grouped: its contract, or else its id without the item, as in `pay-*` for `pay-17`. */
 function stepNameOf({ id, endpoint, inline }: BranchDefinition): string {
-  return 'contract' in endpoint && !inline ? endpoint.contract : id.replace(/([-_.])[^-_.]*\d.*$/, '$1*');
+  return 'contract' in endpoint && !inline ? endpoint.contract : inlineStepNameOf(id);
+}
+
+/** The part of a step's id that is the same for all items. */
+export function inlineStepNameOf(id: string): string {
+  return id.replace(/([-_.])[^-_.]*\d.*$/, '$1*');
 }
 
 function errorCodeOf({ error }: Refusal): Pick<Attention, 'errorCode'> {
