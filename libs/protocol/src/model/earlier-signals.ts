@@ -14,7 +14,7 @@ function signalsBefore(tx: Transaction, entry: JournalEntry, untaken: readonly S
   const { notes, signals = [] } = tx.definition.code!;
   const note = notes.find(({ id }) => id === entry.id);
   if (note === undefined || entry.isClosed) return [];
-  const untilMs = timerEndOf(note);
+  const untilMs = hasMisorderedDates(notes, note) ? Number.NEGATIVE_INFINITY : timerEndOf(note);
   if (entry.signal === undefined) return untaken.filter(({ atMs }) => atMs <= untilMs);
   const position = signals.findIndex(({ id }) => id === entry.signal);
   // Such a wait ends at once, however fast the function is. Otherwise a veto that was queued behind two approvals would lose to them.
@@ -26,6 +26,13 @@ function signalsBefore(tx: Transaction, entry: JournalEntry, untaken: readonly S
 function timerEndOf({ pastDateMs, isDated, atMs, untilMs }: CodeNote): number {
   const isDateLost = isDated === true && untilMs === atMs;
   return pastDateMs ?? (isDateLost ? undefined : untilMs) ?? Number.NEGATIVE_INFINITY;
+}
+
+/** Sleeps whose dates had passed end in the order of their requests. If that is not the order of the dates, no signal has a right place. */
+function hasMisorderedDates(notes: readonly CodeNote[], { pastDateMs, namedAfter }: CodeNote): boolean {
+  if (pastDateMs === undefined) return false;
+  const dates = notes.flatMap((note) => (note.namedAfter === namedAfter ? (note.pastDateMs ?? []) : []));
+  return dates.some((date, index) => date > (dates[index + 1] ?? date));
 }
 
 /** True if the signal at this position was already there when the wait was requested. */

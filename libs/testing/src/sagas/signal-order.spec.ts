@@ -59,6 +59,17 @@ it.each([
   expect((await stage.end()).result).toEqual({ key });
 });
 
+it('does not open an arm whose date is after the end of a race that starts after both dates', async () => {
+  await stage.start(async (saga) => {
+    await saga.sleep(20 * MINUTE);
+    const until = (scope: SagaContext, minutes: number) => scope.sleep(new Date(saga.begunAt.getTime() + minutes * MINUTE));
+    const sold = (scope: SagaContext) => until(scope, 15).then(() => scope.signal('order'));
+    return { key: (await saga.race({ sold, withdrawn: (scope) => until(scope, 10) })).key };
+  });
+  await stage.signal('order');
+  expect((await stage.end()).result).toEqual({ key: 'withdrawn' });
+});
+
 it('lets a veto win that came between the approvals', async () => {
   await startBeforeOutage(approvals);
   for (const name of ['manager', 'veto', 'finance']) await stage.signal(name);

@@ -3,7 +3,7 @@ import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js
 import { Invariants } from './invariants.js';
 
 /** Seeds beyond the first hundred that show a planted bug, or a fault that has been repaired. A change of the generator outdates them. */
-const RARE_SEEDS = [117, 137, 343, 352, 430, 479, 527, 630, 995, 1252];
+const RARE_SEEDS = [117, 137, 343, 352, 430, 479, 527, 630, 995, 1252, 8626];
 
 const describeWithRelease = hasRelease() ? describe : describe.skip;
 let released: Build | undefined;
@@ -18,7 +18,7 @@ async function check(build: Build, seeds: readonly number[]): Promise<Invariants
   return invariants;
 }
 
-it('holds the invariants on 110 generated programs', async () => {
+it('holds the invariants on 111 generated programs', async () => {
   const { violations, counts } = await check(currentBuild, [...Array.from({ length: 100 }, (_, index) => index + 1), ...RARE_SEEDS]);
   expect(violations).toEqual([]);
   expect(counts['error: the same result']).toBeGreaterThan(50);
