@@ -25,6 +25,7 @@ for (const [name, describeOn] of [
         const output = await runCommand('bash', ['-c', 'node scripts/run.mjs example "$0" --once 2>&1', folder()]);
         expect(output).toContain('ada orders 2 x tea: {"status":"committed"}');
         expect(output).toContain('eve orders 2 x tea: {"status":"aborted","rejection":"INSUFFICIENT_FUNDS"}');
+        expect(output).not.toMatch(/\bwarn/i);
         expect(output).toContain('stock: [{"sku":"tea","available":98,"sold":2}]');
       },
       COMMAND_WITHIN_MS,
@@ -43,6 +44,8 @@ describeWithDatabase('the example in plain Node', postgres, (url) => {
     hotel = await HotelProcess.start(command, await freePort(), { DATABASE_URL: url(), HOTEL_KEY: KEY });
   }, COMMAND_WITHIN_MS);
   afterAll(() => hotel?.stop());
+
+  it('starts without a warning', () => expect(hotel.stderr).toBe(''));
 
   conformance({
     caller: () => new BranchCaller(hotel.url, KEY),

@@ -86,13 +86,15 @@ describe('docs/recipes.md', () => {
   let dataSource: DataSource;
   let coordinator: TestCoordinator;
   let assent: AssentClient;
+  const warn = jest.fn();
 
   beforeAll(async () => {
     folder = testFolder();
     payment = await ScriptedParticipant.start();
     payment.key = KEY;
     database = await openSqlite()({ entities: [Stock, Reservation] });
-    suppliers = await buildService(database, { name: 'supplier' }, [Suppliers]);
+    suppliers = await buildService(database, { name: 'supplier', strict: true }, [Suppliers]);
+    suppliers.useLogger({ log: jest.fn(), error: jest.fn(), warn });
     await suppliers.listen(0, '127.0.0.1');
     dataSource = suppliers.get<DataSource>(getDataSourceToken());
     await dataSource.query('CREATE TABLE stock (supplier TEXT, sku TEXT, free INTEGER)');
@@ -111,6 +113,7 @@ describe('docs/recipes.md', () => {
     await payment.stop();
     folder.remove();
   });
+  afterEach(() => expect(warn.mock.calls.splice(0)).toEqual([]));
   beforeEach(async () => {
     payment.reset();
     await dataSource.query('DELETE FROM stock');

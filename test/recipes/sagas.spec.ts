@@ -8,6 +8,9 @@ import { playSaga, refuses, TestCoordinator } from 'assent/testing';
 
 const HOUR = 3_600_000;
 
+const warnings = jest.spyOn(process, 'emitWarning');
+afterEach(() => expect(warnings.mock.calls.splice(0)).toEqual([]));
+
 async function order({ id }: { id: string }, saga: SagaContext) {
   const { key } = await saga.race({
     cancelled: (scope) => scope.signal('cancel'),
@@ -38,7 +41,7 @@ describe('a cancellable order', () => {
       { name: 'cancel', afterMs: cancelMs },
       { name: 'packed', afterMs: packedMs },
     ];
-    const played = await playSaga(order, { id: '1' }, stubs, { policy: 'patient', takesMs, signals });
+    const played = await playSaga(order, { id: '1' }, stubs, { policy: 'patient', strict: true, takesMs, signals });
     expect(played).toMatchObject({ status: 'committed', result, undone: undone.map((step) => `race1.shipped.${step}`) });
     expect(played.steps.some(({ contract }) => contract === 'shipping.handOver')).toBe(result === 'shipped');
   });
@@ -57,24 +60,21 @@ async function payout({ run, after, total }: Payout, saga: SagaContext<Payouts>)
   // A race starts all of its arms, so look for a stop that has already arrived.
   if (await saga.signal('stop', { timeoutMs: 0 })) return { total, stopped: true };
 
-  const queue = sellers.values();
   const paid: number[] = [];
   const refused: number[] = [];
-  async function work(scope: SagaContext<Payouts>) {
-    for (const seller of queue) {
-      try {
-        await scope.step('sellers.pay', { run, seller }, { id: `pay-${seller}`, compensate: 'none' });
-        paid.push(seller);
-      } catch (error) {
-        if (!(error instanceof StepRefusedError)) throw error;
-        refused.push(seller);
-      }
+  async function pay(seller: number, scope: SagaContext<Payouts>) {
+    try {
+      await scope.step('sellers.pay', { run, seller }, { id: `pay-${seller}`, compensate: 'none' });
+      paid.push(seller);
+    } catch (error) {
+      if (!(error instanceof StepRefusedError)) throw error;
+      refused.push(seller);
     }
   }
-  const { key } = await saga.race(
-    { stop: (scope) => scope.signal('stop'), done: (scope) => Promise.all(Array.from({ length: 10 }, () => work(scope))) },
-    { losers: 'keep' },
-  );
+  async function payAll(scope: SagaContext<Payouts>) {
+    for (let at = 0; at < sellers.length; at += 10) await Promise.all(sellers.slice(at, at + 10).map((seller) => pay(seller, scope)));
+  }
+  const { key } = await saga.race({ stop: (scope) => scope.signal('stop'), done: payAll }, { losers: 'keep' });
 
   await saga.step('sellers.report', { run, paid, refused }, { compensate: 'none' });
   const next = { run, after: Math.max(...sellers), total: total + paid.length };
@@ -98,7 +98,7 @@ describe('a payout', () => {
         'sellers.pay': ({ seller }) => (seller === 13 ? refuses('ACCOUNT_CLOSED') : void transfers.push(seller)),
         'sellers.report': (report) => void reports.push(report),
       },
-      { policy: 'patient', signals, takesMs: { 'sellers.page': 1_000, 'sellers.pay': 1_000, 'sellers.report': 1_000 } },
+      { policy: 'patient', strict: true, signals, takesMs: { 'sellers.page': 1_000, 'sellers.pay': 1_000, 'sellers.report': 1_000 } },
     );
     const sorted = (ids: number[]) => ids.sort((a, b) => a - b);
     return {

@@ -83,6 +83,12 @@ describe('npm start', () => {
     expect(told).toMatch(/records \d+ branches of 4 participants match their transactions +holds/);
   });
 
+  // Later, a service may report the trouble that the demo causes.
+  it.each(['order', 'inventory', 'payment', 'shipping'])('starts the service %s without a warning', (name) => {
+    const lines = readFileSync(join(folder, 'logs', `${name}.log`), 'utf8').split('\n');
+    expect(lines[0]).toContain('"msg":"Listening"');
+  });
+
   itByCurl('keeps serving: the command that it prints works', () => {
     const command = /try +(curl .*)/.exec(told)?.[1] ?? 'false';
     expect(bash(command)).toContain('"status":"confirmed"');

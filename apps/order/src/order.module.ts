@@ -121,6 +121,7 @@ export function orderWith(options: OrderOptions): DynamicModule {
         ...serving,
         name: 'order',
         keys: key,
+        strict: true,
         coordinator: { urls: [coordinatorUrl], key: coordinatorKey },
         failpoints,
       }),

@@ -90,8 +90,11 @@ export class RefundPayment {}
 })
 export class TransferMoney {}
 
-/** Pays the merchant in an XA transaction, which the database later commits or rolls back. */
-@XaBranch('payment.pay', { payload: Payment })
+/**
+ * Pays the merchant in an XA transaction, which the database later commits or rolls back. The contract is `payment.pay`. With that full
+ * name, the library would warn on every database without XA, where the module leaves this class out.
+ */
+@XaBranch('pay', { payload: Payment })
 export class PayMerchant {
   constructor(private readonly movements: Movements) {}
 

@@ -66,6 +66,7 @@ export function shippingWith(options: CallerOptions): DynamicModule {
         ...serving,
         name: 'shipping',
         keys: key,
+        strict: true,
         coordinator: { urls: [coordinatorUrl], key: coordinatorKey },
         failpoints,
       }),

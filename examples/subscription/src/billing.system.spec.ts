@@ -9,6 +9,7 @@ const coordinator = new TestCoordinator();
 const payments = new MockPayments();
 const year = 2040;
 const subscription = { card: 'visa', seats: 1, since: `${year}-01-31` };
+const warn = jest.fn();
 let app: INestApplication;
 let billing: BillingController;
 
@@ -24,10 +25,11 @@ async function subscribe() {
 beforeAll(async () => {
   jest.useFakeTimers({ now: Date.UTC(year, 0), doNotFake: ['nextTick'] });
   const module = await Test.createTestingModule({ imports: [billingModule(coordinator, payments)] }).compile();
-  app = await module.createNestApplication({ logger: false }).init();
+  app = await module.createNestApplication({ logger: { log: jest.fn(), error: jest.fn(), warn } }).init();
   billing = app.get(BillingController);
 });
 beforeEach(() => coordinator.reset());
+afterEach(() => expect(warn.mock.calls.splice(0)).toEqual([]));
 afterAll(() => app.close());
 
 it('can be paused, changed, resumed and cancelled, and responds with the new state', async () => {

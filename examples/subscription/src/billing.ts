@@ -27,11 +27,11 @@ const Start = NewSubscription.refine(({ since }) => Date.parse(since) < Date.now
 export class BillingController {
   constructor(private readonly assent: AssentClient<Billing>) {}
 
-  /** The id is the gid, so a repeated request starts nothing. The policy `patient` has no deadline. */
+  /** The id is the gid, so a repeated request starts nothing. */
   @Post()
   async subscribe(@Param('id') id: string, @Body() body: unknown) {
     const state = { ...parse(Start, body), id, status: 'active', month: 0 } as const;
-    const start = this.assent.saga('subscription', { gid: id, key: id, policy: 'patient' }).code(saga, state);
+    const start = this.assent.saga('subscription', { gid: id, key: id }).code(SubscriptionSaga, state);
     const { progress, timedOut } = await start.run({ wait: 'suspended' }).catch(passOn);
     return { state: progress, timedOut };
   }
@@ -70,7 +70,7 @@ type Coordinator = NonNullable<Parameters<typeof ParticipantModule.forRoot>[0]['
 export function billingModule(coordinator: Coordinator, payments: Payments): DynamicModule {
   return {
     module: BillingModule,
-    imports: [ParticipantModule.forRoot({ name: 'billing', coordinator }), AssentModule.forRoot()],
+    imports: [ParticipantModule.forRoot({ name: 'billing', strict: true, coordinator }), AssentModule.forRoot()],
     providers: [{ provide: Payments, useValue: payments }],
   };
 }

@@ -12,7 +12,7 @@ process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(0));
 
 const payments = new MockPayments();
-const app = await NestFactory.create(billingModule({ database: 'sqlite:coordinator.sqlite' }, payments), { logger: ['error'] });
+const app = await NestFactory.create(billingModule({ database: 'sqlite:coordinator.sqlite' }, payments), { logger: ['error', 'warn'] });
 await app.listen(0, '127.0.0.1');
 const billing = app.get(BillingController);
 

@@ -8,7 +8,8 @@ import { apply, type Billing, dueAt, invoiceOf, Subscription } from './subscript
 export class SubscriptionSaga {
   constructor(private readonly payments: Payments) {}
 
-  @Saga('billing.subscription', { payload: Subscription })
+  // The policy `patient` has no deadline.
+  @Saga('billing.subscription', { payload: Subscription, policy: 'patient' })
   async run(state: Subscription, saga: SagaContext<Billing, 'billing.subscription'>) {
     saga.progress(state);
     if (state.status === 'cancelled') return state;

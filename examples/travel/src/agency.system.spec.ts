@@ -23,11 +23,13 @@ const coordinator = new TestCoordinator();
 const payments = new MockPaymentProvider((event) => agency.paid(event));
 const apps: INestApplication[] = [];
 const suppliers = new Map<keyof typeof offers, INestApplication>();
+const warn = jest.fn();
 let agency: AgencyController;
 let trips = 0;
 
 async function start(module: DynamicModule): Promise<INestApplication> {
-  const app = (await Test.createTestingModule({ imports: [module] }).compile()).createNestApplication({ logger: false });
+  const logger = { log: jest.fn(), error: jest.fn(), warn };
+  const app = (await Test.createTestingModule({ imports: [module] }).compile()).createNestApplication({ logger });
   apps.push(app);
   return app.init();
 }
@@ -40,6 +42,7 @@ beforeAll(async () => {
   const mailer = { send: async () => undefined };
   agency = (await start(agencyModule({ participant: { coordinator }, payments, mailer }))).get(AgencyController);
 });
+afterEach(() => expect(warn.mock.calls.splice(0)).toEqual([]));
 afterAll(async () => {
   for (const app of apps.reverse()) await app.close();
 });

@@ -87,7 +87,7 @@ export function agencyModule({ participant, baseUrl, payments, mailer }: AgencyO
   return {
     module: AgencyModule,
     imports: [
-      ParticipantModule.forRoot({ name: 'agency', ...participant }),
+      ParticipantModule.forRoot({ name: 'agency', strict: true, ...participant }),
       baseUrl === undefined ? AssentModule.forRoot() : AssentModule.forRoot({ baseUrl }),
     ],
     providers: [

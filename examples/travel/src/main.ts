@@ -19,7 +19,7 @@ process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(0));
 
 async function serve(module: DynamicModule): Promise<INestApplication> {
-  const app = await NestFactory.create(module, { logger: ['error'] });
+  const app = await NestFactory.create(module, { logger: ['error', 'warn'] });
   await app.listen(0, '127.0.0.1');
   return app;
 }

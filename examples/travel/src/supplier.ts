@@ -1,6 +1,6 @@
 /** The flight service and the hotel service. Each has its own database, and both sell offers in the same way. */
 import { Controller, type DynamicModule, Get, Module } from '@nestjs/common';
-import { TypeOrmModule } from '@nestjs/typeorm';
+import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import {
   Action,
   type BranchContext,
@@ -64,6 +64,8 @@ export interface SupplierOptions {
 class SupplierModule {}
 
 export function supplierModule({ participant, database, offers }: SupplierOptions): DynamicModule {
+  // The example runs both suppliers in one process, where each data source needs a name of its own.
+  const { name } = participant;
   const tables = { entities: [Offer], synchronize: true, migrations: participantMigrations, migrationsRun: true };
   const insertOffers = (dataSource: DataSource) =>
     dataSource
@@ -75,9 +77,13 @@ export function supplierModule({ participant, database, offers }: SupplierOption
       .execute();
   return {
     module: SupplierModule,
-    imports: [TypeOrmModule.forRoot({ ...database, ...tables }), ParticipantModule.forRoot(participant)],
+    imports: [
+      TypeOrmModule.forRoot({ ...database, ...tables, name }),
+      ParticipantModule.forRoot({ strict: true, dataSource: name, ...participant }),
+    ],
     providers: [
-      participant.name === 'flight' ? BookFlight : BookHotel,
+      name === 'flight' ? BookFlight : BookHotel,
+      { provide: DataSource, useExisting: getDataSourceToken(name) },
       { provide: 'offers', inject: [DataSource], useFactory: insertOffers },
     ],
   };

@@ -1,6 +1,7 @@
 /** Runs the whole shop and a coordinator in the process of the test; they call each other over HTTP. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { format } from 'node:util';
 import { type BranchServing, createService, type Faults, readNatsUrl } from '@assent/service';
 import type { DynamicModule } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -23,6 +24,9 @@ const key = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('b
 const mode = 'development' as const;
 const headers = { 'content-type': 'application/json' };
 
+/** These warnings come from running all services in one process, or from a retry on a slow machine. */
+const INCIDENTAL = /default name is already registered|Call rejected: (?!contract_unknown)|will retry|not accepted yet|cannot be read/;
+
 export interface Answer {
   readonly status: number;
   readonly body: Record<string, unknown>;
@@ -34,6 +38,8 @@ export class Shop {
   private restoreRows: readonly (() => Promise<void>)[] = [];
   private coordinator: Coordinator | null = null;
   readonly urls = { inventory: '', payment: '', order: '', shipping: '', coordinator: '' };
+  /** The warnings that the services have logged. */
+  readonly warnings: string[] = [];
   /** By name: further inventories, and the link between the coordinator and each. */
   readonly inventories = new Map<string, { readonly url: string; readonly link: TcpProxy }>();
 
@@ -187,6 +193,7 @@ export class Shop {
 
   private async serve(module: DynamicModule | Promise<DynamicModule>, faults: Faults | null, port = 0): Promise<string> {
     const app = await createService(module, faults);
+    app.useLogger({ log: () => undefined, error: () => undefined, warn: (message: unknown) => this.warnings.push(format(message)) });
     await app.listen(port, '127.0.0.1');
     this.services.push(app);
     return app.getUrl();
@@ -195,20 +202,24 @@ export class Shop {
 
 /**
  * Opens one shop after another for the tests of a suite. A test gets the shop of the test before it, without its goods, accounts and orders,
- * unless it needs other faults or options.
+ * unless it needs other faults or options. A test without faults fails if a service logs a warning.
  */
 export function openShops(
   openDatabase: () => Promise<TemporaryDatabase>,
 ): (faults?: Faults | null, options?: Partial<OrderOptions>) => Promise<Shop> {
   let shop: Shop | null = null;
   let openedAs = '';
+  let hasFaults = false;
   const close = async () => {
     const closing = shop;
     shop = null;
     await closing?.close();
   };
   afterAll(close);
+  // Injected faults are worth a warning.
+  afterEach(() => expect(hasFaults ? [] : (shop?.warnings.splice(0) ?? []).filter((line) => !INCIDENTAL.test(line))).toEqual([]));
   return async (faults = null, options = {}) => {
+    hasFaults = faults !== null;
     const wanted = JSON.stringify([faults, options]);
     if (shop !== null && openedAs === wanted) {
       try {
