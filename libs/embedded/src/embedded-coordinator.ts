@@ -20,6 +20,7 @@ import { checkEmbeddedOptions, type EmbeddedOptions, type LogLine } from './embe
 import type { LocalBranches, LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from './local-coordinator.js';
 import { RegistryMetrics } from './registry-metrics.js';
 import type { FromThread, ToThread } from './thread-messages.js';
+import { messagesIn, type Posted, ThreadSender } from './thread-sender.js';
 
 /** The restart backoff doubles from the first delay up to the maximum. It is reset once a thread has run for a minute. */
 const FIRST_RESTART_MS = 100;
@@ -50,6 +51,8 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   private readonly pending = new Map<number, PendingRequest>();
   private phase: 'idle' | 'starting' | 'running' | 'stopped' = 'idle';
   private worker: Worker | null = null;
+  private sender: ThreadSender<ToThread> | null = null;
+  private runningCalls = 0;
   private exited: Promise<void> = Promise.resolve();
   private participant: LocalParticipant | null = null;
   /** Settles the promise of `start`. */
@@ -107,7 +110,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
         request.timeoutMs,
       );
       this.pending.set(id, { request, timer, resolve, reject });
-      if (this.phase === 'running') this.post({ kind: 'request', id, request });
+      if (this.phase === 'running') this.sender?.postSoon({ kind: 'request', id, request });
     });
   }
 
@@ -126,15 +129,19 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   private spawn(): void {
     const worker = spawnThread(this.options, this.instance);
     let reason = 'Its thread has ended.';
-    worker.on('message', (message: FromThread) => {
-      if (message.kind === 'failed') reason = message.reason;
-      else this.received(worker, message);
+    const sender = new ThreadSender<ToThread>(worker, () => this.pending.size > 1 || this.runningCalls > 0);
+    worker.on('message', (posted: Posted<FromThread>) => {
+      for (const message of messagesIn(posted)) {
+        if (message.kind === 'failed') reason = message.reason;
+        else this.received(sender, message);
+      }
     });
     worker.on('error', (error: Error) => {
       reason = error.stack ?? String(error);
     });
     this.exited = new Promise((resolve) => worker.once('exit', () => resolve(this.ended(reason))));
     this.worker = worker;
+    this.sender = sender;
   }
 
   private begin({ names, contracts, key }: LocalParticipant): void {
@@ -142,9 +149,9 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     this.post({ kind: 'start', participant: { names, contracts, key } });
   }
 
-  private received(worker: Worker, message: Exclude<FromThread, { kind: 'failed' }>): void {
+  private received(sender: ThreadSender<ToThread>, message: Exclude<FromThread, { kind: 'failed' }>): void {
     if (message.kind === 'response') this.take(message.id)?.resolve(message.response);
-    else if (message.kind === 'call') void this.answer(worker, message);
+    else if (message.kind === 'call') void this.answer(sender, message);
     else if (message.kind === 'log') this.log(JSON.parse(message.line) as LogLine);
     else if (message.kind === 'ping') this.post({ kind: 'pong' });
     else if (message.kind === 'listening') this.started &&= { ...this.started, url: message.url };
@@ -157,12 +164,13 @@ export class EmbeddedCoordinator implements LocalCoordinator {
     }
   }
 
-  private async answer(worker: Worker, { id, call, endsAtNs }: Extract<FromThread, { kind: 'call' }>): Promise<void> {
+  private async answer(sender: ThreadSender<ToThread>, { id, call, endsAtNs }: Extract<FromThread, { kind: 'call' }>): Promise<void> {
     const { participant } = this;
     const timeoutMs = msUntil(endsAtNs);
     // Skip a call that timed out while the event loop was blocked, because the coordinator no longer waits for it.
     if (timeoutMs <= 0 || participant === null) return;
     let response: LocalResponse;
+    this.runningCalls += 1;
     try {
       const { status, headers, body } = await inSpanOf(call, () => participant.answer({ ...call, timeoutMs }));
       response = { status, headers, body };
@@ -170,12 +178,14 @@ export class EmbeddedCoordinator implements LocalCoordinator {
       this.log({ level: 'error', msg: `${call.contract} ${call.op} failed: ${errorOf(thrown).message}`, gid: call.gid });
       response = problem(500, 'internal_error');
     }
+    this.runningCalls -= 1;
     // Respond to the thread that sent the call and not to the current one, because a restarted thread reuses the same ids.
-    worker.postMessage({ kind: 'answer', id, response } satisfies ToThread);
+    sender.postSoon({ kind: 'answer', id, response });
   }
 
   private ended(reason: string): void {
     this.worker = null;
+    this.sender = null;
     if (this.firstStart !== null) {
       const error = new Error(`The embedded coordinator cannot start: ${this.phase === 'stopped' ? 'It was stopped.' : reason}`);
       if (this.phase !== 'stopped') this.phase = 'idle';
@@ -216,7 +226,7 @@ export class EmbeddedCoordinator implements LocalCoordinator {
   }
 
   private post(message: ToThread): void {
-    this.worker?.postMessage(message);
+    this.sender?.post(message);
   }
 }
 

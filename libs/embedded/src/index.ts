@@ -13,3 +13,4 @@ export {
 } from './local-coordinator.js';
 export { METRICS_REQUEST } from './registry-metrics.js';
 export type { FromThread, ThreadData, ToThread } from './thread-messages.js';
+export { messagesIn, type Posted, ThreadSender } from './thread-sender.js';
