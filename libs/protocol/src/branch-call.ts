@@ -25,6 +25,10 @@ export const header = {
   /** Sent in development mode, in which participants disclose their errors. It is the signature of this name, the time 0 and no body. */
   development: 'assent-development',
   traceparent: 'traceparent',
+  /** On the response to a call: the participant accepts batches of calls in this format. */
+  batches: 'assent-batches',
+  /** Beside `assent-batches`: how long the participant worked on the call, in milliseconds. */
+  tookMs: 'assent-took-ms',
   /** On a request between services: the global transaction that the request is part of. */
   gid: 'assent-gid',
   /** Gives the called service access to that transaction, if the coordinator has access control. */

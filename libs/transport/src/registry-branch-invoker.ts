@@ -88,6 +88,14 @@ export class RegistryBranchInvoker implements BranchTransport {
     return this.#participants.has(participantOfContract(contract)) ? null : unknownParticipant(contract);
   }
 
+  /** True if any instance takes batches. The others are called without the invitation. */
+  sendsBatches(endpoint: Endpoint): boolean {
+    if (!('contract' in endpoint)) return false;
+    const participant = participantOfContract(endpoint.contract);
+    const takesBatches = (baseUrl: string) => this.#instances.get(keyOf(participant, baseUrl))?.transport.sendsBatches?.(endpoint) === true;
+    return this.#options.directory.endpointsOf(endpoint.contract).some(takesBatches);
+  }
+
   loads(): ReadonlyMap<string, Load> {
     const loads = new Map<string, Load>([...this.#participants.keys()].map((name) => [name, { inFlight: 0, queued: 0 }]));
     for (const transport of this.#transports()) {

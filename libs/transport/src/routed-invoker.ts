@@ -36,6 +36,10 @@ export class RoutedInvoker implements BranchTransport {
     return this.#transportOf(endpoint).problemOf(endpoint);
   }
 
+  sendsBatches(endpoint: Endpoint): boolean {
+    return this.#transportOf(endpoint).sendsBatches?.(endpoint) === true;
+  }
+
   /**
    * Merges the loads of all transports. The NATS transport and the registry transport may both list a participant. The registry's entry
    * counts all of that participant's calls, and wins because its transport comes later in `byParticipant`.
@@ -82,6 +86,10 @@ export class DialectInvoker implements BranchTransport {
 
   problemOf(endpoint: Endpoint): string | null {
     return this.usual.problemOf(endpoint);
+  }
+
+  sendsBatches(endpoint: Endpoint): boolean {
+    return this.usual.sendsBatches?.(endpoint) === true;
   }
 
   loads(): ReadonlyMap<string, Load> {

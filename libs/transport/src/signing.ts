@@ -38,21 +38,30 @@ export class CallHeaders {
    * call; `body`: the exact bytes of the payload.
    */
   write(call: BranchCall, id: string, remainingMs: number, body: Buffer, add: (name: string, value: string) => void): void {
-    const { wallClockMs, traceparentOf } = this.options;
-    const timestampSeconds = Math.floor(wallClockMs() / 1_000);
+    const timestampSeconds = this.sign(id, body, add);
     add(header.timeoutMs, String(remainingMs));
     add(header.begun, String(call.begunAtMs));
     add(header.begunSignature, this.#signer.signBegin(id, timestampSeconds, call.begunAtMs));
-    // Without a trace, no header is sent, because the sampling flag of a made-up one would override the participant's own sampler.
-    const trace = traceparentOf?.(call) ?? call.trace;
+    const trace = this.traceparentOf(call);
     if (trace !== undefined) add(header.traceparent, trace);
     if (call.undoneBy !== undefined) add(header.undoneBy, call.undoneBy);
+  }
+
+  /** Without a trace, none is sent, because the sampling flag of a made-up one would override the participant's own sampler. */
+  traceparentOf(call: BranchCall): string | undefined {
+    return this.options.traceparentOf?.(call) ?? call.trace;
+  }
+
+  /** Adds the headers that a call and a batch have in common, and returns the timestamp of the signature. */
+  sign(id: string, body: Buffer, add: (name: string, value: string) => void): number {
+    const timestampSeconds = Math.floor(this.options.wallClockMs() / 1_000);
     if (this.#development !== null) add(header.development, this.#development);
     add(header.id, id);
     add(header.timestamp, String(timestampSeconds));
     add(header.signature, this.#signer.sign(id, timestampSeconds, body));
     const endedBefore = this.#endedBefore.valueAt(timestampSeconds);
     if (endedBefore !== null) add(header.endedBefore, endedBefore);
+    return timestampSeconds;
   }
 }
 

@@ -14,11 +14,10 @@ export class Continuations {
     private readonly checked: (active: ActiveTransaction, outcome: Outcome, atMs: number) => Outcome,
   ) {}
 
-  /** Over the network, the body of an ordinary step is its signed payload, which leaves no place for a history. */
   invite(tx: Transaction, invoke: Invoke): Invitation | null {
     const { code } = tx.definition;
     if (code === undefined || !this.ports.options.continuations) return null;
-    return invoke.op === 'run' || (this.isLocal(invoke.endpoint) && this.isLocal(code.endpoint)) ? invitationFor(tx, invoke) : null;
+    return invoke.op === 'run' || this.canInvite(invoke.endpoint, code.endpoint) ? invitationFor(tx, invoke) : null;
   }
 
   /** Applies the response `named` if the function is to be called now. Returns false if it was dropped. */
@@ -38,6 +37,13 @@ export class Continuations {
       host.quarantine(active, error);
     }
     return false;
+  }
+
+  /** In a request of its own, the body of an ordinary step is its signed payload, which leaves no place for a history. */
+  private canInvite(step: Endpoint, code: Endpoint): boolean {
+    const { invoker } = this.ports;
+    if (this.isLocal(step)) return this.isLocal(code);
+    return invoker.sendsBatches?.(step) === true && invoker.participantOf(step) === invoker.participantOf(code);
   }
 
   private isLocal(endpoint: Endpoint): boolean {

@@ -38,6 +38,11 @@ export interface ParticipantOptions {
   /** Set this to `off` to stop serving branches over HTTP. Defaults to `served` if the application has an HTTP server. */
   readonly http?: 'served' | 'off';
   /**
+   * Lets the coordinator send several calls in one HTTP request, which is much faster under load. The application's middleware and
+   * gateways then see one request for all of these calls. Defaults to `false`.
+   */
+  readonly batches?: boolean | undefined;
+  /**
    * How to reach the coordinator. The service uses it to start transactions, to register its instances (see `announce`), and to query the
    * status of XA branches. If it is not set, registrations and status queries are sent over the `nats` connection.
    */
@@ -156,6 +161,7 @@ export function checkParticipantOptions<Options extends ParticipantSetup>(given:
     keys: required(typeof options.keys === 'string' && options.keys !== '' ? credential : listOf(credential, 0)),
     errorDetails: oneOf('sent', 'withheld'),
     http: oneOf('served', 'off'),
+    batches: trueOrFalse,
     retentionMs: retentionRule,
     maxBodyBytes: wholeNumberFrom(1, 268_435_456),
     maxConcurrentCalls: wholeNumberFrom(1, 1_000_000),

@@ -229,10 +229,10 @@ export class ParticipantService<Tx = unknown> {
   private async serve(registry: ContractRegistry, declared: DeclaredReads): Promise<BranchEndpoint> {
     this.xa = registry.all.some(({ pattern }) => pattern === 'xa') ? await this.openXa() : null;
     const { keys, maxBodyBytes, onUnexpected } = this;
-    const { name, http, nats, announce } = this.options;
+    const { name, http, batches, nats, announce } = this.options;
     const { transports, owner } = this.parts;
     const endpoint = this.endpointOver(registry, declared);
-    if (http !== 'off') await transports.http(endpoint, { maxBodyBytes, onUnexpected });
+    if (http !== 'off') await transports.http(endpoint, { maxBodyBytes, onUnexpected, batches });
     const parts = { owner, endpoint, contracts: registry.callable, keys, onUnexpected };
     this.nats = nats === undefined ? null : await transports.nats({ queue: name, ...nats }, parts);
     this.announcer = announce === undefined ? null : this.announcerOf(announce, registry);

@@ -61,8 +61,16 @@ export function lineOf(entry: LogMessage): string {
 /** The transports over which branch calls arrive. */
 export interface Transports {
   /** Makes the application's HTTP server pass calls to the endpoint. */
-  http(endpoint: BranchEndpoint, options: { readonly maxBodyBytes: number; readonly onUnexpected: OnUnexpected }): Promise<void>;
+  http(endpoint: BranchEndpoint, options: HttpOptions): Promise<void>;
   nats(options: ParticipantNatsOptions & { readonly queue: string }, parts: BranchServerParts): Promise<NatsServer>;
+}
+
+export interface HttpOptions {
+  /** The size limit that the endpoint applies to forward ops. Later ops may exceed it, because their payload was already accepted. */
+  readonly maxBodyBytes: number;
+  readonly onUnexpected: OnUnexpected;
+  /** Whether the service offers and accepts batches of calls. */
+  readonly batches?: boolean | undefined;
 }
 
 export interface BranchServerParts {

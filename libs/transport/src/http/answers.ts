@@ -30,6 +30,8 @@ export interface HttpAnswer {
   /** The header `content-type`. */
   readonly type: string | undefined;
   readonly body: Body;
+  /** Present if the response offers batches. `tookMs` is how long the participant says that it worked on the call. */
+  readonly batches?: { readonly tookMs: number | undefined } | undefined;
 }
 
 /** The inputs, other than the response itself, on which the outcome of a call depends. */

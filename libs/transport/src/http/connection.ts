@@ -1,12 +1,11 @@
 /**
- * One connection to a participant, which carries one call at a time. undici's `Client` sends the requests, but this class opens the socket
+ * One connection to a participant, which carries one request at a time. undici's `Client` sends the requests, but this class opens the socket
  * itself and hands it to the client when it is ready. Only then does `HttpDelivery` ask the engine whether the call may still be sent, so
  * no time passes between that check and sending. A call that never got a connection has certainly not been sent.
  */
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { Client, type Dispatcher } from 'undici';
-import type { Exchange } from './exchange.js';
 
 /** How long an idle connection stays open. Common servers close theirs after 5 s, and a call must not race with that close. */
 const IDLE_MS = 4_000;
@@ -59,7 +58,7 @@ export class PooledConnection {
   }
 
   /** Sends a request; `exchange` reports how it ended. */
-  dispatch(request: Dispatcher.DispatchOptions, exchange: Exchange): void {
+  dispatch(request: Dispatcher.DispatchOptions, exchange: Dispatcher.DispatchHandler): void {
     this.#awaitsAnswer = true;
     this.#client.dispatch(request, exchange);
   }

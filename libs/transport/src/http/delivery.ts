@@ -3,13 +3,14 @@
  * and enforces the timeout. It reports the outcome exactly once.
  */
 
-import type { Clock } from '@assent/engine';
+import type { BranchCall, Clock } from '@assent/engine';
 import type { Outcome } from '@assent/protocol';
 import { type Dispatcher, errors } from 'undici';
 import { type PendingCall, TimedDelivery } from '../delivery.js';
 import { unknown } from '../outcomes.js';
 import { type AnswerLimits, maxAnswerBytes } from '../participants.js';
 import { type HttpAnswer, outcomeOf } from './answers.js';
+import type { BatchPolicy } from './batch-policy.js';
 import type { PooledConnection } from './connection.js';
 import type { ExchangeEnd } from './exchange.js';
 import { Exchange } from './exchange.js';
@@ -27,25 +28,27 @@ export interface DeliveryTerms {
   /** The current time, which is needed to interpret a `Retry-After` date if the response has no `Date` header. */
   readonly wallClockMs: () => number;
   readonly limits: AnswerLimits;
+  /** Learns from each response. It is absent if the server can never receive batches. */
+  readonly policy?: BatchPolicy;
 }
 
-export class HttpDelivery extends TimedDelivery<QueuedCall> {
-  #dispatched = false;
+export class HttpDelivery<Terms extends DeliveryTerms = DeliveryTerms> extends TimedDelivery<QueuedCall> {
+  protected isDispatched = false;
   #repeated = false;
 
   /** `done` is called once the call has finished and the connection is free again. */
   constructor(
     queued: QueuedCall,
     private readonly connection: PooledConnection,
-    private readonly terms: DeliveryTerms,
+    protected readonly terms: Terms,
     done: () => void,
   ) {
     super(queued, terms.clock, done);
   }
 
   start(): void {
-    this.startTimer(() => this.#timedOut());
-    this.#connectAndSend();
+    this.startTimer(() => this.timedOut());
+    this.connectAndSend();
   }
 
   override abandon(code: string, message: string): void {
@@ -54,18 +57,32 @@ export class HttpDelivery extends TimedDelivery<QueuedCall> {
     super.abandon(code, message);
   }
 
-  #connectAndSend(): void {
+  protected connectAndSend(): void {
     this.connection.renew(this.terms.clock.monotonicMs());
     if (this.connection.connected) this.#send();
     else this.connection.connect((error) => (error === null ? this.#send() : this.#notConnected(error)));
   }
 
+  protected outcomeOf(answer: HttpAnswer, invitation: BranchCall['invitation']): Outcome {
+    const { limits, wallClockMs } = this.terms;
+    const { op, isExact } = this.queued.call;
+    return outcomeOf(answer, { op, isExact, invitation, wallClockMs: wallClockMs(), limits });
+  }
+
+  /** A request of its own carries only the invitation of an inline step, which is part of its payload. */
+  get #invitation(): BranchCall['invitation'] {
+    const { op, invitation } = this.queued.call;
+    return op === 'run' ? invitation : undefined;
+  }
+
   #send(): void {
     if (!this.confirmSending()) return;
-    this.#dispatched = true;
+    this.isDispatched = true;
     this.connection.dispatch(
       this.queued.write(this.remainingMs()),
-      new Exchange(maxAnswerBytes(this.queued.call, this.terms.limits), (end) => this.#exchanged(end)),
+      new Exchange(maxAnswerBytes({ op: this.queued.call.op, invitation: this.#invitation }, this.terms.limits), (end) =>
+        this.#exchanged(end),
+      ),
     );
   }
 
@@ -74,12 +91,10 @@ export class HttpDelivery extends TimedDelivery<QueuedCall> {
     if (end.kind === 'answered') {
       if (end.connection === 'cut') this.connection.destroy();
       else if (end.connection === 'closing') this.connection.retire();
-      const { limits, wallClockMs } = this.terms;
       const { call, judge } = this.queued;
-      const outcome =
-        judge?.(end.answer) ??
-        outcomeOf(end.answer, { op: call.op, isExact: call.isExact, invitation: call.invitation, wallClockMs: wallClockMs(), limits });
-      this.finish(this.endWith(outcome));
+      const ended = this.endWith(judge?.(end.answer) ?? this.outcomeOf(end.answer, this.#invitation));
+      this.terms.policy?.answered(call, end.answer, ended.durationMs);
+      this.finish(ended);
       return;
     }
     this.connection.destroy();
@@ -89,8 +104,8 @@ export class HttpDelivery extends TimedDelivery<QueuedCall> {
     }
     // No byte was written, because the server had closed the idle connection. Tries once more on a new one.
     this.#repeated = true;
-    this.#dispatched = false;
-    this.#connectAndSend();
+    this.isDispatched = false;
+    this.connectAndSend();
   }
 
   #notConnected(error: Error): void {
@@ -98,14 +113,15 @@ export class HttpDelivery extends TimedDelivery<QueuedCall> {
     super.abandon(denied ? 'egress_denied' : 'connect_failed', messageOf(error));
   }
 
-  #timedOut(): void {
-    if (this.#dispatched) this.abandon('timeout', `no complete response within ${this.timeoutMs} ms`);
+  protected timedOut(): void {
+    if (this.isDispatched && !this.hasEnded) this.terms.policy?.took(this.queued.call, this.timeoutMs);
+    if (this.isDispatched) this.abandon('timeout', `no complete response within ${this.timeoutMs} ms`);
     else this.abandon('connect_failed', `no connection within ${this.timeoutMs} ms`);
   }
 }
 
 /** The outcome of a call that failed after it was sent. `reset`: the connection broke, and the participant may have got the request. */
-function failureOf(error: Error): Outcome {
+export function failureOf(error: Error): Outcome & { readonly kind: 'unknown' } {
   const isBadAnswer =
     error instanceof errors.HTTPParserError ||
     error instanceof errors.HeadersOverflowError ||

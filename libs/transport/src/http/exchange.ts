@@ -1,4 +1,5 @@
 /** Collects the response to one HTTP request, up to a size limit. */
+import { BATCH_FORMAT, header } from '@assent/protocol';
 import type { Dispatcher } from 'undici';
 import { errors } from 'undici';
 import type { Body } from '../outcomes.js';
@@ -14,7 +15,7 @@ export type ExchangeEnd =
   | { readonly kind: 'answered'; readonly answer: HttpAnswer; readonly connection: 'kept' | 'closing' | 'cut' }
   | { readonly kind: 'failed'; readonly error: Error; readonly sent: boolean };
 
-type Headers = Readonly<Record<string, string | string[] | undefined>>;
+export type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>;
 
 /** An undici handler that collects the response to one HTTP request, and reports exactly once how the exchange ended. */
 export class Exchange implements Dispatcher.DispatchHandler {
@@ -23,7 +24,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
   #sent = false;
   #ended = false;
   #status = 0;
-  #headers: Headers = {};
+  #headers: ResponseHeaders = {};
   #chunks: Buffer[] = [];
   #bytes = 0;
 
@@ -37,7 +38,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#sent = true;
   }
 
-  onResponseStart(controller: Dispatcher.DispatchController, status: number, headers: Headers): void {
+  onResponseStart(controller: Dispatcher.DispatchController, status: number, headers: ResponseHeaders): void {
     // Also called for informational responses (such as 103), whose values the final response overwrites.
     this.#status = status;
     this.#headers = headers;
@@ -71,7 +72,8 @@ export class Exchange implements Dispatcher.DispatchHandler {
 
   #answerWith(body: Body): HttpAnswer {
     const { date, 'retry-after': retryAfter, 'content-type': type } = this.#headers;
-    return { status: this.#status, retryAfter: firstValue(retryAfter), date: firstValue(date), type: firstValue(type), body };
+    const batches = offerIn(this.#headers);
+    return { status: this.#status, retryAfter: firstValue(retryAfter), date: firstValue(date), type: firstValue(type), body, batches };
   }
 
   #end(end: ExchangeEnd): void {
@@ -80,6 +82,12 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#chunks = [];
     this.#report(end);
   }
+}
+
+function offerIn(headers: ResponseHeaders): HttpAnswer['batches'] {
+  if (headers[header.batches] !== BATCH_FORMAT) return undefined;
+  const tookMs = Number(headers[header.tookMs]);
+  return { tookMs: tookMs >= 0 ? tookMs : undefined };
 }
 
 /** The first value of a header that may occur several times. */

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { BranchCall, BranchInvoker, CallEnd, Clock } from '@assent/engine';
-import { type Endpoint, formatMessageId, isLegalId, participantOfContract } from '@assent/protocol';
+import { batchPath, type Endpoint, formatMessageId, isLegalId, participantOfContract } from '@assent/protocol';
 import type { Dispatcher } from 'undici';
 import { closeQueues } from '../call-queue.js';
 import type { EgressPolicy } from '../egress.js';
@@ -94,6 +94,10 @@ export class HttpBranchInvoker implements BranchInvoker {
     return resolved.flatMap((one) => ('detail' in one ? [one.detail] : []))[0] ?? null;
   }
 
+  sendsBatches(endpoint: Endpoint): boolean {
+    return 'contract' in endpoint && this.#participants.get(participantOfContract(endpoint.contract))?.pool.sendsBatches === true;
+  }
+
   /** Calls in flight and waiting, by participant or origin, for metrics. */
   loads(): ReadonlyMap<string, { readonly inFlight: number; readonly queued: number }> {
     return new Map([...this.#participants, ...this.#origins].map(([name, route]) => [name, route.pool.load]));
@@ -133,14 +137,17 @@ export class HttpBranchInvoker implements BranchInvoker {
     return { route, path, contract: contractOfPath(path) };
   }
 
-  #routeTo(base: URL, of: { readonly key: string; readonly concurrency?: number }): Route {
+  #routeTo(base: URL, of: Participant | AllowedOrigin): Route {
     const { egress, clock, wallClockMs } = this.#options;
     const limits = this.#limits;
     const queue = { concurrency: of.concurrency ?? limits.concurrency, maxQueued: limits.maxQueued };
+    const headers = new CallHeaders(of.key, this.#options);
+    const prefix = base.pathname.replace(/\/+$/, '');
+    const batches = 'origin' in of ? undefined : { path: prefix + batchPath(of.name), headers };
     return {
-      pool: new ParticipantPool({ ...queue, target: targetOf(base), lookup: egress.lookup }, { clock, wallClockMs, limits }),
-      headers: new CallHeaders(of.key, this.#options),
-      prefix: base.pathname.replace(/\/+$/, ''),
+      pool: new ParticipantPool({ ...queue, target: targetOf(base), lookup: egress.lookup, batches }, { clock, wallClockMs, limits }),
+      headers,
+      prefix,
       denied: egress.checkHost(base.hostname)?.detail ?? null,
     };
   }

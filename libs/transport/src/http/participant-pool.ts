@@ -1,36 +1,59 @@
 /** The HTTP connections to one participant or origin, and the queue of the calls to it. */
 import type { LookupFunction } from 'node:net';
 import { CallQueue, type CallQueueOptions } from '../call-queue.js';
+import { BatchPolicy } from './batch-policy.js';
+import { BatchedDelivery } from './batched-delivery.js';
+import { Batcher, type BatchRoute } from './batcher.js';
 import { PooledConnection, type Target } from './connection.js';
 import { type DeliveryTerms, HttpDelivery, type QueuedCall } from './delivery.js';
 
 interface ParticipantPoolOptions extends CallQueueOptions {
   readonly target: Target;
   readonly lookup: LookupFunction;
+  /** Absent for a server that is called by URL, which never receives batches. */
+  readonly batches?: BatchRoute | undefined;
 }
 
-/** Sends the HTTP calls to one participant or allowed origin. Each concurrency slot has its own connection, which later calls reuse. */
+/**
+ * Sends the HTTP calls to one participant or allowed origin. Each concurrency slot has its own connection, which later calls reuse. A call
+ * in a batch occupies a slot like any other.
+ */
 export class ParticipantPool extends CallQueue<QueuedCall> {
   /** The connection of each concurrency slot. The queue numbers new slots consecutively, so the array has no gaps. */
   readonly #connections: readonly PooledConnection[];
+  readonly #policy: BatchPolicy;
+  readonly #batcher: Batcher | undefined;
 
-  constructor(options: ParticipantPoolOptions, terms: DeliveryTerms) {
+  constructor(options: ParticipantPoolOptions, common: DeliveryTerms) {
     const connections: PooledConnection[] = [];
+    const newConnection = () => new PooledConnection(options.target, options.lookup);
+    const policy = new BatchPolicy(common.clock);
+    const batcher = options.batches && new Batcher({ route: options.batches, clock: common.clock, policy, newConnection });
+    const terms = batcher === undefined ? common : { ...common, policy };
+    const batchedTerms = { ...terms, join: (delivery: BatchedDelivery) => batcher?.add(delivery, this.load.inFlight) };
     super(options, {
       deliver: (queued, place, done) => {
-        const connection = connections[place] ?? new PooledConnection(options.target, options.lookup);
+        const connection = connections[place] ?? newConnection();
         connections[place] = connection;
-        return new HttpDelivery(queued, connection, terms, done);
+        if (batcher === undefined || !policy.allows(queued.call)) return new HttpDelivery(queued, connection, terms, done);
+        return new BatchedDelivery(queued, connection, batchedTerms, done);
       },
       // Closes the connection only if no call was sent on it.
       onIdle: (place) => connections[place]?.discardUnused(),
     });
     this.#connections = connections;
+    this.#policy = policy;
+    this.#batcher = batcher;
+  }
+
+  get sendsBatches(): boolean {
+    return this.#policy.isOn;
   }
 
   /** Ends the calls in flight and closes all connections. */
   override destroy(): void {
     super.destroy();
+    this.#batcher?.destroy();
     for (const connection of this.#connections) connection.destroy();
   }
 }

@@ -1,6 +1,7 @@
 /** Adds the route `POST /assent/:contract/:op` to a Nest application's server, bypassing its body parsers. */
 
 import type { RequestListener, Server } from 'node:http';
+import { PassThrough } from 'node:stream';
 import type { HttpServer } from '@nestjs/common';
 import type { FastifyInstance } from 'fastify';
 import { type CallPath, type Respond, send } from '../../transports/http/route.js';
@@ -38,11 +39,14 @@ export async function addFastifyRoute(server: FastifyInstance, respond: Respond)
     scope.removeAllContentTypeParsers();
     scope.addContentTypeParser('*', (_request, _body, done) => done(null));
     scope.post<{ Params: CallPath }>('/assent/:contract/:op', async ({ raw, params }, reply) => {
-      const { status, headers, body } = await respond(raw, params);
-      return reply
-        .code(status)
-        .headers(headers)
-        .send(body === '' ? undefined : body);
+      const { status, headers, body, rest } = await respond(raw, params);
+      reply.code(status).headers(headers);
+      if (rest === undefined) return reply.send(body === '' ? undefined : body);
+      // Writing to the raw response instead would bypass the application's hooks.
+      const lines = new PassThrough();
+      lines.write(body);
+      rest.pipeTo(lines);
+      return reply.send(lines);
     });
   });
 }

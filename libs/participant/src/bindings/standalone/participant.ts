@@ -25,14 +25,15 @@ import {
   type OutcomesOptions,
 } from '../../features/outcomes/index.js';
 import { callFields } from '../../service/endpoint/branch-endpoint.js';
-import { errorAnswer, type HttpAnswer } from '../../service/endpoint/responses.js';
+import { errorAnswer } from '../../service/endpoint/responses.js';
 import { needsDatabase } from '../../service/no-database.js';
 import { checkOutboxOptions, type OutboxOptions, OutboxService } from '../../service/outbox-service.js';
 import { type ConsumerLag, OutcomesService } from '../../service/outcomes-service.js';
 import { coordinatorOf, type OwnCoordinator } from '../../service/own-coordinator.js';
 import { ParticipantService } from '../../service/participant-service.js';
 import type { Storage, Transports } from '../../service/ports.js';
-import { type RawRequest, type Respond, responderOf, send } from '../../transports/http/route.js';
+import type { StreamedAnswer } from '../../transports/http/batch.js';
+import { type RawRequest, type Respond, responderOf, send, webResponse } from '../../transports/http/route.js';
 import { notFound, type OperatorResponder, operatorResponder, type Target, targetOf } from '../../transports/http/targets.js';
 import { openNats } from '../../transports/nats/open-nats.js';
 import { type ClientOptions, checkClientOptions, storageFor, tablesIn } from '../shared/client-options.js';
@@ -112,7 +113,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   /** Handles branch calls. It is `null` before startup, and if the participant serves no branches over HTTP. */
   private respondToCall: Respond | null = null;
   private readonly operatorRoutes = new Map<string, OperatorResponder>();
-  private readonly inProgress = new Set<Promise<HttpAnswer>>();
+  private readonly inProgress = new Set<Promise<unknown>>();
   /** Background work must not inherit the context of the request that happens to start it. */
   private readonly outside = AsyncLocalStorage.snapshot();
 
@@ -275,7 +276,7 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
     const { pathname, search } = new URL(request.url);
     const target = targetOf(request.method, pathname + search);
     const answer = target === null ? notFound : await this.respond(rawRequestOf(request, pathname), target, undefined);
-    return new Response(answer.body === '' ? null : answer.body, answer);
+    return webResponse(answer);
   };
 
   private get hasOutbox(): boolean {
@@ -326,20 +327,23 @@ export class Participant<Tx = unknown> extends Definitions<Tx> {
   }
 
   /** Handles a branch call or an operator request. Never rejects. */
-  private async respond(request: RawRequest, target: Target, peer: string | undefined): Promise<HttpAnswer> {
+  private async respond(request: RawRequest, target: Target, peer: string | undefined): Promise<StreamedAnswer> {
     if (this.stopping !== null) return errorAnswer(new ProblemError('overloaded', 'The participant is stopping'));
-    const answered = this.answer(request, target, peer).catch((error: unknown) => {
+    const answered: Promise<StreamedAnswer> = this.answer(request, target, peer).catch((error: unknown) => {
       if (!(error instanceof ProblemError))
         this.service.onUnexpected(error, `${request.method} ${request.url}`, callFields(request.headers));
       return errorAnswer(error);
     });
-    this.inProgress.add(answered);
-    const answer = await answered;
-    this.inProgress.delete(answered);
-    return answer;
+    // The response to a batch begins while some of its calls are still running.
+    const ended = answered.then(async ({ rest }) => {
+      await rest?.ended;
+      this.inProgress.delete(ended);
+    });
+    this.inProgress.add(ended);
+    return answered;
   }
 
-  private async answer(request: RawRequest, target: Target, peer: string | undefined): Promise<HttpAnswer> {
+  private async answer(request: RawRequest, target: Target, peer: string | undefined): Promise<StreamedAnswer> {
     await this.start();
     if (target.kind === 'operator') return this.operatorRoutes.get(target.base)?.(request, target, peer) ?? notFound;
     return this.respondToCall?.(request, { contract: target.contract, op: target.op }) ?? notFound;

@@ -28,7 +28,7 @@ import { type Admission } from './admission.js';
 import { type CallDetails, type CallFields, HandlerCalls } from './handler-calls.js';
 import { isForbidden } from './handler-errors.js';
 import { answerSagaCall, continueSaga, type SagaSurroundings } from './saga-calls.js';
-import type { SignatureVerifier, VerifiedCall } from './signature.js';
+import type { SignatureVerifier, VerifiedBatch, VerifiedCall } from './signature.js';
 
 /** The timeout for a call without an `assent-timeout-ms` header, in milliseconds. It is the longest timeout of the built-in policies. */
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -59,7 +59,7 @@ interface BranchRequest {
   readonly op: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
-  /** Set if the call comes from a coordinator in this process, and therefore has no signature. */
+  /** Set if the call has no signature of its own, because it comes from a coordinator in this process or in a verified batch. */
   readonly local?: LocalCall;
 }
 
@@ -109,12 +109,17 @@ export class BranchEndpoint {
   }
 
   /** Handles one call. Throws `ProblemError`, or an error from the handler or the database, in which case the outcome is unknown. */
-  async answer(request: BranchRequest): Promise<EndpointAnswer> {
+  async answer(request: BranchRequest, source: 'local' | 'remote' = request.local ? 'local' : 'remote'): Promise<EndpointAnswer> {
     try {
-      return await this.parts.admission.admit(request.local === undefined ? 'remote' : 'local', () => this.answerVerified(request));
+      return await this.parts.admission.admit(source, () => this.answerVerified(request));
     } catch (error) {
       throw isErrorOf(TooManyWaitingError, error) ? new ProblemError('overloaded') : errorOf(error);
     }
+  }
+
+  /** Verifies the one signature of a batch. Throws `ProblemError`. */
+  verifyBatch(headers: IncomingHttpHeaders, body: Buffer): VerifiedBatch {
+    return this.verified(headers, () => this.parts.verifier.verifyBatch(headers, body));
   }
 
   /** The name and the message of an unexpected error from `answer`, if the response to this request may contain them. */
@@ -130,7 +135,7 @@ export class BranchEndpoint {
 
   private async answerVerified(request: BranchRequest): Promise<EndpointAnswer> {
     const arrivedAtMs = this.parts.monotonicMs();
-    const verified = request.local ?? this.verify(request, arrivedAtMs);
+    const verified = request.local ?? this.verified(request.headers, () => this.parts.verifier.verify(request.headers, request.body));
     if (verified.contract !== request.contract || verified.op !== request.op) throw new ProblemError('path_mismatch');
     const endsAtMs = arrivedAtMs + timeoutOf(request.headers);
     if (this.parts.registry.isReconciliation(verified)) return this.reconcile(verified, endsAtMs);
@@ -165,7 +170,7 @@ export class BranchEndpoint {
     return this.continued(answer, request, details);
   }
 
-  /** Adds the next response of the step's saga function, if an embedded coordinator has invited it. The step has committed by now. */
+  /** Adds the next response of the step's saga function, if the coordinator has invited it. The step has committed by now. */
   private continued(answer: BarrierAnswer, { local }: BranchRequest, details: CallDetails): EndpointAnswer | Promise<EndpointAnswer> {
     if (local?.next === undefined || answer.kind !== 'succeeded') return answer;
     const saga = this.parts.registry.get(local.next.contract);
@@ -243,10 +248,11 @@ export class BranchEndpoint {
     }
   }
 
-  private verify({ headers, body }: BranchRequest, nowMs: number): VerifiedCall {
+  private verified<Verified>(headers: IncomingHttpHeaders, verify: () => Verified): Verified {
     try {
-      return this.parts.verifier.verify(headers, body);
+      return verify();
     } catch (error) {
+      const nowMs = this.parts.monotonicMs();
       const isUnsigned = error instanceof ProblemError && problems[error.code].status === 401;
       if (isUnsigned && nowMs - this.unsignedLoggedAtMs >= UNSIGNED_LOG_MS) {
         this.unsignedLoggedAtMs = nowMs;

@@ -46,8 +46,15 @@ function retryAfter(ms: number | undefined): Readonly<Record<string, string>> {
   return ms === undefined ? {} : { 'retry-after': String(Math.max(1, Math.ceil(ms / 1000))) };
 }
 
-/** Returns a function that handles an embedded coordinator's calls, with the same responses as over HTTP. That function never rejects. */
-export function localResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexpected): (call: LocalCall) => Promise<HttpAnswer> {
+/**
+ * Returns a function that handles calls without a signature of their own, with the same responses as over HTTP. They come from an embedded
+ * coordinator (`local`) or in a verified batch (`remote`). That function never rejects.
+ */
+export function localResponderOf(
+  endpoint: BranchEndpoint,
+  onUnexpected: OnUnexpected,
+  source: 'local' | 'remote' = 'local',
+): (call: LocalCall) => Promise<HttpAnswer> {
   return async (local) => {
     const { contract, op } = local;
     const headers = {
@@ -57,10 +64,10 @@ export function localResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexp
       [header.undoneBy]: local.undoneBy,
     };
     try {
-      return httpAnswer(await endpoint.answer({ contract, op, headers, body: Buffer.from(local.text), local }));
+      return httpAnswer(await endpoint.answer({ contract, op, headers, body: Buffer.from(local.text), local }, source));
     } catch (error) {
       if (!(error instanceof ProblemError)) {
-        onUnexpected(error, `${contract} ${op}`, callFields(headers));
+        onUnexpected(error, source === 'local' ? `${contract} ${op}` : `POST /assent/${contract}/${op}`, callFields(headers));
         local.onError?.(error);
       }
       return errorAnswer(error, endpoint.disclosed(error, { headers, local }));

@@ -7,7 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import type { KeyObject } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isSigned, readSigningKey } from '@assent/context';
-import { beginId, header, type MessageId, parseMessageId } from '@assent/protocol';
+import { beginId, header, isBatchId, type MessageId, parseMessageId } from '@assent/protocol';
 import { Webhook } from 'standardwebhooks';
 import { ProblemError } from '../../core/problems.js';
 
@@ -17,6 +17,13 @@ export interface VerifiedCall extends MessageId {
   readonly begunAtMs: number;
   /** The body exactly as signed. */
   readonly text: string;
+}
+
+/** A batch with a valid signature, and what its headers say about all of its calls. */
+export interface VerifiedBatch {
+  readonly text: string;
+  readonly endedBeforeMs: number | null;
+  readonly mode: 'production' | 'development';
 }
 
 /** The allowed clock skew, which is the same as in the Standard Webhooks libraries. */
@@ -43,6 +50,18 @@ export class SignatureVerifier {
 
   /** Throws `ProblemError`: 401 for an invalid signature, 400 for an invalid id or body. */
   verify(headers: IncomingHttpHeaders, body: Buffer): VerifiedCall {
+    const signed = this.signed(headers, body);
+    return { ...identify(signed.id), begunAtMs: this.begunAtMs(headers, signed), text: signed.text };
+  }
+
+  /** Throws like `verify`. The id must be that of a batch, because any initiator can have the coordinator sign the payload of a call. */
+  verifyBatch(headers: IncomingHttpHeaders, body: Buffer): VerifiedBatch {
+    const { id, text } = this.signed(headers, body);
+    if (!isBatchId(id)) throw new ProblemError('message_id_invalid');
+    return { text, endedBeforeMs: this.endedBefore(headers), mode: this.isFromDevelopment(headers) ? 'development' : 'production' };
+  }
+
+  private signed(headers: IncomingHttpHeaders, body: Buffer): SignedParts & { readonly text: string } {
     // The text is signed, and invalid UTF-8 bytes would all become the same replacement character.
     if (!isUtf8(body)) throw new ProblemError('body_not_utf8');
     const text = body.toString('utf8');
@@ -54,7 +73,7 @@ export class SignatureVerifier {
     if (!this.isSigned(text, { id, timestamp }, signature)) throw new ProblemError('signature_invalid');
     const behindSeconds = secondsSince(timestamp);
     if (Math.abs(behindSeconds) > TOLERANCE_SECONDS) throw clockProblem(behindSeconds);
-    return { ...identify(id), begunAtMs: this.begunAtMs(headers, { id, timestamp }), text };
+    return { id, timestamp, text };
   }
 
   /** Returns the transaction's start time. Throws `ProblemError` if it is missing, malformed, or signed for a different call. */

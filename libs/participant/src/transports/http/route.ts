@@ -5,15 +5,42 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
+import { BATCH_FORMAT, header, isBatchPath, MAX_BATCH_BYTES } from '@assent/protocol';
 import { ProblemError } from '../../core/problems.js';
-import { type BranchEndpoint, callFields, longestBodyBytes, type OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
-import { errorAnswer, type HttpAnswer, httpAnswer } from '../../service/endpoint/responses.js';
+import { type BranchEndpoint, callFields, longestBodyBytes } from '../../service/endpoint/branch-endpoint.js';
+import { errorAnswer, httpAnswer } from '../../service/endpoint/responses.js';
+import type { HttpOptions } from '../../service/ports.js';
+import { batchResponderOf, type StreamedAnswer } from './batch.js';
 
 /** Node's own request, or the body of a web `Request` as a stream. */
 export type RawRequest = Readable & Pick<IncomingMessage, 'headers' | 'method' | 'url'> & { readonly bodyUsed?: boolean };
 
-export function send(response: ServerResponse, { status, headers, body }: HttpAnswer): void {
-  response.writeHead(status, headers).end(body);
+export function send(response: ServerResponse, { status, headers, body, rest }: StreamedAnswer): void {
+  response.writeHead(status, headers);
+  if (rest === undefined) response.end(body);
+  else response.write(body);
+  rest?.pipeTo(response);
+}
+
+/** Converts a response for the Fetch API. */
+export function webResponse({ status, headers, body, rest }: StreamedAnswer): Response {
+  if (rest === undefined) return new Response(body === '' ? null : body, { status, headers });
+  let isCancelled = false;
+  const stream = new ReadableStream<Uint8Array>({
+    start(controller) {
+      const write = (text: string) => isCancelled || controller.enqueue(Buffer.from(text));
+      const end = (text: string) => {
+        write(text);
+        if (!isCancelled) controller.close();
+      };
+      write(body);
+      rest.pipeTo({ write, end });
+    },
+    cancel() {
+      isCancelled = true;
+    },
+  });
+  return new Response(stream, { status, headers });
 }
 
 /** The path of a call: `/assent/:contract/:op`. */
@@ -22,13 +49,10 @@ export interface CallPath {
   readonly op: string;
 }
 
-/** Handles one branch call. The returned promise never rejects. */
-export type Respond = (request: RawRequest, path: CallPath) => Promise<HttpAnswer>;
+/** Handles one branch call or batch. The returned promise never rejects. */
+export type Respond = (request: RawRequest, path: CallPath) => Promise<StreamedAnswer>;
 
-interface ResponderOptions {
-  /** The size limit that the endpoint applies to forward ops. Later ops may exceed it, because their payload was already accepted. */
-  readonly maxBodyBytes: number;
-  readonly onUnexpected: OnUnexpected;
+interface ResponderOptions extends HttpOptions {
   readonly bodyTimeoutMs?: number;
 }
 
@@ -39,14 +63,29 @@ const BODY_CONSUMED = 'The body of the request has already been read. Mount the 
 
 export function responderOf(endpoint: BranchEndpoint, options: ResponderOptions): Respond {
   const { maxBodyBytes, onUnexpected, bodyTimeoutMs = BODY_TIMEOUT_MS } = options;
-  return async (request, path) => {
+  const respondToBatch = options.batches === true ? batchResponderOf(endpoint, onUnexpected) : null;
+  const respond: Respond = async (request, path) => {
     try {
+      if (respondToBatch !== null && isBatchPath(path))
+        return await respondToBatch(request.headers, await readBody(request, MAX_BATCH_BYTES, bodyTimeoutMs));
       const body = await readBody(request, longestBodyBytes(maxBodyBytes, path.op), bodyTimeoutMs);
       return httpAnswer(await endpoint.answer({ ...path, headers: request.headers, body }));
     } catch (error) {
       if (!(error instanceof ProblemError)) onUnexpected(error, `${request.method} ${request.url}`, callFields(request.headers));
       return errorAnswer(error, endpoint.disclosed(error, { headers: request.headers }));
     }
+  };
+  return respondToBatch === null ? respond : offeringBatches(respond);
+}
+
+/** Adds the offer to the response of each single call, with the time from which the coordinator learns which contracts are slow. */
+function offeringBatches(respond: Respond): Respond {
+  return async (request, path) => {
+    if (isBatchPath(path)) return respond(request, path);
+    const arrivedAtMs = performance.now();
+    const { status, headers, body } = await respond(request, path);
+    const tookMs = String(Math.round(performance.now() - arrivedAtMs));
+    return { status, headers: { ...headers, [header.batches]: BATCH_FORMAT, [header.tookMs]: tookMs }, body };
   };
 }
 

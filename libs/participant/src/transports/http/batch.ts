@@ -1,0 +1,128 @@
+/**
+ * Runs the calls of a batch as if each had come alone, and responds with one line for each call as it ends
+ * (docs/participant-protocol.md#batched-calls).
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+// This is not the global, which a test may replace with a fake timer.
+import { setImmediate } from 'node:timers';
+import type { LocalCall } from '@assent/embedded';
+import { type BatchedCall, BatchFormatError, type BatchLine, readBatch } from '@assent/protocol';
+import { ProblemError } from '../../core/problems.js';
+import type { BranchEndpoint, OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
+import { type HttpAnswer, localResponderOf } from '../../service/endpoint/responses.js';
+import type { VerifiedBatch } from '../../service/endpoint/signature.js';
+import { inTraceOf } from './trace-context.js';
+
+/** Receives the rest of a response. Node's `ServerResponse` and every other writable stream fit. */
+interface Sink {
+  write(text: string): unknown;
+  end(text: string): unknown;
+}
+
+/** A response whose `body` may be only its beginning. */
+export interface StreamedAnswer extends HttpAnswer {
+  readonly rest?: {
+    /** Call it at most once. A sink needs no backpressure, because the number of lines and their sizes are limited. */
+    pipeTo(sink: Sink): void;
+    /** Resolves when all calls have ended and their lines have been passed on. */
+    readonly ended: Promise<void>;
+  };
+}
+
+/** The last two ask proxies not to compress or buffer the lines. */
+const HEADERS = { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store, no-transform', 'x-accel-buffering': 'no' };
+
+/** Returns a function that resolves as soon as the first call has ended. It throws `ProblemError` only before any call has started. */
+export function batchResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexpected) {
+  const respond = localResponderOf(endpoint, onUnexpected, 'remote');
+  return (headers: IncomingHttpHeaders, body: Buffer): Promise<StreamedAnswer> => {
+    const batch = endpoint.verifyBatch(headers, body);
+    const calls = callsIn(batch.text);
+    return new Promise((begin) => {
+      const lines = new Lines(calls.length, begin);
+      for (const [index, call] of calls.entries()) {
+        const answered = inTraceOf(call.traceparent, () => respond(localCallOf(call, batch)));
+        void answered.then((answer) => lines.add(index, answer, call.maxBytes));
+      }
+    });
+  };
+}
+
+function callsIn(text: string): readonly BatchedCall[] {
+  try {
+    return readBatch(text);
+  } catch (error) {
+    throw error instanceof BatchFormatError ? new ProblemError('request_invalid', error.message) : error;
+  }
+}
+
+function localCallOf(call: BatchedCall, { endedBeforeMs, mode }: VerifiedBatch): LocalCall {
+  const { gid, branch, contract, op, attempt, begunAtMs, timeoutMs, traceparent, undoneBy, body: text } = call;
+  const next = call.next && { contract: call.next.contract, text: call.next.body };
+  return { gid, branch, contract, op, attempt, text, begunAtMs, endedBeforeMs, timeoutMs, traceparent, undoneBy, next, mode };
+}
+
+/** Writes the lines of one turn of the event loop together. If all calls end in the same turn, the response needs no stream. */
+class Lines {
+  private open: number;
+  private text = '';
+  private isWriteDue = true;
+  private sink: Sink | null = null;
+  private onEnded: (() => void) | null = null;
+  private readonly arrivedAtMs = performance.now();
+  /** The time from which `tookMs` counts, once the first turn has ended. */
+  private startedAtMs: number | null = null;
+
+  constructor(
+    private readonly calls: number,
+    private begin: ((answer: StreamedAnswer) => void) | null,
+  ) {
+    this.open = calls;
+    setImmediate(this.write);
+  }
+
+  add(call: number, { status, headers, body }: HttpAnswer, maxBytes: number): void {
+    const bytes = Buffer.byteLength(body);
+    const line: BatchLine = {
+      call,
+      status,
+      body: bytes === 0 || bytes > maxBytes ? undefined : body.toWellFormed(),
+      omittedBytes: bytes > maxBytes ? bytes : undefined,
+      retryAfter: headers['retry-after'],
+      tookMs: Math.round(this.tookMs()),
+    };
+    this.text += `${JSON.stringify(line)}\n`;
+    this.open -= 1;
+    if (!this.isWriteDue) setImmediate(this.write);
+    this.isWriteDue = true;
+  }
+
+  /** All calls take turns on the CPU when they start, so each is charged only its share of the first turn. */
+  private tookMs(): number {
+    const nowMs = performance.now();
+    return this.startedAtMs === null ? (nowMs - this.arrivedAtMs) / this.calls : nowMs - this.startedAtMs;
+  }
+
+  private readonly write = (): void => {
+    const { begin, sink, text } = this;
+    this.startedAtMs ??= performance.now() - this.tookMs();
+    this.isWriteDue = false;
+    if (text === '') return;
+    if (begin !== null || sink !== null) this.text = '';
+    this.begin = null;
+    if (begin !== null) begin({ status: 200, headers: HEADERS, body: text, ...(this.open > 0 && { rest: this.rest() }) });
+    else if (this.open > 0) sink?.write(text);
+    else {
+      sink?.end(text);
+      this.onEnded?.();
+    }
+  };
+
+  private rest(): NonNullable<StreamedAnswer['rest']> {
+    const pipeTo = (sink: Sink) => {
+      this.sink = sink;
+      this.write();
+    };
+    return { pipeTo, ended: new Promise((resolve) => (this.onEnded = resolve)) };
+  }
+}

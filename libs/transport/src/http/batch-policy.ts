@@ -1,0 +1,71 @@
+/** Decides which calls to one participant may travel in a batch, from what its responses have shown (docs/design.md#batched-calls). */
+import { type BranchCall, type Clock, contractOf } from '@assent/engine';
+import type { HttpAnswer } from './answers.js';
+
+/** A proxy that buffers responses would hold the other lines of a batch behind a call that takes longer than this. */
+const SLOW_MS = 50;
+/** The weight of the latest call in the share of slow calls. */
+const WEIGHT = 1 / 16;
+/** The maximum number of contracts whose speed is remembered. Beyond it, the oldest is forgotten. */
+const MAX_CONTRACTS = 1_000;
+/** The pause after a batch has failed as a whole doubles, so that a gateway that refuses all batches sees few of them. */
+const FIRST_PAUSE_MS = 1_000;
+const MAX_PAUSE_MS = 300_000;
+/** A longer payload costs much more than its request, so it gains nothing from a batch. In UTF-16 code units. */
+const MAX_PAYLOAD_LENGTH = 65_536;
+
+export class BatchPolicy {
+  #isOffered = false;
+  #pauseMs = 0;
+  #pausedUntilMs = 0;
+  /** The moving average of the share of slow calls, by contract and op, because a saga's function and its inline steps share a contract. */
+  readonly #slowShares = new Map<string, Map<string, number>>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** True if the participant's latest response has offered batches, and no batch has failed recently. */
+  get isOn(): boolean {
+    return this.#isOffered && (this.#pauseMs === 0 || this.clock.monotonicMs() >= this.#pausedUntilMs);
+  }
+
+  allows({ endpoint, op, attempt, isRetry = attempt > 1, payload }: BranchCall): boolean {
+    if (!this.isOn || isRetry || payload.length > MAX_PAYLOAD_LENGTH) return false;
+    return (this.#slowShares.get(contractOf(endpoint))?.get(op) ?? 0) < 0.5;
+  }
+
+  /** Learns from the response to a single call. */
+  answered(call: BranchCall, { batches }: HttpAnswer, durationMs: number): void {
+    this.#isOffered = batches !== undefined;
+    this.took(call, batches?.tookMs ?? durationMs);
+  }
+
+  /** `ms` should be the participant's own measurement, which does not include the time that a busy machine adds on the way. */
+  took({ endpoint, op }: BranchCall, ms: number): void {
+    if (!this.#isOffered) return;
+    const shares = this.#sharesOf(contractOf(endpoint));
+    const latest = ms > SLOW_MS ? 1 : 0;
+    const share = shares.get(op) ?? latest;
+    shares.set(op, share + (latest - share) * WEIGHT);
+  }
+
+  batchServed(): void {
+    if (this.#pauseMs > 0 && this.isOn) this.#pauseMs = 0;
+  }
+
+  /** Several batches that fail together count as one failure. */
+  batchFailed(): void {
+    const nowMs = this.clock.monotonicMs();
+    if (this.#pauseMs > 0 && nowMs < this.#pausedUntilMs) return;
+    this.#pauseMs = Math.min(MAX_PAUSE_MS, Math.max(FIRST_PAUSE_MS, this.#pauseMs * 2));
+    this.#pausedUntilMs = nowMs + this.#pauseMs;
+  }
+
+  #sharesOf(contract: string): Map<string, number> {
+    const known = this.#slowShares.get(contract);
+    if (known !== undefined) return known;
+    if (this.#slowShares.size >= MAX_CONTRACTS) this.#slowShares.delete(this.#slowShares.keys().next().value ?? '');
+    const shares = new Map<string, number>();
+    this.#slowShares.set(contract, shares);
+    return shares;
+  }
+}

@@ -1,0 +1,93 @@
+/** Gathers the calls to one participant that start in one turn of the event loop, and sends them as batches (docs/design.md#batched-calls). */
+import { randomUUID } from 'node:crypto';
+import type { Clock } from '@assent/engine';
+import { batchId, MAX_BATCH_BYTES, MAX_BATCH_CALLS } from '@assent/protocol';
+import type { Dispatcher } from 'undici';
+import type { CallHeaders } from '../signing.js';
+import { BatchExchange, type BatchExchangeParts } from './batch-exchange.js';
+import type { BatchPolicy } from './batch-policy.js';
+import type { BatchedDelivery } from './batched-delivery.js';
+import type { PooledConnection } from './connection.js';
+
+/** The path to which a participant's batches are sent, and their signer. */
+export interface BatchRoute {
+  readonly path: string;
+  readonly headers: CallHeaders;
+}
+
+interface BatcherParts {
+  readonly route: BatchRoute;
+  readonly clock: Clock;
+  readonly policy: BatchPolicy;
+  readonly newConnection: () => PooledConnection;
+}
+
+/** Escaping and encoding turn one UTF-16 code unit of JSON text into at most three bytes. */
+const BYTES_PER_UNIT = 3;
+/** The room for the members of a call other than its payload and its history. */
+const CALL_OVERHEAD_BYTES = 2_048;
+
+export class Batcher {
+  #gathered: BatchedDelivery[] = [];
+  /** A batch outlives the slots of its first calls, so it cannot use their connections. */
+  readonly #connections: PooledConnection[] = [];
+  readonly #idle: PooledConnection[] = [];
+  readonly #exchanging: BatchExchangeParts;
+  readonly #sendGathered = () => this.#send();
+
+  constructor(private readonly parts: BatcherParts) {
+    const { clock, policy } = parts;
+    this.#exchanging = { clock, policy, write: (calls) => this.#write(calls), release: (connection) => this.#idle.push(connection) };
+  }
+
+  /** `inFlight` includes this call. The only call to a participant does not wait for the other events of the turn. */
+  add(delivery: BatchedDelivery, inFlight: number): void {
+    if (this.#gathered.push(delivery) > 1) return;
+    if (inFlight === 1) process.nextTick(this.#sendGathered);
+    else this.parts.clock.soon(this.#sendGathered);
+  }
+
+  destroy(): void {
+    for (const connection of this.#connections) connection.destroy();
+  }
+
+  #send(): void {
+    const gathered = this.#gathered;
+    this.#gathered = [];
+    let batch: BatchedDelivery[] = [];
+    let bytes = 0;
+    for (const delivery of gathered) {
+      if (!delivery.isOpen) continue;
+      const { payload, invitation } = delivery.call;
+      const mostBytes = (payload.length + (invitation?.history.length ?? 0)) * BYTES_PER_UNIT + CALL_OVERHEAD_BYTES;
+      if (batch.length === MAX_BATCH_CALLS || bytes + mostBytes > MAX_BATCH_BYTES) {
+        this.#sendBatch(batch);
+        batch = [];
+        bytes = 0;
+      }
+      batch.push(delivery);
+      bytes += mostBytes;
+    }
+    this.#sendBatch(batch);
+  }
+
+  #sendBatch(calls: readonly BatchedDelivery[]): void {
+    if (calls.length > 1) new BatchExchange(calls, this.#idle.pop() ?? this.#newConnection(), this.#exchanging).start();
+    else calls[0]?.sendAlone();
+  }
+
+  #newConnection(): PooledConnection {
+    const connection = this.parts.newConnection();
+    this.#connections.push(connection);
+    return connection;
+  }
+
+  #write(calls: readonly BatchedDelivery[]): Dispatcher.DispatchOptions {
+    const { path, headers: signer } = this.parts.route;
+    const body = Buffer.from(JSON.stringify(calls.map((delivery) => delivery.entry(signer.traceparentOf(delivery.call)))));
+    // A compressed response could only be read at its end.
+    const headers = ['content-type', 'application/json', 'accept-encoding', 'identity'];
+    signer.sign(batchId(randomUUID()), body, (name, value) => headers.push(name, value));
+    return { method: 'POST', path, headers, body };
+  }
+}
