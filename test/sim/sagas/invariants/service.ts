@@ -114,7 +114,7 @@ export class Service {
   }
 
   private codeOf(contract: string): SagaFunction {
-    return (contract === 'shop.saga' ? this.code : child) as SagaFunction;
+    return contract === 'shop.saga' ? this.code : child;
   }
 
   private callOf(contract: string, { gid, branch, op, begunAtMs }: LocalCall) {
