@@ -59,9 +59,10 @@ export async function openHandlerServer(serverUrl: string) {
     url: await network.listen(),
     parts: { database, network, query, secondPool: (sql: string) => second.query(sql) },
     async close() {
-      await Promise.all([locker.close(), second.end(), network.close()]);
+      locker.close();
+      await Promise.all([second.end(), network.close()]);
       for (const sql of ['DROP TABLE written, locked', 'DROP FUNCTION cancelled']) await query(sql);
-      await observer.close();
+      observer.close();
     },
   };
 }

@@ -21,6 +21,7 @@ interface Link {
   /** The call whose transaction is open on this connection. */
   call?: WatchedCall | undefined;
   losesResponse?: true;
+  awaitsResponse?: boolean;
 }
 
 export const gidOf = (name: string) => `generated-${name}-call`;
@@ -29,7 +30,7 @@ const GID = /generated-\d+-call/;
 const ENDING = /(COMMIT|ROLLBACK).?$/s;
 
 export class FaultyNetwork {
-  private readonly listener = createServer({ noDelay: true }, (client) => this.accept(client));
+  private readonly listener = createServer({ noDelay: true, allowHalfOpen: true }, (client) => this.accept(client));
   private readonly links = new Set<Link>();
   private readonly calls = new Map<string, WatchedCall>();
 
@@ -67,7 +68,13 @@ export class FaultyNetwork {
     const link: Link = { client, server: connect({ host: hostname, port: Number(port), noDelay: true }) };
     this.links.add(link);
     client.on('data', (packet: Buffer) => this.forward(link, packet.toString('latin1')));
-    link.server.on('data', (packet: Buffer) => (link.losesResponse ? this.cut(link) : client.write(packet)));
+    // mysql2 half-closes a connection that it destroys, and settles its running statement only if the response still arrives.
+    client.on('end', () => link.awaitsResponse || this.cut(link));
+    link.server.on('data', (packet: Buffer) => {
+      link.awaitsResponse = false;
+      if (!link.losesResponse) client.write(packet);
+      if (link.losesResponse || client.readableEnded) this.cut(link);
+    });
     for (const socket of [client, link.server]) socket.on('error', () => undefined).on('close', () => this.cut(link));
   }
 
@@ -77,6 +84,7 @@ export class FaultyNetwork {
     const [, ending] = ENDING.exec(request) ?? [];
     link.call = ending === undefined ? call : undefined;
     const fault = call === undefined ? undefined : dueFault(call, ending === 'COMMIT' ? 'commit' : 'statement');
+    link.awaitsResponse = true;
     if (fault === 'lostResponse') link.losesResponse = true;
     if (fault === 'lostRequest') this.cut(link);
     else link.server.write(fault === 'commitError' ? request.replace('COMMIT', 'FAIL_X') : request, 'latin1');
