@@ -134,6 +134,7 @@ export const journalMutants = [
     file: `${protocol}/model/journal.ts`,
     original: 'hasUndoEnded(tx, undo) ? atMs : untilMs',
     mutated: 'false ? atMs : untilMs',
+    suite: 'test/golden/golden.spec.ts',
   },
   {
     name: 'offers to abandon steps while an older node is running',
