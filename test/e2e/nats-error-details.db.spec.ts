@@ -1,5 +1,5 @@
 /** The error of a service's own code reaches the coordinator over NATS under the same conditions as over HTTP. */
-import { createParticipant } from '@assent/participant/standalone';
+import { BusinessRejection, createParticipant } from '@assent/participant/standalone';
 import { NatsBranchInvoker, NatsLink } from '@assent/transport';
 import { aCall, always, key, ManualClock, outcomeIn } from '../../libs/transport/test/callers.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
@@ -37,6 +37,29 @@ describeOnNats('the error of a handler', () => {
         message: expect.not.stringContaining(thrown.message),
         error: { code: 'internal', thrown: expected },
       });
+    } finally {
+      await invoker.close(0);
+      await flows.stop();
+    }
+  });
+
+  it('has the details of a rejection', async () => {
+    const address = { servers: [server.url] };
+    const flows = createParticipant({ name: 'flows', keys: key, nats: address, logger });
+    flows.saga('order', {}, () => Promise.reject(new BusinessRejection('SOLD_OUT', 'no', { left: 3 })));
+    await flows.start();
+    const link = NatsLink.open({ address, name: 'test' });
+    const invoker = new NatsBranchInvoker({
+      participants: [{ name: 'flows', key }],
+      link,
+      mode: 'production',
+      clock: new ManualClock(),
+      wallClockMs: Date.now,
+    });
+    try {
+      const next = { branch: '_initiator', op: 'next', payload: '{"payload":{},"steps":{}}' } as const;
+      const call = aCall({ ...next, endpoint: { contract: 'flows.order' }, begunAtMs: Date.now() });
+      expect(outcomeIn(await invoker.invoke(call, always))).toMatchObject({ kind: 'rejected', details: '{"left":3}' });
     } finally {
       await invoker.close(0);
       await flows.stop();

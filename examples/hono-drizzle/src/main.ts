@@ -14,8 +14,8 @@ app.post('/assent/*', (c) => shop.fetch(c.req.raw));
 app.post('/orders', async (c) => {
   const order = Order.safeParse(await c.req.json());
   if (!order.success) return c.json(order.error.issues, 400);
-  const { status, rejection } = await assent.saga('checkout').code('shop.checkout', order.data).run({ wait: 'final' });
-  return c.json({ status, rejection: rejection?.code });
+  const { status, cause } = await assent.saga('checkout').code('shop.checkout', order.data).run({ wait: 'final' });
+  return c.json({ status, rejection: cause?.code });
 });
 
 app.get('/stock', async (c) => c.json(await db.select().from(stock)));

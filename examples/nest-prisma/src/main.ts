@@ -14,8 +14,8 @@ class ShopController {
 
   @Post('orders')
   async placeOrder(@Body() order: Order) {
-    const { status, rejection } = await this.assent.saga('checkout').code('shop.checkout', order).run({ wait: 'final' });
-    return { status, rejection: rejection?.code };
+    const { status, cause } = await this.assent.saga('checkout').code('shop.checkout', order).run({ wait: 'final' });
+    return { status, rejection: cause?.code };
   }
 
   @Get('stock')

@@ -42,8 +42,8 @@ export class AgencyController {
   async show(@Param('id') gid: string) {
     const trip = await this.assent.get(gid).catch(passOn);
     if (trip === null) throw new NotFoundException(`There is no trip ${gid}`);
-    const { status, progress, result, rejection } = trip;
-    return { status, progress, result, rejection: rejection?.code };
+    const { status, progress, result, cause } = trip;
+    return { status, progress, result, rejection: cause?.code };
   }
 
   @Post('trips/:id/approval')

@@ -117,8 +117,10 @@ function httpAnswer(answer: SagaAnswer | ContinuedAnswer): NextAnswer {
   switch (answer.kind) {
     case 'succeeded':
       return answer.result === null ? { status: 204, body: '' } : { status: 200, body: answer.result };
-    case 'rejected':
-      return { status: 409, body: JSON.stringify({ code: answer.code, message: answer.message, step: answer.step }) };
+    case 'rejected': {
+      const { code, message, details, step } = answer;
+      return { status: 409, body: JSON.stringify({ code, message, details, step }) };
+    }
     case 'continued':
       return { status: CONTINUATION_STATUS, body: continuedBody(answer) };
     case 'next':

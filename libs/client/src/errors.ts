@@ -115,6 +115,8 @@ export class AssentRequestError extends AssentError implements ProblemDetails {
  */
 export class BranchRejectedError extends AssentError {
   override readonly name = 'BranchRejectedError';
+  /** The `details` of the participant's `BusinessRejection`. */
+  declare readonly details?: unknown;
 
   constructor(
     readonly gid: string,
@@ -122,8 +124,10 @@ export class BranchRejectedError extends AssentError {
     /** The participant's own error code, such as `OUT_OF_STOCK`. */
     readonly code: string,
     message: string,
+    details?: unknown,
   ) {
     super(message);
+    if (details !== undefined) this.details = details;
   }
 }
 

@@ -113,8 +113,8 @@ export class GlobalTransaction<C extends ContractMap<C>> {
         .catch(rethrowRefusal);
       const outcome = branch.forward?.outcome ?? 'none';
       if (outcome === 'rejected') {
-        const problem = branch.forward?.problem;
-        throw new BranchRejectedError(this.gid, id, problem?.code ?? 'rejected', problem?.message ?? `${id} refused`);
+        const { problem, details } = branch.forward!;
+        throw new BranchRejectedError(this.gid, id, problem?.code ?? 'rejected', problem?.message ?? `${id} refused`, details);
       }
       if (outcome !== 'succeeded') throw new BranchUndecidedError(this.gid, id, outcome);
       this.succeeded.add(id);
@@ -192,7 +192,7 @@ export class GlobalTransaction<C extends ContractMap<C>> {
 function rethrowRefusal(error: unknown): never {
   const rejection = error instanceof AssentRequestError && error.code === 'already_decided' ? error.transaction?.rejection : undefined;
   if (rejection === undefined) throw error;
-  throw new BranchRejectedError((error as AssentRequestError).gid, rejection.branch, rejection.code, rejection.message);
+  throw new BranchRejectedError((error as AssentRequestError).gid, rejection.branch, rejection.code, rejection.message, rejection.details);
 }
 
 /** Generates a branch id. The initiator's first branch of a contract is named after the contract, and all others get a numeric suffix. */

@@ -34,7 +34,8 @@ export interface SignalOptions extends Waiting {
 }
 
 /** Confirms that a signal (a message to a running saga) is stored. It does not mean that the saga function has received it. */
-export interface SignalReceipt extends Partial<Pick<TransactionResult, 'progress' | 'waitsFor' | 'result' | 'rejection' | 'timedOut'>> {
+export interface SignalReceipt
+  extends Partial<Pick<TransactionResult, 'progress' | 'waitsFor' | 'result' | 'cause' | 'rejection' | 'timedOut'>> {
   readonly gid: string;
   readonly status: Status;
   /** True if a signal with this id was already stored, by an earlier call or by an attempt of this one whose response was lost. */
@@ -68,6 +69,6 @@ export function receiptIn(target: string, body: unknown): SignalReceipt {
   const receipt = { gid, status, ...(duplicate && { duplicate }), ...(timedOut && { timedOut }) };
   if (read === undefined) return receipt;
   if (!isWireTransaction(body)) return { ...receipt, read };
-  const { progress, waitsFor, result, rejection } = readTransaction(body);
-  return { ...receipt, read, progress, waitsFor, result, rejection };
+  const { progress, waitsFor, result, cause, rejection } = readTransaction(body);
+  return { ...receipt, read, progress, waitsFor, result, cause, rejection };
 }

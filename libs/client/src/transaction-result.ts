@@ -1,19 +1,42 @@
 /**
  * Converts the REST representation of a transaction (times as ISO strings) to the protocol's `TransactionView` (times in milliseconds), and
- * adds the results of the branches and the rejection that caused an abort.
+ * adds the results of the branches and the cause of an abort.
  */
-import type { BranchView, DecisionView, OpView, Refusal, SignalView, TransactionView, WaitView } from '@assent/protocol';
+import {
+  type AbortKind,
+  abortKindOf,
+  type BranchView,
+  type DecisionView,
+  detailsOf,
+  initiatorBranch,
+  type OpView,
+  type Refusal,
+  type SignalView,
+  type TransactionView,
+  type WaitView,
+} from '@assent/protocol';
 
 /** The rejection that caused a transaction to abort, with the id of the rejected branch. */
 export interface Rejection extends Refusal {
   readonly branch: string;
   /** The id of the rejected step, if a saga function did not catch that rejection. `branch` then has the reserved value `_initiator`. */
   readonly step?: string;
+  /** The `details` of the `BusinessRejection`. */
+  readonly details?: unknown;
+}
+
+/** Why a transaction was aborted. `branch` is absent if no branch has caused the abort, as after a deadline. */
+export interface AbortCause extends Partial<Rejection> {
+  readonly kind: AbortKind;
+  readonly code: string;
+  readonly message: string;
 }
 
 /** The state of a transaction with the results of its branches. Check `status`, because the transaction may still be in progress. */
 export interface TransactionResult<Results = Record<string, unknown>, Result = unknown> extends TransactionView {
-  /** Set if the transaction was aborted because a participant rejected a branch. */
+  /** Set for every abort, whether a rejection, a deadline, an error or a request has caused it. */
+  readonly cause?: AbortCause;
+  /** Set if a branch or a held lock has aborted the transaction. Prefer `cause`, which covers deadlines and requests too. */
   readonly rejection?: Rejection;
   /** A token that lets another service join the transaction. Only `begin` returns it, and only if access control is enabled. */
   readonly joinToken?: string;
@@ -66,7 +89,9 @@ export function isWireTransaction(body: unknown): body is WireTransaction {
 export function readTransaction<Results>(body: WireTransaction): TransactionResult<Results> {
   const decision = readDecision(body.decision);
   const branches = body.branches.map(readBranch);
+  const details = detailsOfAbort(body);
   const rejection = rejectionOf(decision);
+  const kind = abortKindOf({ pattern: body.pattern, decision });
   return {
     gid: body.gid,
     name: body.name,
@@ -93,7 +118,8 @@ export function readTransaction<Results>(body: WireTransaction): TransactionResu
     ...(body.chain && { chain: body.chain }),
     ...(body.timedOut && { timedOut: true }),
     ...(body.lock && { lock: body.lock }),
-    ...(rejection && { rejection }),
+    ...(kind && { cause: { kind, code: 'aborted_by_request', message: '', ...decision?.reason, ...details } }),
+    ...(rejection && { rejection: { ...rejection, ...details } }),
     ...(body.joinToken !== undefined && { joinToken: body.joinToken }),
   };
 }
@@ -131,6 +157,12 @@ function rejectionOf(decision: DecisionView | null): Rejection | undefined {
   if (reason?.code === 'lock_held') return { branch: '_lock', ...reason };
   if (decision?.kind !== 'abort' || reason?.branch === undefined) return undefined;
   return { branch: reason.branch, code: reason.code, message: reason.message, ...(reason.step !== undefined && { step: reason.step }) };
+}
+
+/** The details are stored with the rejected call, and not with the decision. */
+function detailsOfAbort({ decision, branches, code }: WireTransaction): Pick<Rejection, 'details'> {
+  const id = decision?.reason?.branch;
+  return detailsOf((id === initiatorBranch ? code?.call : branches.find((branch) => branch.id === id)?.forward) ?? {});
 }
 
 function resultsOf(branches: readonly BranchView[]): Record<string, unknown> {

@@ -3,7 +3,7 @@
  * stores that value, so that a retried call gets the same response.
  */
 import { inspect } from 'node:util';
-import { depthOf, harmfulContentIn, MAX_RESULT_DEPTH, writeFiniteJson } from '@assent/protocol';
+import { depthOf, harmfulContentIn, MAX_RESULT_DEPTH, problemWithDetails, writeFiniteJson } from '@assent/protocol';
 import { errorOf } from './scope.js';
 
 const CODE = /^[A-Za-z][A-Za-z0-9_.-]{0,63}$/;
@@ -18,26 +18,51 @@ const UNNAMED = 'REFUSED';
  * same response. Rejecting a commit or rollback operation (such as `confirm` or `cancel`) is a protocol violation.
  *
  * `code` is the service's own error code of at most 64 characters. `message` is human-readable and is truncated to 1,024 characters.
+ * `details` is a JSON value of at most 4,096 characters, which reaches the saga function and the caller.
  *
  * The constructor does not throw for an invalid `code`, because that would turn the rejection into a failure that is retried. Instead, it
  * converts the code to a valid one, and prepends the original code to the message.
  *
  * @example
  * ```ts
- * if (stock.available < quantity) throw new BusinessRejection('OUT_OF_STOCK', `Only ${stock.available} left`);
+ * if (stock.available < quantity) throw new BusinessRejection('OUT_OF_STOCK', 'Too few are left', { left: stock.available });
  * ```
  */
 export class BusinessRejection extends Error {
   override readonly name = 'BusinessRejection';
 
   readonly code: string;
+  declare readonly details?: unknown;
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, details?: unknown) {
     const isValidCode = typeof code === 'string' && CODE.test(code);
     const text = textOf(message);
     super((isValidCode ? text : [textOf(code), text].filter((part) => part !== '').join(': ')).slice(0, MAX_MESSAGE));
     this.code = isValidCode ? code : validCodeFrom(textOf(code));
+    if (details !== undefined) this.details = details;
   }
+}
+
+/** A rejection as plain JSON. */
+export interface RejectionJson {
+  readonly code: string;
+  readonly message: string;
+  readonly details?: unknown;
+}
+
+/** Returns what is sent of a rejection. Details that cannot be sent are left out with a warning, because the rejection holds anyway. */
+export function rejectionJson({ code, message, details }: RejectionJson): RejectionJson {
+  if (details === undefined) return { code, message };
+  let problem: string | null;
+  try {
+    const text = writeFiniteJson(details);
+    problem = text === undefined ? 'are not JSON' : problemWithDetails(text);
+    if (problem === null) return { code, message, details: JSON.parse(text!) };
+  } catch (error) {
+    problem = `are not JSON: ${errorOf(error).message}`;
+  }
+  process.emitWarning(`The details of the rejection ${code} are left out, because they ${problem}`);
+  return { code, message };
 }
 
 /** Converts any value to text, because callers that are written in JavaScript may pass something other than a string. */

@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync } from 'node:zlib';
 import type { BranchCall, CallEnd } from '@assent/engine';
-import { depthOf, harmfulContentIn, lineOf, MAX_RESULT_DEPTH, type Outcome, patterns, type Refusal } from '@assent/protocol';
+import { depthOf, detailsIn, harmfulContentIn, lineOf, MAX_RESULT_DEPTH, type Outcome, patterns, type Refusal } from '@assent/protocol';
 
 /** Codes and messages are cut to the length of their database columns. */
 const MAX_CODE_LENGTH = 64;
@@ -70,10 +70,10 @@ export function participantErrorIn(body: unknown): Pick<Refusal, 'error'> {
   return { error: { code, thrown: { name: clean(name, MAX_CODE_LENGTH), message: clean(message) } } };
 }
 
-/** Creates a `rejected` outcome. The body of a saga function's rejection may also name the step whose rejection it did not catch. */
-export function rejectedWith(refusal: Refusal, body: unknown, op: BranchCall['op']): Outcome {
-  const step = op === 'next' && isObject(body) ? body.step : undefined;
-  return typeof step === 'string' ? { kind: 'rejected', refusal, step } : { kind: 'rejected', refusal };
+/** Creates a `rejected` outcome from a JSON object. A saga function may also name the step whose rejection it did not catch. */
+export function rejectedWith(refusal: Refusal, body: string, op: BranchCall['op']): Outcome {
+  const step = op === 'next' ? (JSON.parse(body) as { readonly step?: unknown }).step : undefined;
+  return { kind: 'rejected', refusal, ...detailsIn(body), ...(typeof step === 'string' && { step }) };
 }
 
 /** The advice in errors about signatures. */

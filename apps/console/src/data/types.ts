@@ -265,6 +265,8 @@ export type Call = {
   readonly resultLeftOut?: boolean;
   /** The result is omitted, because a response contains at most 1 MiB of results. Request it with `resultsOf`. */
   readonly resultOnRequest?: boolean;
+  /** The JSON value that the participant has sent as the `details` of its rejection. */
+  readonly details?: unknown;
   /** Why the last call did not succeed: the `code` and `message` that the participant returned, or a code such as `timeout` or `http_500`. */
   readonly problem?: Refusal;
   /** Time of the next attempt or poll. */

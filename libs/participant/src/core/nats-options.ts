@@ -92,6 +92,8 @@ export interface BranchError {
   readonly status: number;
   readonly code: string;
   readonly message: string;
+  /** The details of a rejection. */
+  readonly details?: unknown;
   /** The error of the handler, if the service sends error details. */
   readonly thrown?: ThrownError | undefined;
   /** The id of the rejected step, if the error is a rejection that a saga function did not catch. */

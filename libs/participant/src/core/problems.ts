@@ -1,4 +1,5 @@
 /** The error responses to branch calls (RFC 9457), other than rejections by the barrier or the service. */
+import type { RejectionJson } from '@assent/context';
 import type { ThrownError } from '@assent/protocol';
 
 export const problems = {
@@ -59,6 +60,6 @@ export function problemBody(code: ProblemCode, detail: string, thrown?: ThrownEr
 }
 
 /** Builds the RFC 9457 body for a rejection by the service or by `Barrier`, including its code. The coordinator reads `message`. */
-export function refusalBody({ code, message, step }: { readonly code: string; readonly message: string; readonly step?: string }): string {
-  return JSON.stringify({ type: 'about:blank', title: 'Refused', status: 409, code, detail: message, message, step });
+export function refusalBody({ code, message, details, step }: RejectionJson & { readonly step?: string }): string {
+  return JSON.stringify({ type: 'about:blank', title: 'Refused', status: 409, code, detail: message, message, details, step });
 }

@@ -359,7 +359,7 @@ function withOpStates(tx: Transaction, change: (opState: OpState) => OpState): T
   return withChanges(tx, { branches });
 }
 
-/** Returns the op without its result and its error message. The error code is kept. */
+/** Returns the op without its result, its error message and its details. The error code is kept. */
 function shortened(opState: OpState): OpState {
   const { state } = opState;
   switch (state.kind) {
@@ -375,6 +375,7 @@ function shortened(opState: OpState): OpState {
         : opState;
     }
     case 'rejected':
+      return { ...opState, state: { kind: 'rejected', refusal: { ...state.refusal, message: '' } } };
     case 'failed':
       return { ...opState, state: { ...state, refusal: { ...state.refusal, message: '' } } };
     default:

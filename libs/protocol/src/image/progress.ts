@@ -1,4 +1,5 @@
 /** The JSON format of the `progress` column, which holds the state that status and definition do not imply. Names suit manual queries. */
+import { detailsOf } from '../json/rejection-details.js';
 import type { EpochMs } from '../model/definition.js';
 import { isFinal, isGuarded } from '../model/facts.js';
 import { freshOpState } from '../model/op-states.js';
@@ -30,6 +31,8 @@ export interface OpStateJson {
   readonly resultLeftOut?: true;
   readonly code?: string;
   readonly message?: string;
+  /** The details of a rejection, as the original JSON text. */
+  readonly details?: string;
   readonly error?: ParticipantError;
   readonly sinceMs?: number;
   /** Absent if it equals `sinceMs`. */
@@ -136,7 +139,7 @@ function writeState(state: OpStatus): Partial<OpStateJson> {
         ...(state.resultLeftOut === undefined ? {} : { resultLeftOut: true }),
       };
     case 'rejected':
-      return { ...state.refusal };
+      return { ...state.refusal, ...detailsOf(state) };
     case 'failed':
       return {
         // Written for older nodes, in whose versions a branch could also fail without an operator.
@@ -184,7 +187,7 @@ function readState(json: OpStateJson): OpStatus {
         ...(json.resultLeftOut === undefined ? {} : { resultLeftOut: true }),
       };
     case 'rejected':
-      return { kind: 'rejected', refusal: problem };
+      return { kind: 'rejected', refusal: problem, ...detailsOf(json) };
     case 'failed':
       return {
         kind: 'failed',

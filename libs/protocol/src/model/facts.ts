@@ -202,3 +202,10 @@ export function endpointOf(tx: Transaction, index: number): Endpoint {
   const url = deliver ?? action;
   return url === undefined ? endpoint : { urls: { ...endpoint.urls, deliver: url } };
 }
+
+/** The details of the rejection that has aborted the transaction, as JSON text. */
+export function detailsOfAbort({ decision, next, branches }: Transaction): string | undefined {
+  const id = decision?.reason?.branch;
+  const cause = id === initiatorBranch ? next : branches.find((branch) => branch.id === id)?.forward;
+  return cause?.state.kind === 'rejected' ? cause.state.details : undefined;
+}

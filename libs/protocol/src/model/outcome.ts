@@ -42,6 +42,8 @@ export type Outcome =
   | {
       readonly kind: 'rejected';
       readonly refusal: Refusal;
+      /** JSON text. It is users' data, so unlike `refusal` it is never copied into the decision, and from there into events. */
+      readonly details?: string;
       readonly step?: string;
       readonly isMixed?: true;
       readonly named?: string;

@@ -48,8 +48,8 @@ export type OpStatus =
    * participant's response as JSON text. `resultLeftOut` is set if the result was dropped because it did not fit into the row.
    */
   | { readonly kind: 'succeeded'; readonly by: 'answer' | 'hand' | 'initiator'; readonly result?: string; readonly resultLeftOut?: true }
-  /** The op did not take effect and never will. */
-  | { readonly kind: 'rejected'; readonly refusal: Refusal }
+  /** The op did not take effect and never will. `details` is JSON text. */
+  | { readonly kind: 'rejected'; readonly refusal: Refusal; readonly details?: string }
   /**
    * An operator has declared that this commit or rollback op will never succeed, so the transaction finishes as mixed. `settled` is set
    * once an operator has corrected the participant's data manually.

@@ -2,9 +2,11 @@
  * Child sagas (docs/design.md#child-sagas). A child is a separate transaction, which its parent treats as one step. This file translates
  * the calls of that step into commands for the child, and the state of the child into outcomes of those calls.
  */
+
 import type { ProtocolEvent } from '../events.js';
+import { detailsOf } from '../json/rejection-details.js';
 import type { BranchId, Definition, Gid } from '../model/definition.js';
-import { awaitsParent, endOpOf, isFinal, isMixed } from '../model/facts.js';
+import { awaitsParent, detailsOfAbort, endOpOf, isFinal, isMixed } from '../model/facts.js';
 import { isByHand } from '../model/op-states.js';
 import type { Outcome } from '../model/outcome.js';
 import type { Origin, Transaction } from '../model/transaction.js';
@@ -75,7 +77,7 @@ export function childOutcomeOf(child: Transaction, op: Op): Outcome {
   if (wanted !== null) return { kind: 'succeeded', ...mixed };
   if (decision?.kind === 'abort') {
     const { code = 'aborted', message = '' } = decision.reason ?? {};
-    return { kind: 'rejected', refusal: { code, message }, ...mixed };
+    return { kind: 'rejected', refusal: { code, message }, ...detailsOf({ details: detailsOfAbort(child) }), ...mixed };
   }
   const result = next?.state.kind === 'succeeded' ? next.state.result : undefined;
   return { kind: 'succeeded', ...(result !== undefined && { result }), ...mixed };

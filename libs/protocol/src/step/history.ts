@@ -118,13 +118,16 @@ function member(id: string, check: string | undefined, outcome: readonly string[
 }
 
 function outcomeOf(state: OpStatus): readonly string[] {
-  if (state.kind === 'rejected' || state.kind === 'failed')
-    return [`"refused":${JSON.stringify({ code: state.refusal.code, message: state.refusal.message })}`];
+  if (state.kind === 'rejected' || state.kind === 'failed') {
+    const { code, message } = state.refusal;
+    const details = state.kind === 'rejected' && state.details !== undefined ? `,"details":${state.details}` : '';
+    return [`"refused":{"code":${JSON.stringify(code)},"message":${JSON.stringify(message)}${details}}`];
+  }
   if (state.kind !== 'succeeded') return [];
   return state.resultLeftOut ? ['"resultLeftOut":true'] : state.result === undefined ? [] : [`"result":${state.result}`];
 }
 
-/** An upper bound for the bytes of a member of `steps`, counting its id and an escaped rejection but not its result, value or check. */
+/** An upper bound for the bytes of a member of `steps`, counting its id and an escaped rejection but not its result, details, value or check. */
 const MEMBER_BYTES = 4_096;
 
 /** The signals that count towards the size of the history: one for each wait that took it, or all of them if an older node may drive it. */
@@ -147,6 +150,7 @@ export function isHistoryTooLarge(tx: Transaction, signals = countedSignalsOf(tx
   branches.forEach(({ hash = '' }, index) => {
     const state = stateOf(tx, index);
     chars += hash.length * 2 + (state.kind === 'succeeded' ? (state.result?.length ?? 0) : 0);
+    if (state.kind === 'rejected') chars += state.details?.length ?? 0;
   });
   if (chars * 3 + (notes.length + branches.length + 1) * MEMBER_BYTES <= MAX_HISTORY_BYTES) return false;
   const failures = new Map(tx.journal?.ended.map(({ id, failed }) => [id, failed]));

@@ -2,7 +2,9 @@
  * Parses the 202 response in which a saga function requests its next steps (docs/participant-protocol.md#sagas-as-code), and validates its
  * structure. `code.ts` checks whether the response is consistent with the state of the saga.
  */
+
 import { depthOf, harmfulContentIn, MAX_RESULT_DEPTH, memberTexts } from '../json/json-text.js';
+import { detailsIn } from '../json/rejection-details.js';
 import { type Code, type EpochMs, isLegalId } from '../model/definition.js';
 import { initiatorBranch } from '../model/facts.js';
 import type { LockOption } from '../model/lock.js';
@@ -147,7 +149,7 @@ function readEnd(end: unknown, text: string): NonNullable<Extras['end']> | strin
     const refusal = { code: cut(code, 64), message: cut(message, 500) };
     return refusal.code === ''
       ? 'has a rejection without a "code"'
-      : { outcome: { kind, refusal, ...(typeof step === 'string' && { step }) } };
+      : { outcome: { kind, refusal, ...detailsIn(content), ...(typeof step === 'string' && { step }) } };
   }
   if (kind === 'continueWith' && isObject(end.continueWith))
     return contentProblem(content) ?? { outcome: { kind: 'succeeded' }, continueWith: content };

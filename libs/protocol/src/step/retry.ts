@@ -1,4 +1,5 @@
 /** Applies the retry policy to a call's outcome (docs/design.md#retries), to determine whether the op finishes, is retried or is parked. */
+import { detailsOf } from '../json/rejection-details.js';
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import { errorIn, type Outcome, type Refusal } from '../model/outcome.js';
 import type { Policy } from '../model/policy.js';
@@ -60,7 +61,7 @@ export function judge(opState: OpState, outcome: Outcome, rules: CallRules, atMs
     case 'succeeded':
       return { kind: 'succeeded', by: 'answer', ...(outcome.result === undefined ? {} : { result: outcome.result }) };
     case 'rejected':
-      if (rules.onRejected === 'ends') return { kind: 'rejected', refusal: outcome.refusal };
+      if (rules.onRejected === 'ends') return { kind: 'rejected', refusal: outcome.refusal, ...detailsOf(outcome) };
       return afterBreach(opState, outcome.refusal, rules, atMs, random);
     case 'pending':
       return afterPending(opState, rules, atMs, pollDelayMs(rules.policy, outcome.retryAfterMs));

@@ -26,6 +26,8 @@ export interface OpView {
   readonly resultOnRequest?: true;
   /** Why the last call did not succeed: the code of a rejection, or a code such as `timeout` or `http_500`. */
   readonly problem?: Refusal;
+  /** The details of a rejection, if the participant has sent any. */
+  readonly details?: unknown;
   /** When the next retry or poll is due. */
   readonly nextAtMs?: EpochMs;
   /** When the successful call was sent, and how long it took, if known. */

@@ -182,6 +182,7 @@ function opView(op: Op, opState: OpState, phase: 'open' | 'closed', includes: (r
     ...(state.kind === 'succeeded' && state.result !== undefined ? resultView(state.result, includes) : {}),
     ...(state.kind === 'succeeded' && state.resultLeftOut ? { resultLeftOut: true } : {}),
     ...(problem === null ? {} : { problem }),
+    ...(state.kind === 'rejected' && state.details !== undefined ? { details: readExactly(state.details) } : {}),
     ...(opState.times === null || state.kind !== 'succeeded' ? {} : { times: opState.times }),
     ...(nextAtMs === null ? {} : { nextAtMs }),
   };
@@ -339,7 +340,7 @@ function branchBody(branch: BranchView, isoTime: IsoTime): object {
  */
 function opBody(op: OpView | null, isoTime: IsoTime): object | null {
   if (op === null) return null;
-  const { outcome, attempts, result, resultLeftOut, resultOnRequest, problem, nextAtMs } = op;
+  const { outcome, attempts, result, resultLeftOut, resultOnRequest, problem, details, nextAtMs } = op;
   return {
     op: op.op,
     outcome,
@@ -348,6 +349,7 @@ function opBody(op: OpView | null, isoTime: IsoTime): object | null {
     resultLeftOut,
     resultOnRequest,
     problem,
+    details,
     nextAt: nextAtMs === undefined ? undefined : isoTime(nextAtMs),
   };
 }

@@ -1,12 +1,12 @@
 /** The response of a saga function to one call, and how errors turn into rejections. */
-import { BusinessRejection, errorOf, isErrorOf, resultText } from '@assent/context';
+import { BusinessRejection, errorOf, isErrorOf, type RejectionJson, rejectionJson, resultText } from '@assent/context';
 import { StepFailedError, StepRefusedError } from './errors.js';
 
 export type SagaAnswer =
   /** The function has returned. `result` is JSON text, or `null` if there is none. */
   | { readonly kind: 'succeeded'; readonly result: string | null }
   /** `step` is the id of the step whose rejection the function has not caught. */
-  | { readonly kind: 'rejected'; readonly code: string; readonly message: string; readonly step?: string }
+  | (RejectionJson & { readonly kind: 'rejected'; readonly step?: string })
   /** `members` is the JSON text of the 202 response without its outer braces, so that a transport can add fields of its own. */
   | { readonly kind: 'next'; readonly members: string };
 
@@ -33,9 +33,9 @@ export function answerWith(result: unknown, warn: ((message: string) => void) | 
 
 /** Finds the rejection in an error, in its cause, or in an `AggregateError` that consists only of rejections. */
 export function rejectionIn(error: unknown, depth = 0): SagaAnswer | undefined {
-  if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', code: error.code, message: error.message };
+  if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', ...rejectionJson(error) };
   if (isErrorOf(StepRefusedError, error) || isErrorOf(StepFailedError, error))
-    return { kind: 'rejected', code: error.code, message: error.message, step: error.step };
+    return { kind: 'rejected', ...rejectionJson(error), step: error.step };
   const { errors, cause } = Object(error) as { readonly errors?: unknown; readonly cause?: unknown };
   if (depth >= MAX_CAUSES || (errors === undefined && cause === undefined)) return undefined;
   const inner = Array.isArray(errors) ? errors.map((one) => rejectionIn(one, depth + 1)) : [];

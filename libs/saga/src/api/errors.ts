@@ -16,14 +16,18 @@
  */
 export class StepRefusedError extends Error {
   override readonly name = 'StepRefusedError';
+  /** The `details` of the participant's `BusinessRejection`. */
+  declare readonly details?: unknown;
 
   /** `step` is the id of the rejected step, and `code` is the participant's own error code, such as `OUT_OF_STOCK`. */
   constructor(
     readonly step: string,
     readonly code: string,
     message: string,
+    details?: unknown,
   ) {
     super(message);
+    if (details !== undefined) this.details = details;
   }
 
   /** Makes `instanceof` match by name, because the code that catches the error may have loaded another copy of the library. */

@@ -2,7 +2,7 @@
  * Handles the `run` and `undo` calls of an inline step. The saga function is replayed up to its call of `saga.run`, which provides the
  * callbacks. Inline steps have no barrier, so the callbacks rely on the idempotency keys of the external provider.
  */
-import { BusinessRejection, errorOf, isErrorOf, resultText, runInContext } from '@assent/context';
+import { BusinessRejection, errorOf, isErrorOf, rejectionJson, resultText, runInContext } from '@assent/context';
 import { RESULT_INVALID } from '@assent/protocol';
 import type { SagaAnswer } from '../api/answer.js';
 import type { SagaFunction } from '../api/context.js';
@@ -53,7 +53,7 @@ export async function findInlineStep(
     try {
       return { kind: 'succeeded', result: await attempts.withinTimeout(work) };
     } catch (error) {
-      if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', code: error.code, message: error.message };
+      if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', ...rejectionJson(error) };
       throw error;
     }
   };

@@ -1,6 +1,7 @@
 /** Starts a run of a saga function in the context of its transaction, in which the function may neither write nor send commands. */
+
 import { performance } from 'node:perf_hooks';
-import { BusinessRejection, isErrorOf, runInContext, runRepeatable } from '@assent/context';
+import { BusinessRejection, isErrorOf, rejectionJson, runInContext, runRepeatable } from '@assent/context';
 import { requireVersion } from '../api/options.js';
 import { doubtAboutSuccessor } from '../decide/successor.js';
 import type { PayloadSchema, SagaCall } from '../read/history.js';
@@ -34,7 +35,7 @@ export async function perform(run: Run): Promise<RunEnd> {
   try {
     input = await inputOf(history, run.rules, call);
   } catch (error) {
-    if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', code: error.code, message: error.message };
+    if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', ...rejectionJson(error) };
     throw error;
   }
   const { gid, traceparent } = call;

@@ -1,7 +1,6 @@
 /** The request that the coordinator sends to a saga function (docs/code-sagas.md#in-other-languages). */
 
-import type { SagaDefaults, SchemaIssue } from '@assent/context';
-import type { Refusal } from '@assent/protocol';
+import type { RejectionJson, SagaDefaults, SchemaIssue } from '@assent/context';
 import type { SagaOptions } from '../api/options.js';
 
 /** What the coordinator has recorded about one entry in a saga's history: a step, a `saga.value`, a sleep, or a wait for a signal. */
@@ -11,7 +10,7 @@ export interface Recorded {
   readonly result?: unknown;
   /** Set instead of `result` if the result was too large for the coordinator's database. */
   readonly resultLeftOut?: true;
-  readonly refused?: Refusal;
+  readonly refused?: RejectionJson;
   /** Set together with `refused` if the coordinator gave up on the step, as opposed to the participant rejecting it. */
   readonly failed?: true;
   readonly value?: unknown;

@@ -90,6 +90,6 @@ export class Responses {
 
 function endOf(answer: Exclude<SagaAnswer, { kind: 'next' }>): string {
   if (answer.kind === 'succeeded') return answer.result === null ? '{}' : `{"result":${answer.result}}`;
-  const { code, message, step } = answer;
-  return JSON.stringify({ rejected: { code, message, step } });
+  const { code, message, details, step } = answer;
+  return JSON.stringify({ rejected: { code, message, details, step } });
 }

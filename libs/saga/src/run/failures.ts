@@ -1,5 +1,6 @@
 /** Records the error of a `saga.value` callback, and recreates it so that every run sees the same one (docs/saga-rules.md#values). */
-import { BusinessRejection, errorOf } from '@assent/context';
+import { BusinessRejection, errorOf, isErrorOf, rejectionJson } from '@assent/context';
+import { detailsOf } from '@assent/protocol';
 import type { ErrorClass } from '../api/context.js';
 
 const MAX_MESSAGE_LENGTH = 1_024;
@@ -12,6 +13,8 @@ export interface Failure {
   readonly status?: number;
   readonly statusCode?: number;
   readonly message: string;
+  /** Only of a `BusinessRejection`. */
+  readonly details?: unknown;
   /** The names of the error's class and of its base classes below `Error`. Many classes do not set `name`. */
   readonly classes?: readonly string[];
 }
@@ -21,7 +24,13 @@ export function failureOf(thrown: unknown): Failure {
   const { name, code, message } = error;
   const statuses = Object.fromEntries(STATUSES.filter((key) => Number.isFinite(error[key])).map((key) => [key, error[key]]));
   const hasCode = typeof code === 'string' || Number.isFinite(code);
-  return { name, ...(hasCode && { code: code as string | number }), ...statuses, message: String(message).slice(0, MAX_MESSAGE_LENGTH) };
+  const failure = {
+    name,
+    ...(hasCode && { code: code as string | number }),
+    ...statuses,
+    message: String(message).slice(0, MAX_MESSAGE_LENGTH),
+  };
+  return isErrorOf(BusinessRejection, error) ? { ...failure, ...detailsOf(rejectionJson(error)) } : failure;
 }
 
 export function classesOf(thrown: unknown): string[] {
@@ -37,11 +46,12 @@ export function restored(failure: Failure, listed: readonly ErrorClass[]): Error
   return type && (Object.setPrototypeOf(plainError(failure), type.prototype as object) as Error);
 }
 
-/** True if a second run of the callback has thrown the recorded kind of error, which then gets the recorded message. */
+/** True if a second run of the callback has thrown the recorded kind of error, which then gets the recorded message and details. */
 export function adopt(thrown: unknown, failure: Failure): boolean {
   const { name, code, message, ...statuses } = failureOf(thrown);
   if (STATUSES.some((key) => key in failure && failure[key] !== statuses[key])) return false;
   if (name !== failure.name || code !== failure.code || classesOf(thrown)[0] !== failure.classes?.[0]) return false;
+  if (failure.details !== undefined) Reflect.set(errorOf(thrown), 'details', failure.details);
   return message === failure.message || (thrown === errorOf(thrown) && Reflect.set(errorOf(thrown), 'message', failure.message));
 }
 

@@ -196,8 +196,10 @@ export class Ledger {
   }
 
   private outcomeOf(request: Request, { result, value, refused, failed }: Recorded): Outcome {
-    if (refused !== undefined)
-      return { error: new (failed ? StepFailedError : StepRefusedError)(request.id, refused.code, refused.message) };
+    if (refused !== undefined) {
+      const { code, message, details } = refused;
+      return { error: failed ? new StepFailedError(request.id, code, message) : new StepRefusedError(request.id, code, message, details) };
+    }
     this.events.succeeded(request);
     return { result: request.kind === 'value' ? value : result };
   }

@@ -1,4 +1,5 @@
 /** Fakes: test functions that stand in for participants in `TestCoordinator`, `FakeCoordinator` and `playSaga`. */
+import { type BusinessRejection, rejectionJson } from '@assent/context';
 import type { LocalCall, LocalResponse } from '@assent/embedded';
 import type { Op } from '@assent/protocol';
 
@@ -112,8 +113,8 @@ export async function responseOf(branch: FakeBranch, call: FakeCall): Promise<Lo
     const result: unknown = isRefusal(answer) ? answer() : answer;
     return result === undefined ? { status: 204, headers: {}, body: '' } : jsonResponse(200, result);
   } catch (error) {
-    const { name, code, message = '' } = Object(error) as Partial<Refused>;
-    if (name === 'BusinessRejection' && typeof code === 'string') return jsonResponse(409, { code, message });
+    const { name, code, message = '', details } = Object(error) as Partial<BusinessRejection>;
+    if (name === 'BusinessRejection' && typeof code === 'string') return jsonResponse(409, rejectionJson({ code, message, details }));
     return jsonResponse(500, { message: `the function of the test threw ${String(error)}` });
   }
 }

@@ -2,6 +2,7 @@
  * Runs a saga that is written as code (docs/code-sagas.md#test-it) with functions in place of participants. The coordinator's real engine
  * drives it on a virtual clock, so races, limits, locks, signals and compensation behave as they do in production.
  */
+import type { RejectionJson } from '@assent/context';
 import {
   type ContractMap,
   type ContractName,
@@ -13,6 +14,7 @@ import {
 } from '@assent/context';
 import {
   type Definition,
+  detailsOfAbort,
   historyOf,
   isFinal,
   MAX_BRANCHES,
@@ -36,7 +38,7 @@ export interface PlayedStep {
   readonly contract: string;
   readonly payload: object;
   /** Set if the participant rejected the step. */
-  readonly refused?: Refusal;
+  readonly refused?: RejectionJson;
 }
 
 export interface PlayedSaga<Result> {
@@ -44,7 +46,7 @@ export interface PlayedSaga<Result> {
   /** The return value of the saga function, after conversion to JSON and back. */
   readonly result?: Result;
   /** Why the saga was aborted. */
-  readonly rejection?: Refusal;
+  readonly rejection?: RejectionJson;
   /** The steps in the order in which the function requested them. */
   readonly steps: readonly PlayedStep[];
   /** The ids of the compensated steps, in the order of compensation. Rejected steps need no compensation and are not listed. */
@@ -207,7 +209,7 @@ function reportOf(tx: Transaction, all: readonly Transaction[], undone: PlayedCo
       .map((branch, index): PlayedStep => {
         const { state } = branches[index]!.forward;
         const contract = branch.inline ? '' : contractOf(branch);
-        const refused = state.kind === 'rejected' && { refused: state.refusal };
+        const refused = state.kind === 'rejected' && { refused: withDetails(state.refusal, state.details) };
         return { id: pathOf(gid, branch.id), contract, payload: JSON.parse(branch.payload) as object, ...refused };
       }),
   );
@@ -217,7 +219,7 @@ function reportOf(tx: Transaction, all: readonly Transaction[], undone: PlayedCo
   return {
     status: decision?.kind === 'commit' ? 'committed' : 'aborted',
     ...(result !== undefined && { result: JSON.parse(result) as unknown }),
-    ...(decision?.reason !== undefined && { rejection: { code: decision.reason.code, message: decision.reason.message } }),
+    ...(decision?.reason !== undefined && { rejection: withDetails(decision.reason, detailsOfAbort(tx)) }),
     steps,
     undone: undone.map(({ gid, id }) => pathOf(gid, id)),
     sleptMs: chain.reduce((sum, one) => sum + sleptMsOf(one), 0),
@@ -238,4 +240,8 @@ function sleptMsOf({ definition, journal }: Transaction): number {
     coveredUntilMs = Math.max(coveredUntilMs, untilMs);
   }
   return sleptMs;
+}
+
+function withDetails({ code, message }: Refusal, details: string | undefined): RejectionJson {
+  return details === undefined ? { code, message } : { code, message, details: JSON.parse(details) };
 }

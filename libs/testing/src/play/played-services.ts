@@ -4,13 +4,16 @@ import {
   declarationBehind,
   errorOf,
   isErrorOf,
+  type RejectionJson,
   RepeatableWorkError,
   ResultError,
+  rejectionJson,
   resultText,
   type SagaDefaults,
 } from '@assent/context';
 import type { BranchCall } from '@assent/engine';
 import {
+  detailsIn,
   type Endpoint,
   type Op,
   type Outcome,
@@ -152,7 +155,7 @@ export class PlayedServices {
       // A fake may return `refuses(...)` to reject only this call.
       return outcomeOf({ kind: 'succeeded', result: resultText(typeof returned === 'function' ? (returned as () => never)() : returned) });
     } catch (error) {
-      if (isErrorOf(BusinessRejection, error)) return { kind: 'rejected', refusal: { code: error.code, message: error.message } };
+      if (isErrorOf(BusinessRejection, error)) return rejectedWith(rejectionJson(error));
       if (error instanceof ResultError) return { kind: 'rejected', refusal: { code: 'result_invalid', message: error.message } };
       const { attempts, untilMs } = this.stepOf(call).definition;
       if (this.cast.hasPolicy || attempts !== undefined || untilMs !== undefined) return this.unknown(error);
@@ -186,6 +189,9 @@ function refusalIn(outcome: Outcome): Refusal | undefined {
 function outcomeOf(answer: SagaAnswer): Outcome {
   if (answer.kind === 'next') return { kind: 'pending', named: `{${answer.members}}` };
   if (answer.kind === 'succeeded') return answer.result === null ? { kind: 'succeeded' } : { kind: 'succeeded', result: answer.result };
-  const { code, message, step } = answer;
-  return { kind: 'rejected', refusal: { code, message }, ...(step !== undefined && { step }) };
+  return rejectedWith(answer);
+}
+
+function rejectedWith({ code, message, details, step }: RejectionJson & { readonly step?: string }): Outcome {
+  return { kind: 'rejected', refusal: { code, message }, ...detailsIn(JSON.stringify({ details })), ...(step !== undefined && { step }) };
 }

@@ -107,9 +107,8 @@ function refused(answer: HttpAnswer, { op }: AnswerContext): Outcome {
   const { body } = answer;
   if (body.kind === 'too_large') return unknown('body_too_large', 'answered 409 with a body too large to read');
   if (body.kind === 'unreadable') return unknown('malformed_refusal', `answered 409, which is not a valid rejection: ${body.why}`);
-  const value = parseJson(body.text);
-  const problem = refusalIn(value);
-  if (problem !== null) return rejectedWith(problem, value, op);
+  const problem = refusalIn(parseJson(body.text));
+  if (problem !== null) return rejectedWith(problem, body.text, op);
   return unknown('malformed_refusal', `answered 409 without a "code" in a JSON body, which is not a valid rejection${quoted(answer)}`);
 }
 

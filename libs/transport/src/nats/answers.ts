@@ -36,7 +36,7 @@ export function outcomeOf(data: Uint8Array, { id, op, isExact }: AnsweredCall, l
   // JSON libraries of Java and C# write `null` for members that are not set.
   const answered = packet.id ?? undefined;
   if (answered !== undefined && answered !== id) return unknown('bad_answer', 'the response has the id of another request');
-  if (err !== undefined && err !== null) return failed(err, op, limits);
+  if (err !== undefined && err !== null) return failed(err, text, op, limits);
   if (response === undefined && answered === undefined)
     return unknown('bad_answer', 'the response has neither a result nor the id of the request');
   if (op === 'next' && isObject(response) && response.assent === 'pending' && response.steps !== undefined) {
@@ -74,13 +74,13 @@ function succeeded(packet: string, { op, isExact }: Pick<BranchCall, 'op' | 'isE
   return successWith(text, { op, isExact }, 'answered with a response');
 }
 
-function failed(err: unknown, op: BranchCall['op'], limits: AnswerLimits): Outcome {
+function failed(err: unknown, packet: string, op: BranchCall['op'], limits: AnswerLimits): Outcome {
   if (!isObject(err)) return unknown('error_answer', `answered with an error: ${typeof err === 'string' ? err : JSON.stringify(err)}`);
   const problem = refusalIn(err);
   if (err.assent === 'rejected') {
     return problem === null
       ? unknown('malformed_refusal', 'answered with a rejection without a "code", which is not valid')
-      : rejectedWith(problem, err, op);
+      : rejectedWith(problem, memberText(packet, 'err')!, op);
   }
   const refusedSignature = err.assent === 'unknown' ? signatureRefusalIn(problem) : null;
   if (refusedSignature !== null) return refusedSignature;

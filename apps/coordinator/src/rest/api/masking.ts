@@ -11,7 +11,7 @@ export function viewFor(role: Role, view: TransactionView, plain: PlainFields): 
 }
 
 /** The members of a transaction that hold the data of users. */
-const DATA_MEMBERS: ReadonlySet<string> = new Set(['result', 'value', 'payload', 'progress']);
+const DATA_MEMBERS: ReadonlySet<string> = new Set(['result', 'value', 'payload', 'progress', 'details']);
 
 /** Like `viewFor`, for the JSON text of a response that has the body of a transaction as its member `transaction`. */
 export function withMaskedTransaction(text: string, plain: PlainFields): object {

@@ -67,6 +67,7 @@ const op = {
       type: 'boolean',
       description: 'The result is omitted, because a response contains at most 1 MiB of results. Request it with `resultsOf`.',
     },
+    details: { description: 'The JSON value that the participant has sent as the `details` of its rejection.' },
     problem: {
       ...refusalSchema,
       description:

@@ -2,7 +2,9 @@
  * Pure functions that decide how the barrier responds to a call whose branch already has rows; `barrier.ts` reads and locks those rows.
  * `first` is the row of the forward op (phase 1), and `second` is the row of the commit or rollback op (phase 2).
  */
+
 import type { BusinessRejection } from '@assent/context';
+import { type RejectionJson, rejectionJson } from '@assent/context';
 import type { BarrierAnswer, BarrierCall, ForwardEnd, HeldRow, Refused, SealReport } from './model.js';
 import { CHECK, isRollback, PREPARE, VOUCHED } from './ops.js';
 
@@ -34,8 +36,8 @@ export function expiredForward({ gid, op }: BarrierCall): BarrierAnswer {
   return refusal('barrier_expired');
 }
 
-export function refusalBy({ code, message }: BusinessRejection): Refused {
-  return { kind: 'rejected', code, message };
+export function refusalBy(rejection: BusinessRejection): Refused {
+  return { kind: 'rejected', ...rejectionJson(rejection) };
 }
 
 /** Thrown when a branch's deduplication records belong to an earlier transaction with the same gid. */
@@ -86,13 +88,12 @@ function replay(row: HeldRow): BarrierAnswer {
 }
 
 function refusalOf(row: HeldRow): Refused {
-  const { code, message } = JSON.parse(row.result ?? '{}') as { code: string; message: string };
-  return { kind: 'rejected', code, message };
+  return { kind: 'rejected', ...rejectionJson(JSON.parse(row.result ?? '{}') as RejectionJson) };
 }
 
 /** Serializes a rejection for the `result` column. `refusalOf` parses it. */
-export function storedRefusal(refused: { readonly code: string; readonly message: string }): string {
-  return JSON.stringify({ code: refused.code, message: refused.message });
+export function storedRefusal(refused: RejectionJson): string {
+  return JSON.stringify(rejectionJson(refused));
 }
 
 /** Returns the rejection for a commit op that must not run, given the row of its forward op. Returns `null` if the op may run. */

@@ -13,7 +13,7 @@ export interface BranchKey {
 
 /**
  * The columns of a stored deduplication record from which `Barrier` decides how to handle a call. `result` is the JSON text of the
- * operation's result, or of its rejection `{ code, message }`.
+ * operation's result, or of its rejection `{ code, message, details }`.
  */
 export interface HeldRow {
   readonly op: string;
@@ -51,6 +51,7 @@ export interface Refused {
   readonly kind: 'rejected';
   readonly code: string;
   readonly message: string;
+  readonly details?: unknown;
 }
 
 /**

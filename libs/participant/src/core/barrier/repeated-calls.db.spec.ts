@@ -48,6 +48,12 @@ describeOnEachDatabaseInMatrix('a transaction that a coordinator has lost and re
     expect(await call('try')).toMatchObject({ kind: 'rejected', code: 'SOLD_OUT' });
   });
 
+  it('gets the details of the first refusal again', async () => {
+    const refused = { kind: 'rejected', code: 'SOLD_OUT', message: 'too few seats', details: { left: 3 } };
+    const refuse = () => Promise.reject(new BusinessRejection(refused.code, refused.message, refused.details));
+    expect([await newBarrier(dataSource).answer(aCall('try', gid), refuse), await call('try')]).toEqual([refused, refused]);
+  });
+
   it('commits again without a second effect', async () => {
     const answers = [await call('try'), await call('confirm'), await call('try'), await call('confirm')];
     expect(answers.map(({ kind }) => kind)).toEqual(Array(4).fill('succeeded'));

@@ -1,6 +1,6 @@
 /** Runs one group, which is a batch of calls that share a local transaction (docs/design.md#groups). */
 
-import { isErrorOf } from '@assent/context';
+import { isErrorOf, rejectionJson } from '@assent/context';
 import type { Failpoints } from '@assent/protocol';
 import {
   type Barrier,
@@ -119,7 +119,7 @@ async function moveTogether<Call extends GroupedCall>(
     const refusal = refusals.get(one.moves);
     if (!isErrorOf(BusinessRejection, refusal)) return [one, { kind: 'succeeded', result: null }];
     refused.push({ ...barrier.rowOf(one.call, 1, one.call.op, 'rejected'), result: storedRefusal(refusal) });
-    return [one, { kind: 'rejected', code: refusal.code, message: refusal.message }];
+    return [one, { kind: 'rejected', ...rejectionJson(refusal) }];
   });
   if (refused.length > 0) await replaceOutcomes(statements, transactions.dialect, refused);
   const accepted = moving.filter((moves) => !refusals.has(moves));

@@ -7,7 +7,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingHttpHeaders } from 'node:http';
 import { AnswerSignatures, keepConnected, type RequestSignature, requestSignature } from '@assent/nats';
-import { branchSubject, eventSubjectPrefix, hasValidSubject, header, readBranchPacket } from '@assent/protocol';
+import { branchSubject, detailsOf, eventSubjectPrefix, hasValidSubject, header, readBranchPacket } from '@assent/protocol';
 import { headers, type Msg, type NatsConnection, type Subscription } from '@nats-io/transport-node';
 import type { CoordinatorAnswer, NatsRequest } from '../../core/coordinator/link.js';
 import type { BranchError, ParticipantNatsOptions } from '../../core/nats-options.js';
@@ -182,6 +182,7 @@ export function natsReply(answer: EndpointAnswer): BranchReply {
           status: 409,
           code: answer.code,
           message: answer.message,
+          ...detailsOf(answer),
           ...('step' in answer && { step: answer.step }),
         },
       };
