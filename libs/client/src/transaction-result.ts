@@ -116,6 +116,8 @@ export function readTransaction<Results>(body: WireTransaction): TransactionResu
     ...(body.unreadSignals && { unreadSignals: body.unreadSignals.map(({ at, ...signal }) => ({ ...signal, atMs: Date.parse(at) })) }),
     ...(body.continuedAs !== undefined && { continuedAs: body.continuedAs }),
     ...(body.chain && { chain: body.chain }),
+    ...(body.rerunOf !== undefined && { rerunOf: body.rerunOf }),
+    ...(body.rerunAs !== undefined && { rerunAs: body.rerunAs }),
     ...(body.timedOut && { timedOut: true }),
     ...(body.lock && { lock: body.lock }),
     ...(kind && { cause: { kind, code: 'aborted_by_request', message: '', ...decision?.reason, ...details } }),

@@ -1,5 +1,6 @@
 /** The requests that the engine accepts, their results, and the errors that it throws. */
 import type {
+  AbortKind,
   BranchDefinition,
   CommandRefusal,
   Definition,
@@ -12,6 +13,7 @@ import type {
   TransactionView,
 } from '@assent/protocol';
 import type { DispatchState } from './dispatch/index.js';
+import type { AuditRow } from './transaction-store.js';
 
 export interface BeginRequest {
   readonly gid: string;
@@ -22,6 +24,8 @@ export interface BeginRequest {
   readonly contentHash: string;
   /** The caller has validated it with `checkDefinition`. */
   readonly definition: Definition;
+  /** If an operator starts the transaction: the audit row to store with it. */
+  readonly audit?: AuditRow;
   /** How long the requester will wait for more than the acceptance. A saga function is then called before the saga is stored. */
   readonly waitMs?: number | undefined;
 }
@@ -129,7 +133,8 @@ export interface TransactionSummary {
     readonly end: OpView['outcome'] | null;
   }[];
   readonly moreBranches: number;
-  readonly decision: { readonly kind: 'commit' | 'abort'; readonly code: string | null } | null;
+  readonly decision: { readonly kind: 'commit' | 'abort'; readonly code: string | null; readonly abortKind?: AbortKind | undefined } | null;
+  readonly rerunAs?: string | undefined;
   readonly deadlineAtMs: number | null;
   /** When the next call is due, or `null` if no call is scheduled. */
   readonly nextAtMs: number | null;
@@ -176,6 +181,8 @@ export type EngineErrorCode =
   | 'gid_expired'
   /** The operator action expects a different version of the transaction than the current one. */
   | 'version_differs'
+  /** A newer transaction with the same name and key stands in the way of a rerun. */
+  | 'superseded'
   /** It is unknown whether the request was or will be stored. It is safe to retry with the same gid. */
   | 'outcome_unknown'
   /** The store is unavailable; nothing was accepted. */

@@ -1,9 +1,11 @@
 /**
- * The interface through which the REST API searches for transactions; the engine itself does not use it. One test suite
+ * The interface through which the REST API searches for transactions; the engine uses it only for reruns. One test suite
  * (`test/contract/search.db.spec.ts`) runs against every adapter.
  */
 import {
+  type AbortKind,
   type Attention,
+  abortKindOf,
   type BranchView,
   type Endpoint,
   type OpView,
@@ -19,6 +21,8 @@ import type { StoredTransaction } from './transaction-store.js';
 /** The conditions of a search. A field that is `null` or an empty list matches every transaction. */
 export interface SearchFilter {
   readonly statuses: readonly Status[];
+  /** Only the transactions that are aborting or aborted for one of these kinds of cause. */
+  readonly abortKinds: readonly AbortKind[];
   readonly pattern: string | null;
   readonly name: string | null;
   readonly businessKey: string | null;
@@ -84,6 +88,7 @@ export const SHORTEST_GID_PREFIX = 8;
 /** The filter without any condition. */
 export const everyTransaction: SearchFilter = {
   statuses: [],
+  abortKinds: [],
   pattern: null,
   name: null,
   businessKey: null,
@@ -206,6 +211,17 @@ export interface TransactionSearch {
   relativesOf(gids: readonly string[]): Promise<ReadonlyMap<string, Relative>>;
 }
 
+/** True if the transaction of this row has a decision to abort, with one of these kinds of cause. */
+export function isAbortedBy(
+  { status, pattern, progress }: Pick<FoundTransaction, 'status' | 'pattern' | 'progress'>,
+  kinds: readonly AbortKind[],
+): boolean {
+  if (status !== 'aborting' && status !== 'aborted') return false;
+  const { decision } = JSON.parse(progress || '{}') as Partial<Pick<TransactionView, 'decision'>>;
+  const kind = abortKindOf({ pattern: pattern as TransactionView['pattern'], decision: { atMs: null, ...decision, kind: 'abort' } });
+  return kind !== null && kinds.includes(kind);
+}
+
 /** The maximum number of branches that a list shows for each transaction. */
 const MAX_BRANCHES = 20;
 
@@ -227,7 +243,12 @@ export async function summaryOf(
       end: branch.end?.outcome ?? null,
     })),
     moreBranches: Math.max(0, view.branches.length - MAX_BRANCHES),
-    decision: view.decision === null ? null : { kind: view.decision.kind, code: view.decision.reason?.code ?? null },
+    decision: view.decision && {
+      kind: view.decision.kind,
+      code: view.decision.reason?.code ?? null,
+      abortKind: abortKindOf(view) ?? undefined,
+    },
+    rerunAs: view.rerunAs,
     deadlineAtMs: view.deadlineAtMs,
     nextAtMs: nextAtMs(view),
     waitsFor: view.waitsFor?.slice(0, MAX_BRANCHES),

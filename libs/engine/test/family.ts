@@ -2,7 +2,7 @@
  * For tests of operator actions: the saga `g` and its descendants, whose payloads are their plans. A step whose id starts with `broken` is
  * parked at its first call, and one that starts with `sticky` at its compensation. No function catches a failure.
  */
-import { childGidOf, type Policy, type Transaction } from '@assent/protocol';
+import { childGidOf, type Definition, type Policy, type Transaction } from '@assent/protocol';
 import type { ActionResult, ActionSpec } from '../src/commands/index.js';
 import type { Engine } from '../src/engine.js';
 import { loadWith } from '../src/rows.js';
@@ -75,12 +75,18 @@ export class Family {
   }
 
   stored(gid: string): Transaction {
-    return loadWith(this.world.row(gid), this.policies[0]!);
+    const row = this.world.row(gid);
+    const { name } = (JSON.parse(row.definition) as Definition).policy;
+    return loadWith(row, this.world.database.policies.find((policy) => policy.name === name)!);
+  }
+
+  all(): readonly Transaction[] {
+    return [...this.world.database.transactions.keys()].map((gid) => this.stored(gid));
   }
 
   /** The stored states of a saga and its descendants. */
   membersOf(gid: string): readonly Transaction[] {
-    const all = [...this.world.database.transactions.keys()].map((one) => this.stored(one));
+    const all = this.all();
     const members = [this.stored(gid)];
     for (const member of members) members.push(...all.filter(({ definition }) => definition.code?.parent?.gid === member.gid));
     return members;

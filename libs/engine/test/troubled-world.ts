@@ -1,5 +1,10 @@
 /** For tests of `dispatch`: a `World` with operators' orders, long transactions, and a participant `stock` that can be unreachable. */
-import { MemoryDatabase, MemoryParticipantControlStore, MemoryTransactionStore } from '../../../test/stores/index.js';
+import {
+  MemoryDatabase,
+  MemoryParticipantControlStore,
+  MemoryTransactionSearch,
+  MemoryTransactionStore,
+} from '../../../test/stores/index.js';
 import type { Answer } from './scripted-branches.js';
 import { World } from './world.js';
 
@@ -15,6 +20,7 @@ export function aTroubledWorld() {
   world.database.policies.push({ ...policy, name: 'endless' });
   world.database.policies.push({ ...policy, name: 'slow', initialIntervalMs: 60_000, maxIntervalMs: 60_000 });
   world.participants = new MemoryParticipantControlStore(world.database);
+  world.search = new MemoryTransactionSearch(world.database);
   return world;
 }
 

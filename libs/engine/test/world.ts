@@ -2,7 +2,7 @@
 import { type Failpoints, isFinal, noFailpoints } from '@assent/protocol';
 import { Engine } from '../src/engine.js';
 import type { EngineOptions } from '../src/options.js';
-import { type Hints, noHints, type ParticipantControlStore } from '../src/ports.js';
+import { type EnginePorts, type Hints, noHints, type ParticipantControlStore } from '../src/ports.js';
 import type { OutboxListener, StoredTransaction, TransactionStore } from '../src/transaction-store.js';
 import { RecordingMonitor } from './recording-monitor.js';
 import { ScriptedBranches } from './scripted-branches.js';
@@ -29,6 +29,7 @@ export class World<Database extends Tables, Store extends TransactionStore> {
   hints: Hints = noHints;
   participants: ParticipantControlStore | undefined;
   outboxListener: OutboxListener | null = null;
+  search: EnginePorts['search'];
   readonly random: SeededRandom;
   readonly database: Database;
 
@@ -54,6 +55,7 @@ export class World<Database extends Tables, Store extends TransactionStore> {
       monitor,
       failpoints,
       hints: this.hints,
+      search: this.search,
       localParticipants: this.branches.localParticipants,
       isUnfitFor: () => this.branches.unfitNodes.has(nodeName),
       ...(this.participants === undefined ? {} : { participants: this.participants }),

@@ -98,6 +98,8 @@ export type ProtocolEvent =
   | { readonly kind: 'versionLowered'; readonly version: number; readonly atMs: EpochMs }
   /** Tells the first saga of a chain about a successor that has been stored. */
   | { readonly kind: 'chainGrew'; readonly gid: Gid; readonly number: number; readonly atMs: EpochMs }
+  /** An operator has started the saga `gid` to run this one again. With `null`, the event only asks whether that is allowed. */
+  | { readonly kind: 'rerunStarted'; readonly gid: Gid | null; readonly atMs: EpochMs }
   /** The lock with this id is held by `holder`, which may be the transaction itself. */
   | {
       readonly kind: 'lockHeld';
@@ -142,6 +144,7 @@ export type CommandRefusal =
   | 'not_sleeping'
   | 'force_required'
   | 'version_not_lower'
+  | 'not_rerunnable'
   /** The saga has continued, so the command is meant for its successor. */
   | 'handing_over'
   /** Raised by the engine instead of the state machine, because only the engine knows the store's maximum row size. */

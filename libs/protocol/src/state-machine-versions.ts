@@ -9,7 +9,7 @@ import type { Definition } from './model/definition.js';
  * - 4: dialects (dtm transactions), whose branches older nodes would call in the wrong format.
  * - 5: the journal of sagas as code, and a per-transaction deadline that overrides the policy's.
  * - 6: storage format 5, which includes the rules and versions of saga functions, races, and sagas that continue.
- * - 7: races that abandon a step without a compensation, and jobs that select transactions by their lock.
+ * - 7: races that abandon a step without a compensation, reruns, and jobs that select transactions by their lock or kind of abort.
  */
 export const stateMachineVersion = 7;
 
@@ -18,6 +18,9 @@ export const ABANDON_VERSION = 7;
 
 /** The first version that knows the filter `lock`. An older node would run a job without it, on all other matching transactions. */
 export const LOCK_FILTER_VERSION = 7;
+
+/** The first version that can run a job with the action `rerun` or the filter `abortedBy`. */
+export const RERUN_VERSION = 7;
 
 /** The first version of the state machine that reads storage format 5. Data of that format is written only if all live nodes have it. */
 export const FORMAT_5_VERSION = 6;

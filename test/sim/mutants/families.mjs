@@ -1,6 +1,7 @@
 /** Mutants of operator actions on a saga with children. */
 const commands = 'libs/engine/src/commands';
 const actions = `${commands}/family-actions.spec.ts`;
+const reruns = `${commands}/reruns.spec.ts`;
 const previews = 'apps/coordinator/src/admin/actions/family-consequences.spec.ts';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
@@ -51,5 +52,33 @@ export const familyMutants = [
     original: 'effect.code?.fails !== undefined',
     mutated: 'false',
     suite: previews,
+  },
+  {
+    name: 'ignores the children of a family in the check for an approval',
+    file: `${commands}/family-previews.ts`,
+    original: 'own.aborts || changed.some((one) => one.aborts)',
+    mutated: 'own.aborts',
+    suite: previews,
+  },
+  {
+    name: 'needs no approval for a shorter deadline',
+    file: `${commands}/previews.ts`,
+    original: '(than.deadlineMs ?? Number.POSITIVE_INFINITY)) return true;',
+    mutated: '0) return true;',
+    suite: previews,
+  },
+  {
+    name: 'lets concurrent reruns of two sagas with one key both start',
+    file: `${commands}/reruns.ts`,
+    original: 'rerunGidAfter(found[0] ?? own)',
+    mutated: 'rerunGidAfter(own)',
+    suite: reruns,
+  },
+  {
+    name: 'starts a second rerun after a crash before the link',
+    file: `${commands}/reruns.ts`,
+    original: 'row !== null && rerunSourceOf(row) === gid',
+    mutated: 'false',
+    suite: reruns,
   },
 ];

@@ -7,7 +7,7 @@
 export type Page<Item> = { readonly items: readonly Item[]; readonly next?: string | null };
 
 export type ActionAnswer = {
-  readonly action: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake' | 'lower-version';
+  readonly action: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake' | 'lower-version' | 'rerun';
   readonly outcome: 'done' | 'repeated' | 'recorded' | 'dry_run' | 'approval_requested';
   /** Id of the audit record. */
   readonly id?: string;
@@ -50,7 +50,7 @@ export type ActionAnswer = {
 };
 
 export type ActionChoice = {
-  readonly name: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake' | 'lower-version';
+  readonly name: 'retry' | 'pause' | 'resume' | 'abort' | 'change-policy' | 'resolve' | 'settle' | 'edit-payload' | 'signal' | 'wake' | 'lower-version' | 'rerun';
   readonly title: string;
   readonly legal: boolean;
   /** Why the action is not possible now. */
@@ -534,6 +534,8 @@ export type ListedTransaction = {
     readonly kind: 'commit' | 'abort';
     /** Code of the abort reason. */
     readonly code: string | null;
+    /** Kind of cause of an abort, as in the filter `abortedBy`. */
+    readonly abortKind?: 'rejection' | 'deadline' | 'error' | 'operator';
   } | null;
   /** The first 20 branches. If the transaction is larger than 64 kB, the list is empty, and the deadline and the next call are `null`. */
   readonly branches: readonly ListedBranch[];
@@ -549,6 +551,8 @@ export type ListedTransaction = {
     /** `missed`: aborted before it got the lock. */
     readonly state: 'waiting' | 'held' | 'released' | 'missed';
   };
+  /** Gid of the rerun of this aborted saga. */
+  readonly rerunAs?: string;
   readonly attention: readonly Attention[];
   readonly links: {
     readonly self: string;
@@ -1079,6 +1083,10 @@ export type SignalledTransaction = {
     /** Gids of the first 100 waiters, in order. */
     readonly waiters?: readonly string[];
   };
+  /** Gid of the aborted saga that an operator has run again as this saga. */
+  readonly rerunOf?: string;
+  /** Gid of the saga as which an operator has run this aborted saga again. */
+  readonly rerunAs?: string;
   /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;
@@ -1279,6 +1287,10 @@ export type Transaction = {
     /** Gids of the first 100 waiters, in order. */
     readonly waiters?: readonly string[];
   };
+  /** Gid of the aborted saga that an operator has run again as this saga. */
+  readonly rerunOf?: string;
+  /** Gid of the saga as which an operator has run this aborted saga again. */
+  readonly rerunAs?: string;
   /** Only for workflows that are run by a client of dtm, another transaction coordinator whose API Assent supports. The branches of such a transaction are the steps that the client has run, each with its outcome in `forward`. */
   readonly workflow?: {
     readonly name: string;

@@ -14,6 +14,7 @@ export const APPROVABLE_ACTIONS = {
   signal: 'send a signal',
   wake: 'wake a saga',
   'lower-version': 'lower the version of a saga',
+  rerun: 'rerun a saga',
   force: 'every action with force',
   repair: 'repair findings',
 } as const;

@@ -17,6 +17,8 @@ const VERBS: Readonly<Record<string, string>> = {
   participant_wake: 'retried the waiting calls of',
   wake: 'woke',
   'lower-version': 'lowered the version of',
+  rerun: 'reran',
+  'start-rerun': 'started the rerun',
   signal: 'sent a signal to',
   repair: 'repaired findings',
   reconcile: 'started a reconciliation',

@@ -45,6 +45,19 @@ export interface ActionEffect {
   readonly withoutResult?: { readonly branch: string; readonly readers: readonly ResultReader[] } | undefined;
   /** What the action does to descendants. An action that aborts the saga as a side effect has a second entry for that abort. */
   readonly family?: readonly FamilyEffect[];
+  readonly rerun?: RerunEffect;
+}
+
+/** The saga that a rerun starts. */
+interface RerunEffect {
+  /** The steps without a compensation that the aborted saga has left in effect, and those whose outcome is unknown. */
+  readonly kept: readonly string[];
+  readonly maybeKept: readonly string[];
+  /** The names of the signals that the aborted saga has received, and that the new one does not get. */
+  readonly signals: readonly string[];
+  readonly policy: string;
+  readonly deadlineMs: number | null;
+  readonly hasKey: boolean;
 }
 
 /** `undo` is the callback of an inline step. `handler` is a participant's, which takes the result from its own database. */

@@ -92,6 +92,7 @@ export class Commands {
     const tx = this.firstStateOf(request, policy);
     const waitMs = Math.min(request.waitMs ?? 0, deadlineMs ?? Number.POSITIVE_INFINITY, this.ports.acknowledgeWithinMs / 2);
     const active = driver.accept(tx, request.contentHash, waitMs);
+    if (request.audit !== undefined) active.addAction(request.audit);
     return this.beginResult(active, await driver.expectations.expect(active, 0), request, 'accepted');
   }
 

@@ -7,7 +7,7 @@
  * | pause, abort, change-policy | each parent before its children | Once a parent is changed, it starts no child that would be missed. |
  * | retry, resume, wake | all are chosen first, and the named saga is last | What the sagas go on to do must not be retried or woken too. |
  */
-import { childGidOf, type TransactionView, view } from '@assent/protocol';
+import { type TransactionView, view } from '@assent/protocol';
 import { EngineError } from '../api.js';
 import type { DriverPorts } from '../driver/index.js';
 import { transactionOf } from '../rows.js';
@@ -16,14 +16,14 @@ import type { ActionEffect } from './action-effect.js';
 import { type CommandPorts, KeyedMutex } from './commands.js';
 import { exemptionBelow, isPassedOn, mayHaveDescendants, specForDescendants, treatmentOf, walkDescendants } from './descendants.js';
 import { type FamilyReader, familyChoicesOf, familyEffectOf, hasNothingToDo, withDescendants } from './family-previews.js';
-import { type ActionSpec, auditRowOf, type OperatorAction, readActionAudit } from './operator-action.js';
-import type { ActionResult, OperatorActions } from './operator-actions.js';
+import { type ActionSpec, auditRowOf, derivedId, type OperatorAction, readActionAudit } from './operator-action.js';
+import type { ActionResult } from './operator-actions.js';
 import { type ActionPreview, type Choices, type CurrentState, previewOf } from './previews.js';
 import { uuidV7 } from './recorder.js';
+import { type RerunPorts, Reruns } from './reruns.js';
 
-interface FamilyPorts extends Pick<CommandPorts, 'driver' | 'policies' | 'time' | 'random'>, Pick<DriverPorts, 'self'> {
-  readonly store: Pick<TransactionStore, 'readMany' | 'findAudit' | 'rowBytes'>;
-  readonly single: OperatorActions;
+interface FamilyPorts extends Pick<CommandPorts, 'random'>, Pick<DriverPorts, 'self'>, RerunPorts {
+  readonly store: Pick<TransactionStore, 'read' | 'readMany' | 'findAudit' | 'rowBytes'>;
 }
 
 /** What has become of the actions that were passed on so far. */
@@ -41,22 +41,28 @@ const UNREACHED: ReadonlySet<string> = new Set(['outcome_unknown', 'store_unavai
 export class FamilyActions {
   /** Keeps actions in their order of arrival, although only some of them first look for children. */
   private readonly arrivals = new KeyedMutex();
+  private readonly reruns: Reruns;
 
-  constructor(private readonly ports: FamilyPorts) {}
+  constructor(private readonly ports: FamilyPorts) {
+    this.reruns = new Reruns(ports);
+  }
 
   async preview(gid: string, action: OperatorAction): Promise<ActionPreview> {
     const state = await this.ports.single.currentState(gid);
+    if (action.spec.kind === 'rerun') return this.reruns.preview(state, action);
     const reader = this.reader();
     return withDescendants(previewOf(state, action, reader.nowMs, this.ports.store), state, action.spec, reader);
   }
 
   async choices(gid: string): Promise<Choices> {
     const state = await this.ports.single.currentState(gid);
-    return { view: state.storedView, choices: await familyChoicesOf(state, this.reader()) };
+    const choices = await familyChoicesOf(state, this.reader());
+    return { view: state.storedView, choices: [...choices, ...(await this.reruns.choicesOf(state))] };
   }
 
   /** Like `OperatorActions.run`. Throws `outcome_unknown` if a descendant was not reached; repeating the action then completes it. */
   async run(gid: string, action: OperatorAction): Promise<ActionResult> {
+    if (action.spec.kind === 'rerun') return this.reruns.run(gid, action);
     const { store, time } = this.ports;
     const [state] = await this.arrivals.run(gid, () => this.read(isPassedOn(action.spec) ? [gid] : []));
     if (state === undefined || !mayHaveDescendants(state.storedView)) return this.parentFirst(gid, action);
@@ -215,12 +221,6 @@ function isInForce(spec: ActionSpec, { paused, policy, finishedAtMs, continuedAs
 /** Names the sleeps that a wake ends, because the saga may be in a later one when the action arrives. */
 function specsFor(spec: ActionSpec, effect: ActionEffect | null): readonly ActionSpec[] {
   return spec.kind === 'wake' ? (effect?.code?.woken ?? []).map(({ id }) => ({ ...spec, sleep: id })) : [spec];
-}
-
-/** The action's UUID, with a hash in place of its last 60 random bits. */
-function derivedId(actionId: string, gid: string, place: number): string {
-  const hash = childGidOf(gid, `${actionId}.${place}`).slice(-15);
-  return `${actionId.slice(0, 20)}${hash.slice(0, 3)}-${hash.slice(3)}`;
 }
 
 function resultOf(own: ActionResult, { changed, isRecorded }: Tally): ActionResult {

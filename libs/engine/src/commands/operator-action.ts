@@ -3,7 +3,7 @@
  * action. The audit row is found by this id, so a repeated request gets the original outcome, even if that was a rejection, and is not
  * applied again.
  */
-import type { Policy, ProtocolEvent, StepAnswer, Transaction } from '@assent/protocol';
+import { childGidOf, type Policy, type ProtocolEvent, type StepAnswer, type Transaction } from '@assent/protocol';
 import type { AuditRow, TransactionStore } from '../transaction-store.js';
 
 /** `children` passes the action on to the descendants of a saga. `via` is the ancestor that has passed on a pause or its end. */
@@ -31,6 +31,8 @@ export type ActionSpec =
   | { readonly kind: 'signal'; readonly name: string; readonly id: string; readonly payload: string }
   /** Lets the version `to` of a saga function continue the saga. 0 admits a function without a version. */
   | { readonly kind: 'lower-version'; readonly to: number }
+  /** Starts a new saga with the input of an aborted one. The engine sets `as` to its gid once it has started. */
+  | { readonly kind: 'rerun'; readonly as?: string }
   /** Ends a sleep early. With `sleep: null`, it ends the sleep that the saga is currently waiting for. */
   | { readonly kind: 'wake'; readonly sleep: string | null; readonly children?: true };
 
@@ -100,6 +102,8 @@ export function actionEvent({ spec, by }: OperatorAction, atMs: number): Protoco
       return { kind: 'signalled', signal: { id: spec.id, name: spec.name, payload: spec.payload, by }, atMs };
     case 'lower-version':
       return { kind: 'versionLowered', version: spec.to, atMs };
+    case 'rerun':
+      return { kind: 'rerunStarted', gid: spec.as ?? null, atMs };
     case 'wake':
       return { kind: 'wakeRequested', sleep: spec.sleep, atMs };
   }
@@ -168,11 +172,19 @@ function targetOf(spec: ActionSpec): object {
       return { signal: spec.name, signalId: spec.id };
     case 'lower-version':
       return { to: spec.to };
+    case 'rerun':
+      return { rerunAs: spec.as };
     case 'wake':
       return spec.sleep === null ? {} : { sleep: spec.sleep };
     default:
       return {};
   }
+}
+
+/** The action's UUID, with a hash in place of its last 60 random bits. */
+export function derivedId(actionId: string, gid: string, place: number): string {
+  const hash = childGidOf(gid, `${actionId}.${place}`).slice(-15);
+  return `${actionId.slice(0, 20)}${hash.slice(0, 3)}-${hash.slice(3)}`;
 }
 
 /** Position of the version digit in the text of a UUID. */

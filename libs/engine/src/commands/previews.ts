@@ -73,7 +73,7 @@ export function previewOf(
 }
 
 /** Explains why the state machine treats the action as a duplicate that changes nothing. */
-function whyUnchanged({ gid, status }: Transaction, { kind }: ActionSpec): string {
+function whyUnchanged({ gid, status, definition }: Transaction, { kind }: ActionSpec): string {
   const isAsking = 'is already asking its initiator, whose response decides it';
   const reasons: Readonly<Record<ActionSpec['kind'], string>> = {
     retry: isAsking,
@@ -87,6 +87,7 @@ function whyUnchanged({ gid, status }: Transaction, { kind }: ActionSpec): strin
     signal: 'has already received this signal. To send it once more, give it another id',
     'lower-version': 'already accepts this version',
     wake: 'is not sleeping',
+    rerun: `has already been rerun as ${definition.rerunAs}. If that saga has aborted too, rerun it instead`,
   };
   return `Transaction ${gid} ${reasons[kind]}.`;
 }

@@ -367,7 +367,8 @@ export function refuseTooLarge(tx: Transaction, { rowBytes }: RowSize): void {
 /** Applies an event to a transaction, like `step`, but refuses it if the transaction might then outgrow its row. */
 export function stepWithinRowSize(tx: Transaction, event: ProtocolEvent, { rowBytes }: RowSize): ReturnType<typeof step> {
   const stepped = step(tx, event);
-  if (stepped.tx.definition === tx.definition || hasRoom(stepped.tx, rowBytes)) return stepped;
+  // The row of an aborted saga no longer grows, and its rerun has already started.
+  if (stepped.tx.definition === tx.definition || event.kind === 'rerunStarted' || hasRoom(stepped.tx, rowBytes)) return stepped;
   return { tx, answer: { kind: 'refused', code: event.kind === 'signalled' ? 'signal_refused' : 'unstorable', detail: tooLarge(tx) } };
 }
 

@@ -28,7 +28,7 @@ function only<Source extends object, Name extends keyof Source>(source: Source, 
 function erasedDefinition(definition: Definition): Definition {
   const { checkBack, code, dialect, branches } = definition;
   return {
-    ...only(definition, 'pattern', 'driver', 'policy', 'stepwise', 'deadlineMs', 'delayMs', 'trace'),
+    ...only(definition, 'pattern', 'driver', 'policy', 'stepwise', 'deadlineMs', 'delayMs', 'trace', 'rerunOf', 'rerunAs'),
     isErased: true,
     checkBack: checkBack && erasedEndpoint(checkBack),
     code: code && erasedCode(code),

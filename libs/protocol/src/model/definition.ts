@@ -169,7 +169,7 @@ export interface Dialect {
   /** HTTP headers that are added to every call. */
   readonly headers: Readonly<Record<string, string>>;
   /** The initiator's original gid, if that is not a valid Assent gid. Participants receive the original gid. */
-  readonly gid?: string;
+  readonly gid?: string | undefined;
   /** The remaining options of the start request, and its custom data, both as text. */
   readonly options?: string;
   readonly data?: string;
@@ -208,6 +208,9 @@ export interface Definition {
   readonly trace?: string;
   /** Absent for initiators that speak Assent's own protocol. */
   readonly dialect?: Dialect;
+  /** The aborted saga that this one runs again, and the saga that runs this one again (docs/design.md#reruns). */
+  readonly rerunOf?: Gid | undefined;
+  readonly rerunAs?: Gid;
   /** Set once an admin has erased the data of the finished transaction (docs/design.md#erasure). */
   readonly isErased?: true;
   readonly branches: readonly BranchDefinition[];

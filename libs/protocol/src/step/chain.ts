@@ -66,7 +66,7 @@ export function successorBeginOf(tx: Transaction): Omit<Origin, 'createdAtMs'> &
   };
   const { name, businessKey, createdBy } = tx;
   const lock = tx.definition.lock && ({ name: tx.definition.lock.name, ifHeld: 'wait', queuedBehind: tx.gid } as const);
-  return { gid: successor!, name, businessKey, createdBy, definition: { ...tx.definition, code, lock, branches: [] } };
+  return { gid: successor!, name, businessKey, createdBy, definition: { ...tx.definition, code, lock, rerunOf: undefined, branches: [] } };
 }
 
 /** True if a successor would be beyond its limits from the start. Awaited signals may exceed `MAX_SIGNALS`, by at most as many again. */

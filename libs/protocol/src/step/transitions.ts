@@ -21,6 +21,7 @@ import { decideCommit, finishIfDone, isReadyToEnd, moveHorizon, settle } from '.
 import { lowerVersion, offerRules } from './deployments.js';
 import { learnHolder } from './lock.js';
 import { changePolicy, editPayload, pause, resolve, resume, retryNow, settleMixed } from './operators.js';
+import { linkToRerun } from './rerun.js';
 import { endSleep, receive } from './signals.js';
 import { done, type EventOf, ignored, refused, repeated, run, type StepResult, type Transitions } from './step-result.js';
 import { withTrueTimes } from './true-times.js';
@@ -67,6 +68,7 @@ const active: Transitions = {
   settledByHand: settleMixed,
   policyChanged: changePolicy,
   payloadEdited: editPayload,
+  rerunStarted: linkToRerun,
 };
 
 /** Common to `committing` and `aborting`: commit or rollback ops are called, but branches and payloads can no longer change. */

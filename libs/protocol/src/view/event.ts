@@ -39,6 +39,8 @@ export interface TransactionEvent {
   readonly key: string | null;
   /** Only for a saga that continues another: the gid with which its chain was started. */
   readonly firstGid?: Gid;
+  /** Only for a saga that an operator has started to run an aborted one again: the gid of that one. */
+  readonly rerunOf?: Gid;
   readonly status: Status;
   readonly mixed: boolean;
   readonly paused: boolean;
@@ -106,6 +108,7 @@ export function eventOf(
     pattern: after.definition.pattern,
     key: after.businessKey,
     ...(after.definition.code?.chain && { firstGid: after.definition.code.chain.first }),
+    ...(after.definition.rerunOf !== undefined && { rerunOf: after.definition.rerunOf }),
     status: after.status,
     mixed: isMixed(after),
     paused: after.paused !== null,

@@ -60,6 +60,9 @@ export interface TransactionView extends CodeStatus {
   /** Set if an admin has erased the payloads, results, signals and key. */
   readonly erased?: true;
   readonly lock?: LockView;
+  /** The aborted saga that this one runs again on an operator's request, and the saga that runs this one again. */
+  readonly rerunOf?: Gid;
+  readonly rerunAs?: Gid;
   /** The W3C `traceparent` of the request that started the transaction. */
   readonly trace?: string;
 }
@@ -99,6 +102,8 @@ export function view(tx: Transaction, version: number, finishedAtMs: EpochMs | n
       workflow === null ? branches : branches.map((branch, index) => workflowStepOf(branch, tx.definition.branches[index]!.payload)),
     ...(workflow === null ? {} : { workflow }),
     ...(tx.definition.isErased && { erased: true }),
+    ...(tx.definition.rerunOf !== undefined && { rerunOf: tx.definition.rerunOf }),
+    ...(tx.definition.rerunAs !== undefined && { rerunAs: tx.definition.rerunAs }),
     ...(tx.definition.lock && { lock: lockViewOf(tx) }),
     ...(tx.definition.checkBack === undefined ? {} : { checkBack: checkBackView(tx, tx.definition.checkBack) }),
     ...(code === null ? {} : { code: { ...code, ...codeRecordOf(tx, includes) }, ...codeStatusOf(tx) }),
@@ -282,6 +287,8 @@ export function transactionBodyOf(view: TransactionView, isoTime: IsoTime, extra
     workflow: view.workflow,
     erased: view.erased,
     lock: view.lock,
+    rerunOf: view.rerunOf,
+    rerunAs: view.rerunAs,
     branches: view.branches.map((branch) => branchBody(branch, isoTime)),
     links: linksOf(view.gid),
   };

@@ -192,6 +192,16 @@ export const commandErrors = {
     title: 'The saga does not require a higher version',
     help: 'The field `code.version` of the transaction shows the version that it requires. Choose a lower one, or 0 for none.',
   },
+  not_rerunnable: {
+    status: 409,
+    title: 'The transaction cannot be rerun',
+    help: 'Only an aborted saga can be rerun, and only if it is no child saga, has no mixed outcome, and still has its payload. Otherwise let the application start a new transaction.',
+  },
+  superseded: {
+    status: 409,
+    title: 'A newer transaction has the same name and key',
+    help: 'The rerun could take effect in addition to the transaction that `detail` names. If that one is unfinished, wait for its outcome.',
+  },
   not_sleeping: {
     status: 409,
     title: 'The saga is not in this sleep',

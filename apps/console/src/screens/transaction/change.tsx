@@ -1,5 +1,6 @@
 /** Turns an operator action on a transaction into a change for the confirmation dialog, with its parameters and a preview of its effect. */
 import type { ReactElement } from 'react';
+import { Link } from 'wouter';
 import { request, ServerProblem } from '../../data/server.js';
 import type { ActionAnswer, ActionChoice, Branch, Call, Transaction } from '../../data/types.js';
 import { ApprovalNote } from '../../parts/approval-note.js';
@@ -14,6 +15,8 @@ import { ParameterFields, parametersOf } from './parameters.js';
 
 /** The maximum number of attempts to send an action after version conflicts that were caused only by calls and their retries. */
 const MAX_VERSIONS = 20;
+
+const NEW_SAGA: Effect = { what: 'New saga', before: 'none', after: 'started' };
 
 /**
  * Builds the confirmation dialog for an action. `shown` is the transaction as the user sees it. The action fails if the transaction has
@@ -47,7 +50,7 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
         needsApproval = false,
       } = { ...choice, ...(await request<ActionAnswer>(path, { body })) };
       return {
-        effects: transaction === undefined ? [] : effectsOf(tx, transaction),
+        effects: transaction === undefined ? [] : [...effectsOf(tx, transaction), ...(choice.name === 'rerun' ? [NEW_SAGA] : [])],
         names: { ...textsOf({ consequence, approval: needsApproval }), undo, safety },
       };
     },
@@ -123,9 +126,15 @@ function shownCall(branch: Branch): string {
   return `${call.op} ${branch.attention === 'parked' && call.outcome === 'unknown' ? 'parked' : outcomeSigns[call.outcome].word}`;
 }
 
-/** Tells the user that the action has not run yet; `null` if it has. */
-function noteOf({ outcome, approval = '' }: ActionAnswer): ReactElement | null {
+/** Tells the user that the action has not run yet, or where its new saga is. Otherwise `null`. */
+function noteOf({ action, outcome, approval = '', transaction }: ActionAnswer): ReactElement | null {
   if (outcome === 'approval_requested') return <ApprovalNote approval={approval} />;
+  if (action === 'rerun')
+    return (
+      <p>
+        The new saga has started. <Link href={`/transactions/${transaction?.rerunAs}`}>Open it</Link>.
+      </p>
+    );
   if (outcome === 'recorded')
     return (
       <p>

@@ -6,7 +6,7 @@ import type { ActionChoice, Timeline, Transaction } from '../../data/types.js';
 import { Icon } from '../../parts/icon.js';
 import { usePageTitle } from '../../parts/page-title.js';
 import { Answer, Panel, Pill } from '../../parts/panels.js';
-import { IsolatedText } from '../../parts/text.js';
+import { IsolatedText, shortId } from '../../parts/text.js';
 import { needsOperator, statusSigns, waitSign } from '../../parts/tones.js';
 import { titleOf } from '../../parts/transaction-title.js';
 import { Actions } from './actions.js';
@@ -101,6 +101,7 @@ function Heading({ tx, timeline }: { readonly tx: Transaction; readonly timeline
     status,
     ...attention.map((one) => `${one.child === undefined ? '' : 'child '}${waitSign(one).word}`),
     ...(mixed ? ['mixed'] : []),
+    ...(tx.rerunAs === undefined ? [] : ['rerun']),
   ]);
   usePageTitle(titleOf({ ...tx, root }));
   // The configured links to external systems, such as tracing. The `console` link is omitted, because it leads to this page.
@@ -127,6 +128,8 @@ function Heading({ tx, timeline }: { readonly tx: Transaction; readonly timeline
         <span>
           {workflow === undefined ? pattern : 'workflow'}, {policy.name} v{policy.version}
         </span>
+        {tx.rerunOf !== undefined && <Link href={`/transactions/${tx.rerunOf}`}>Rerun of {shortId(tx.rerunOf)}</Link>}
+        {tx.rerunAs !== undefined && <Link href={`/transactions/${tx.rerunAs}`}>Open its rerun</Link>}
         {root !== undefined && <Link href={`/transactions/${root.gid}`}>Root saga</Link>}
         {tx.branches.some(({ kind }) => kind === 'child') && <Link href={`/transactions?parent=${gid}`}>Child sagas</Link>}
         {outside.map(([title, url]) => (

@@ -15,6 +15,7 @@ import { FILTERS, isTime, VIEWS, viewOf } from './views.js';
 /** The filters that have a fixed set of values. All other filters are free text. */
 const CHOICES: Readonly<Record<string, readonly string[]>> = {
   status: ['active', 'committing', 'committed', 'aborting', 'aborted'],
+  abortedBy: ['error,deadline', 'error', 'deadline', 'rejection', 'operator'],
   attention: ['any', 'retrying', 'waiting', 'parked', 'paused', 'mixed'],
   pattern: ['saga', 'tcc', 'xa', 'message'],
   recovery: ['manual', 'automatic'],

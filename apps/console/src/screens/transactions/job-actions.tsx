@@ -28,7 +28,9 @@ interface JobProps {
 export function JobActions({ actions, sampleGid, query, number }: JobProps) {
   const refusalFor = useRefusalFor();
   const choices = useLive<{ readonly actions: readonly ActionChoice[] }>(`v1/transactions/${sampleGid}/actions`, null).data?.actions ?? [];
-  const fitting = actions.flatMap((action) => choices.filter(({ name, legal }) => legal && name === action));
+  // A job skips the sagas that have been rerun or superseded, so the sample may be one of them.
+  const isOffered = ({ name, legal, why }: ActionChoice) => legal || (name === 'rerun' && why?.code !== 'not_rerunnable');
+  const fitting = actions.flatMap((action) => choices.filter((choice) => choice.name === action && isOffered(choice)));
   return fitting.map((choice, place) => (
     <ChangeButton
       key={choice.name}
@@ -62,7 +64,8 @@ function changeOf(choice: ActionChoice, query: object, number: number): Change {
       previewed = answer;
       const found = await answer;
       selection = found.selection;
-      return { effects: effectsOf(found), names: namesFor(found.matching, found.scope === 'newest' ? ' or more' : '') };
+      const names = namesFor(found.matching, found.scope === 'newest' ? ' or more' : '');
+      return name === 'rerun' ? rerunPreviewOf(found, { ...names, consequence }) : { effects: effectsOf(found), names };
     },
     curl: (values) => curlOf('v1/jobs', bodyOf(values)),
     send: async (values, idempotencyKey) => {
@@ -74,6 +77,17 @@ function changeOf(choice: ActionChoice, query: object, number: number): Change {
         </p>
       );
     },
+  };
+}
+
+/** The text of a rerun is long, and nearly the same for all sagas of a flow, so the dialog shows that of one saga above the table. */
+function rerunPreviewOf(found: JobPreview, names: Pick<Change, 'verb' | 'title' | 'consequence'>) {
+  const { transaction, consequence } = found.sample.find(({ safety }) => safety === 'final') ?? {};
+  const example = `For example, ${shortId(transaction?.gid ?? '')}: ${consequence} Sagas that have been rerun or superseded are skipped.`;
+  const refused = found.sample.filter(({ why }) => why?.code === 'not_rerunnable');
+  return {
+    effects: effectsOf({ ...found, sample: refused }),
+    names: consequence === undefined ? names : { ...names, consequence: example },
   };
 }
 

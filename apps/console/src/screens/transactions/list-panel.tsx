@@ -15,7 +15,7 @@ import { filtersIn, viewOf } from './views.js';
 /** A job accepts at most this many gids. */
 const MAX_CHOSEN = 200;
 /** The bulk actions that are offered for selected transactions. */
-const FOR_CHOSEN = ['retry', 'resume', 'settle', 'pause', 'abort'];
+const FOR_CHOSEN = ['retry', 'resume', 'settle', 'pause', 'abort', 'rerun'];
 
 interface ListPanelProps {
   readonly list: List;
@@ -62,6 +62,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
       <Searched text={query.get('find')} />
       <Changed changes={changes} show={show} />
       {chosen.size > 0 && <Chosen gids={[...chosen]} query={filtersIn(query)} clear={() => choose(new Set())} />}
+      {chosen.size === 0 && <RerunAll items={items} query={query} number={counts?.matching ?? items.length} />}
       {items.length > 0 && (
         <Table items={items} changes={changes} asOf={asOf} chosen={chosen} choose={choose} loadMore={() => void load()} />
       )}
@@ -133,6 +134,28 @@ function Chosen({ gids, query, clear }: ChosenProps) {
       <button type="button" className="plain" onClick={clear}>
         Clear
       </button>
+    </section>
+  );
+}
+
+interface RerunAllProps extends Pick<ListPanelProps, 'query'> {
+  readonly items: readonly ListedTransaction[];
+  readonly number: number;
+}
+
+/** Offers one job for all aborted sagas that match, however many there are. A job cannot select by search text. */
+function RerunAll({ items, query, number }: RerunAllProps) {
+  const sample = items.find(({ pattern, status, mixed, root }) => pattern === 'saga' && status === 'aborted' && !mixed && !root);
+  if (sample === undefined || !query.has('abortedBy') || query.has('find')) return null;
+  return (
+    <section className="chosen do" aria-label="All matching sagas">
+      <span>Once the cause is fixed, the aborted sagas can run again.</span>
+      <JobActions
+        actions={['rerun']}
+        sampleGid={sample.gid}
+        query={{ pattern: 'saga', status: 'aborted', ...filtersIn(query) }}
+        number={number}
+      />
     </section>
   );
 }

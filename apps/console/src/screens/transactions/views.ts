@@ -5,7 +5,7 @@ import type { Cause } from '../../data/types.js';
 
 /** The filter parameters that the page URL may contain. They have the same names as in the REST API. */
 export const FILTERS = [
-  ...(['status', 'attention', 'recovery', 'participant', 'op', 'cause', 'code', 'pattern', 'name', 'key', 'find'] as const),
+  ...(['status', 'abortedBy', 'attention', 'recovery', 'participant', 'op', 'cause', 'code', 'pattern', 'name', 'key', 'find'] as const),
   ...(['function', 'step', 'parent', 'saga', 'signal', 'lock', 'createdBy', 'from', 'to', 'endedFrom', 'endedTo'] as const),
 ] as const;
 

@@ -59,6 +59,11 @@ export class ActionService implements ActionRunner {
     return { view, actions: listed.map((choice) => shownChoice(choice, withRule.has(choice.kind))) };
   }
 
+  /** The stored state of a transaction, without results. Throws `EngineError`. */
+  viewOf(gid: string): Promise<TransactionView> {
+    return this.engine.get().get(gid, []);
+  }
+
   async preview(requested: RequestedAction, by: Principal): Promise<ReturnType<typeof shownPreview>> {
     return shownPreview(readName(requested.action), await this.legalPreview(await this.forwarded(requested), by));
   }
@@ -219,6 +224,7 @@ export class ActionService implements ActionRunner {
       case 'pause':
       case 'resume':
       case 'settle':
+      case 'rerun':
         return { kind: action };
       case 'abort':
         return { kind: 'abort', code, message: requested.reason, ...reach, ...(parameters.force === true && { force: true }) };

@@ -196,6 +196,20 @@ export const actionCatalogue: Readonly<Record<ActionName, ActionEntry>> = {
     },
     required: ['to'],
   },
+  rerun: {
+    title: 'Rerun',
+    consequence:
+      'A new saga starts with the same name, key and payload. Steps without a compensation that stayed in effect happen again. ' +
+      'The caller may already have been told of the abort.',
+    notes:
+      'The action is listed only after a decision to abort. A saga is rerun at most once, and `rerunAs` then names the new saga. ' +
+      'See the [exact rules](design.md#reruns).',
+    undo: 'Abort the new saga before it commits.',
+    safety: 'final',
+    mayAbort: false,
+    parameters: {},
+    required: [],
+  },
 };
 
 export const actionNames = Object.keys(actionCatalogue) as readonly ActionName[];
@@ -313,6 +327,9 @@ export const actionRefusals: readonly ErrorCode[] = [
   'content_differs',
   'not_sleeping',
   'version_not_lower',
+  'not_rerunnable',
+  'superseded',
+  'older_node_alive',
   'handing_over',
   'version_differs',
 ];

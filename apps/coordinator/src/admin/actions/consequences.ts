@@ -6,7 +6,7 @@ import { type ActionName, actionCatalogue } from './catalogue.js';
 import { callInWords, familyInWords, listOf, MAX_NAMED } from './family-consequences.js';
 
 /** The actions that are fully described by the decision and the calls that they cause. */
-const DESCRIBED_BY_EFFECT: ReadonlySet<ActionName> = new Set(['retry', 'abort', 'signal', 'wake']);
+const DESCRIBED_BY_EFFECT: ReadonlySet<ActionName> = new Set(['retry', 'abort', 'signal', 'wake', 'rerun']);
 
 /** Describes what an action would do. `effect` is `null` if the action is not allowed or its parameters are missing. */
 export function describeAction(action: ActionName, effect: ActionEffect | null): ActionDescription {
@@ -22,6 +22,7 @@ export function describeAction(action: ActionName, effect: ActionEffect | null):
     familyInWords(effect),
     timeoutsOf(effect),
     missingResultOf(effect),
+    rerunOf(effect),
   ].flat();
   const isComplete = DESCRIBED_BY_EFFECT.has(action) && sentences.length > 0;
   const irreversible = whyIrreversible(action, effect);
@@ -134,6 +135,22 @@ function timeoutsOf(effect: ActionEffect): readonly string[] {
   return [
     `Timeouts keep running during the pause: ${listOf(timeouts)}.`,
     'A wait that has timed out does not read a signal that arrives later.',
+  ];
+}
+
+function rerunOf({ rerun }: ActionEffect): readonly string[] {
+  if (rerun === undefined) return [];
+  const { kept, maybeKept, signals, policy, deadlineMs, hasKey } = rerun;
+  const deadline = deadlineMs === null ? 'no deadline' : `a deadline of ${durationInWords(deadlineMs)}`;
+  const naming = (start: string, names: readonly string[]) => (names.length === 0 ? [] : [`${start}: ${listOf(names)}.`]);
+  return [
+    `A new saga starts with the stored payload, the policy ${policy} and ${deadline}.`,
+    ...(kept.length + maybeKept.length === 0 ? ['No step of the aborted saga stayed in effect.'] : []),
+    ...naming('These steps stayed in effect, because they have no compensation, and would happen again', kept),
+    ...naming('These steps have no compensation and an unknown outcome, so they may happen twice', maybeKept),
+    ...naming('The new saga does not receive the signals that were already sent', signals),
+    'The caller may already have been told of the abort.',
+    ...(hasKey ? [] : ['The saga has no key, so the coordinator cannot tell whether the caller has started it again.']),
   ];
 }
 

@@ -1,6 +1,7 @@
 /** Runs random actions on generated families of sagas, and compares each preview and approval check with what then happens. */
 import type { ActionPreview, ActionSpec, Engine, EngineError } from '@assent/engine';
-import { attentionOf, isFinal, sleepsAfter, type Transaction } from '@assent/protocol';
+import { attentionOf, isFinal, type Policy, sleepsAfter, type Transaction } from '@assent/protocol';
+import { expectLeftAlone, outcomeOfRerun, risksAbort } from '../../../../../libs/engine/test/action-rules.js';
 import { Family, type Plan } from '../../../../../libs/engine/test/family.js';
 import { byHand, step } from '../../../../../libs/engine/test/sagas.js';
 import { SeededRandom } from '../../../../../libs/engine/test/seeded-random.js';
@@ -30,8 +31,15 @@ function planOf(pick: Pick, depth: number, isHeld: boolean): Plan {
   return { groups: [...pivot, group('a'), ...(pick([true, false]) ? [group('b')] : [])] };
 }
 
+/** The policies of the family, and three with a deadline: one that has always passed, and two that are never reached. */
+function policiesOf({ policies }: Family): readonly Policy[] {
+  const deadlines = { passed: 1, week: 7 * DAY_MS, month: 30 * DAY_MS };
+  return [...policies, ...Object.entries(deadlines).map(([name, deadlineMs]) => ({ ...policies[0]!, name, deadlineMs }))];
+}
+
 async function specOf(family: Family, gid: string, pick: Pick): Promise<ActionSpec> {
   const { view, choices } = await family.world.clock.settled(family.engine.choices(gid));
+  if (view.status === 'aborted' && pick([true, false])) return { kind: 'rerun' };
   const { targets = [], forceTargets = [] } = choices.find(({ kind }) => kind === 'resolve') ?? {};
   const reach = pick([{}, { children: true }] as const);
   const branch = pick([...view.branches.map(({ id }) => id), 'missing']);
@@ -40,12 +48,12 @@ async function specOf(family: Family, gid: string, pick: Pick): Promise<ActionSp
   const name = pick([...(view.waitsFor ?? []).flatMap((wait) => wait.name ?? []), 'other']);
   const resolve = { kind: 'resolve', op: 'none', ...resolved, ...outcome, force: true } as const;
   return pick<ActionSpec>([
-    ...(['pause', 'resume', 'resume', 'settle'] as const).map((kind) => ({ kind })),
+    ...(['pause', 'resume', 'resume', 'settle', 'rerun'] as const).map((kind) => ({ kind })),
     ...[resolve, resolve],
     { kind: 'abort', code: 'x', message: '' },
     { kind: 'retry', branch: pick([null, null, branch]) },
     { kind: 'abort', code: 'x', message: '', ...reach, ...pick([{}, { force: true }] as const) },
-    { kind: 'change-policy', policy: pick(family.policies), ...reach },
+    { kind: 'change-policy', policy: pick(policiesOf(family)), ...reach },
     { kind: 'wake', sleep: null, ...reach },
     { kind: 'lower-version', to: 0 },
     { kind: 'signal', name, id: name, payload: '{}' },
@@ -106,20 +114,36 @@ function expectReach({ spec, members, nowMs }: Trial): void {
   }
 }
 
+/** What an action must not reach. `members` and `everyone` are the states before it. */
+function expectLimits(family: Family, spec: ActionSpec, members: readonly Transaction[], everyone: readonly Transaction[]): void {
+  for (const before of everyone) {
+    const at = members.findIndex(({ gid }) => gid === before.gid);
+    const place = at < 0 ? 'elsewhere' : at === 0 ? 'named' : 'below';
+    expectLeftAlone(spec, { before, after: family.stored(before.gid), place }, family.world.clock.databaseMs());
+  }
+  const all = family.all();
+  const linked = all.flatMap(({ gid, definition: { rerunAs, code } }) => (rerunAs ? `${rerunAs} ${gid} ${code?.payload}` : []));
+  expect(all.flatMap(({ gid, definition: { rerunOf, code } }) => (rerunOf ? `${gid} ${rerunOf} ${code?.payload}` : []))).toEqual(linked);
+}
+
 async function runAndCompare(family: Family, engine: Engine, spec: ActionSpec, preview: ActionPreview): Promise<void> {
   const { clock, branches } = family.world;
   const { gid } = preview.before;
   const [states, sentBefore, audited] = [family.membersOf(gid), branches.calls.length, family.applied()];
+  const everyone = family.all();
   const end = await family.act(spec, gid, engine).then(
     ({ kind }) => kind,
     (error: EngineError) => error.code,
   );
   await family.settle();
   expect(end).toBe(preview.refusal?.code ?? (preview.unchanged === null ? 'done' : 'repeated'));
+  expectLimits(family, spec, states, everyone);
+  if (spec.kind === 'rerun') expect(end).toBe(outcomeOfRerun(states[0]!));
   const changed =
     preview.effect?.family?.flatMap(({ descendants }) => descendants).filter(({ treatment }) => treatment === 'changed') ?? [];
   const reached = new Set(family.applied().flatMap((row) => (audited.includes(row) ? [] : row.gid)));
   const promised = new Set(end === 'done' ? [gid, ...changed.map((one) => one.gid)] : []);
+  if (spec.kind === 'rerun' && end === 'done') promised.add(family.stored(gid).definition.rerunAs!);
   // The compensation by its parent may abort a held child before the action reaches it.
   if (spec.kind === 'abort') expect([...promised]).toEqual(expect.arrayContaining([...reached]));
   else expect(reached).toEqual(promised);
@@ -136,11 +160,31 @@ async function runAndCompare(family: Family, engine: Engine, spec: ActionSpec, p
 
 const abortRule = { requiredApproval: async (actions: readonly string[]) => (actions.includes('abort') ? { ttlMs: 1 } : null) };
 
+async function needsApproval(spec: ActionSpec, preview: ActionPreview): Promise<boolean> {
+  return (await checkApproval(abortRule, { action: spec.kind, parameters: {} }, 'operator', async () => preview)).required !== null;
+}
+
+/** Previews every change of policy. It needs an approval if it may abort a saga, and never if the new policy cannot abort any. */
+async function expectApprovalOfPolicies(family: Family, seen: Set<string>): Promise<void> {
+  const members = family.membersOf('g');
+  for (const policy of policiesOf(family)) {
+    for (const reach of [{}, { children: true }] as const) {
+      const spec = { kind: 'change-policy', policy, ...reach } as const;
+      const isHarmless = policy.deadlineMs === null && policy.onExhausted === 'park';
+      if (!isHarmless && !risksAbort(spec, members)) continue;
+      const preview = await family.world.clock.settled(family.engine.previewAction('g', byHand(spec)));
+      expect([policy.name, reach, await needsApproval(spec, preview)]).toEqual([policy.name, reach, !isHarmless]);
+      if (!isHarmless) seen.add(risksAbort(spec, members.slice(0, 1)) ? `risk of ${policy.name}` : 'risk to children only');
+    }
+  }
+}
+
 /** With an even seed, nobody approves anything. The functions never abort by themselves, so no saga may then abort. */
 async function tryFamily(seed: number, seen: Set<string>): Promise<void> {
   const random = new SeededRandom(seed);
   const pick: Pick = (items) => items[Math.floor(random.fraction() * items.length)]!;
   const family = await Family.settled(planOf(pick, 0, false));
+  family.world.database.policies.push(...policiesOf(family).slice(family.policies.length));
   const engines = [family.engine, (await family.world.start('b')).engine];
   const running = family.membersOf('g').filter(({ status }) => !isFinal(status));
   if (seed % 3 === 0 && running.length > 0) await family.act({ kind: 'pause' }, pick(running).gid);
@@ -150,8 +194,7 @@ async function tryFamily(seed: number, seen: Set<string>): Promise<void> {
       const [gid, engine] = [pick(['g', pick(family.membersOf('g')).gid]), pick(engines)];
       const spec = await specOf(family, gid, pick);
       const preview = await family.world.clock.settled(engine.previewAction(gid, byHand(spec)));
-      const { required } = await checkApproval(abortRule, { action: spec.kind, parameters: {} }, 'operator', async () => preview);
-      if (required !== null && seed % 2 === 0) continue;
+      if (seed % 2 === 0 && (await needsApproval(spec, preview))) continue;
       story.push(
         `${gid} ${JSON.stringify(spec).slice(0, 120)}: ${preview.refusal?.code ?? describeAction(spec.kind, preview.effect).consequence}`,
       );
@@ -164,8 +207,10 @@ async function tryFamily(seed: number, seen: Set<string>): Promise<void> {
             .map(({ decision }) => decision),
         ).toEqual([]);
       seen.add(spec.kind);
+      if (spec.kind === 'rerun') seen.add(`rerun ${preview.refusal?.code ?? (preview.unchanged === null ? 'done' : 'repeated')}`);
       for (const { treatment } of preview.effect?.family?.[0]?.descendants ?? []) seen.add(`${spec.kind} ${treatment}`);
     }
+    await expectApprovalOfPolicies(family, seen);
   } catch (cause) {
     throw new Error(`Family ${seed}, after:\n${story.join('\n')}`, { cause });
   }
@@ -175,6 +220,8 @@ it('does to a family what the preview says, and aborts no saga without the appro
   const seen = new Set<string>();
   for (let seed = 1; seed <= FAMILIES; seed += 1) await tryFamily(seed, seen);
   const passedOn = ['pause', 'resume', 'retry', 'abort', 'wake', 'change-policy'].map((action) => `${action} changed`);
-  const cases = [...actionNames, ...passedOn, 'abort follows', 'abort not_included', 'resume own_pause'];
+  const reruns = ['done', 'repeated', 'not_rerunnable'].map((outcome) => `rerun ${outcome}`);
+  const risks = ['risk of week', 'risk of aborts', 'risk to children only'];
+  const cases = [...actionNames, ...passedOn, ...reruns, ...risks, 'abort follows', 'abort not_included', 'resume own_pause'];
   expect(cases.filter((one) => !seen.has(one))).toEqual([]);
 }, 400_000);

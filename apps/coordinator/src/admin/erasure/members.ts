@@ -30,7 +30,7 @@ type Row = GlobalTransactionEntity;
 
 const definitionOf = ({ definition }: Row) => JSON.parse(definition) as Definition;
 
-/** Finds a transaction, the other sagas of its chain, and all their descendants. Throws `ApiError` `not_found` or `not_erasable`. */
+/** Finds a transaction, the other sagas of its chain, its reruns and their originals, and all their descendants. Throws `ApiError` `not_found` or `not_erasable`. */
 export async function membersOf(manager: EntityManager, gid: string): Promise<Members> {
   const root = await manager.findOneBy(GlobalTransactionEntity, { gid });
   if (root === null) throw new ApiError('not_found', `There is no transaction ${gid}.`, { gid });
@@ -54,7 +54,8 @@ export async function membersOf(manager: EntityManager, gid: string): Promise<Me
 }
 
 /** Anyone can start a transaction under the gid that a child or a successor would get. Retention removes the links from old rows. */
-function isStartedBySaga({ pattern }: Row, { code, branches }: Definition): boolean {
+function isStartedBySaga({ pattern }: Row, { code, branches, rerunOf, rerunAs }: Definition): boolean {
+  if ((rerunOf ?? rerunAs) !== undefined) return true;
   if (code === undefined) return pattern === 'saga' && branches.length === 0;
   return code.parent !== undefined || code.chain !== undefined || branches.at(-1)?.successor !== undefined;
 }
@@ -87,7 +88,9 @@ class Links {
     this.add(root);
   }
 
-  follow(gid: string, { code, branches }: Definition): void {
+  follow(gid: string, { code, branches, rerunOf, rerunAs }: Definition): void {
+    this.add(rerunOf);
+    this.add(rerunAs);
     for (const { child, successor } of branches) this.add(child ?? successor);
     if (branches.length === 0) this.add(successorGidOf(gid));
     const first = code?.chain?.first ?? gid;

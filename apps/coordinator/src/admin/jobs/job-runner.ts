@@ -20,6 +20,7 @@ import { readCursor, writeCursor } from '../search/list-query.js';
 import type { StoredJob } from './job.schema.js';
 import { chosenBy } from './job.schema.js';
 import { type ItemResult, type Job, type JobItem, type JobState, JobTable } from './job-table.js';
+import { troubleOfRerun } from './rerun-canary.js';
 
 /** Number of items that a job runs first, one after the other. The job stops if one of them fails. */
 export const CANARY = 5;
@@ -170,7 +171,7 @@ export class JobRunner extends PeriodicService {
     const unapproved = results.find((end) => end?.code === 'job_needs_approval');
     if (unapproved !== undefined && unapproved !== null) return this.stop(jobs, job.id, `${unapproved.code}: ${unapproved.detail}`);
     // One failure stops the job, so there is no need to wait for the other results.
-    if (isCanary && results[0]?.state === 'failed') await this.endCanary(job, jobs, 'over');
+    if (isCanary && results[0] && stopsCanary(results[0])) await this.endCanary(job, jobs, 'over');
     return hasProgressed;
   }
 
@@ -194,8 +195,9 @@ export class JobRunner extends PeriodicService {
   /** Ends the canary phase once its results are known: stops the job if an item has failed, and otherwise continues with the rest. */
   private async endCanary(job: Job, jobs: JobTable, patience: Patience): Promise<boolean> {
     const { hasProgressed, isLeft } = await this.readRecorded(job, jobs, endOfCanary(job), patience);
-    const isAwaited = job.action === 'retry' && (await this.awaitRetried(job, jobs));
-    const failed = (await jobs.items(job.id, 'failed', 0, 1)).find(({ place }) => place <= endOfCanary(job));
+    const isAwaited =
+      job.action === 'rerun' ? await this.awaitReruns(job, jobs) : job.action === 'retry' && (await this.awaitRetried(job, jobs));
+    const failed = (await jobs.items(job.id, 'failed', 0, PAGE)).find((item) => item.place <= endOfCanary(job) && stopsCanary(item));
     if (failed !== undefined) return this.stop(jobs, job.id, `canary_failed: ${failed.gid}: ${failed.code}`);
     return isLeft || isAwaited ? hasProgressed : jobs.update(job.id, ['canary'], { state: 'running' });
   }
@@ -206,8 +208,7 @@ export class JobRunner extends PeriodicService {
    * parked.
    */
   private async awaitRetried(job: Job, jobs: JobTable): Promise<boolean> {
-    const last = endOfCanary(job);
-    const done = (await jobs.items(job.id, 'done', Math.max(0, last - PAGE), PAGE)).filter(({ place }) => place <= last).slice(-CANARY);
+    const done = await doneInCanary(job, jobs);
     if (done.length === 0) return false;
     const { branch } = (JSON.parse(job.request) as StoredJob).parameters;
     const filter = { ...everyTransaction, gids: done.map(({ gid }) => gid), statuses: UNFINISHED };
@@ -219,6 +220,18 @@ export class JobRunner extends PeriodicService {
       if (item === undefined) continue;
       if (parked !== undefined) await jobs.end(item, 'done', this.withTime(parkedResult(parked)));
       else if (this.store.clock.nowMs() - (item.atMs ?? 0) < RETRIED_WITHIN_MS) isAwaited = true;
+    }
+    return isAwaited;
+  }
+
+  /** Like `awaitRetried`, for the sagas that the canary has started. */
+  private async awaitReruns(job: Job, jobs: JobTable): Promise<boolean> {
+    let isAwaited = false;
+    for (const item of await doneInCanary(job, jobs)) {
+      const waitedMs = this.store.clock.nowMs() - (item.atMs ?? 0);
+      const trouble = await troubleOfRerun(this.service, item.gid, waitedMs < RETRIED_WITHIN_MS ? 'early' : 'late');
+      if (trouble === 'unknown') isAwaited = true;
+      else if (trouble !== null) await jobs.end(item, 'done', this.withTime({ state: 'failed', ...trouble }));
     }
     return isAwaited;
   }
@@ -294,6 +307,16 @@ function endOfCanary({ canaryEnd }: Pick<Job, 'canaryEnd'>): number {
   return canaryEnd ?? CANARY;
 }
 
+async function doneInCanary(job: Job, jobs: JobTable): Promise<readonly JobItem[]> {
+  const last = endOfCanary(job);
+  return (await jobs.items(job.id, 'done', Math.max(0, last - PAGE), PAGE)).filter(({ place }) => place <= last).slice(-CANARY);
+}
+
+/** A saga that can never be rerun says nothing about the others, and would stop the job again after each retry. */
+function stopsCanary({ state, code }: Outcome): boolean {
+  return state === 'failed' && code !== 'not_rerunnable';
+}
+
 /** False for a job that was stopped before it had collected all transactions. */
 export function hasCollected({ state, canaryEnd }: Pick<Job, 'state' | 'canaryEnd'>): boolean {
   return state === 'finished' || canaryEnd !== null;
@@ -326,6 +349,7 @@ function failureOf(error: unknown, action: string): Outcome | null {
   const { code, detail } = error;
   const status = (error instanceof ApiError ? error : apiErrorOf(error))?.status ?? 409;
   if (status === 429 || status >= 500) return null;
-  // The transaction has continued by itself, which is what the retry was meant to achieve.
-  return { state: action === 'retry' && code === 'not_parked' ? 'repeated' : 'failed', code, detail };
+  // The transaction has continued by itself, or a newer one does its work, which is what the action was meant to achieve.
+  const isNeedless = (action === 'retry' && code === 'not_parked') || code === 'superseded';
+  return { state: isNeedless ? 'repeated' : 'failed', code, detail };
 }

@@ -87,7 +87,9 @@ const createJobNotes =
   'queues the action in the database for the owning node to run, and lists the transaction with the state `recorded` in the ' +
   'meantime. The job waits up to 30 seconds for the results of such actions; later ones appear only in the audit log.\n\n' +
   'In the canary, a `retry` fails if the transaction is parked again within five seconds. The `retry` of a `waiting` transaction is ' +
-  'reported as `repeated` if its calls resume within 30 seconds, and otherwise fails with `breaker_open` or `dispatch_paused`.';
+  'reported as `repeated` if its calls resume within 30 seconds, and otherwise fails with `breaker_open` or `dispatch_paused`.\n\n' +
+  'In the canary, a `rerun` fails with `failed_again` if, within five seconds, the new saga aborts by an error or a deadline, or its code ' +
+  'keeps throwing. A saga that is `not_rerunnable` is reported as `failed` without stopping the job, and one that is `superseded` as `repeated`.';
 
 @Controller()
 class JobsController {
@@ -134,7 +136,7 @@ class JobsController {
     await this.service.checkParameters(action, parameters);
     // Rejects an invalid query now, instead of creating a job that finds nothing.
     chosenBy(body.query);
-    await this.selections.requireKnownFilters(body);
+    await this.selections.requireCapableNodes(body);
     await this.requireNoApproval(action, parameters, by);
     if (body.dryRun === true) {
       reply.code(200);

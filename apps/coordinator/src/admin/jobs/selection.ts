@@ -3,7 +3,7 @@
  * the operator has decided. If too many match to store, the job instead skips transactions that started after the dry run.
  */
 import type { SearchFilter, SearchPosition } from '@assent/engine';
-import { LOCK_FILTER_VERSION } from '@assent/protocol';
+import { LOCK_FILTER_VERSION, RERUN_VERSION } from '@assent/protocol';
 import { Injectable } from '@nestjs/common';
 import type { Principal } from '../../rest/access/index.js';
 import { ApiError, type ErrorDefinition } from '../../rest/errors.js';
@@ -50,12 +50,17 @@ export class JobSelections {
     return this.store.table(JobTable);
   }
 
-  /** Throws `older_node_alive` if a node might run the job that would ignore one of its filters. */
-  async requireKnownFilters({ query }: JobBody): Promise<void> {
-    if (query.lock === undefined) return;
+  /** Throws `older_node_alive` if a node might run the job that does not know its action, or would ignore one of its filters. */
+  async requireCapableNodes({ action, query }: JobBody): Promise<void> {
+    if (query.lock !== undefined) await this.requireVersion(LOCK_FILTER_VERSION, 'select transactions by "lock"');
+    if (query.abortedBy !== undefined) await this.requireVersion(RERUN_VERSION, 'select transactions by "abortedBy"');
+    if (action === 'rerun') await this.requireVersion(RERUN_VERSION, 'rerun sagas');
+  }
+
+  private async requireVersion(version: number, ability: string): Promise<void> {
     const nodes = await this.store.get().store.readNodes();
-    const older = nodes.find(({ state, stateMachineVersion }) => state === 'alive' && stateMachineVersion < LOCK_FILTER_VERSION);
-    if (older !== undefined) throw new ApiError('older_node_alive', `The coordinator ${older.name} cannot select transactions by "lock".`);
+    const older = nodes.find(({ state, stateMachineVersion }) => state === 'alive' && stateMachineVersion < version);
+    if (older !== undefined) throw new ApiError('older_node_alive', `The coordinator ${older.name} cannot ${ability}.`);
   }
 
   /** Stores the transactions that currently match the query. */

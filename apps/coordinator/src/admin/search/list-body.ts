@@ -74,6 +74,7 @@ function listItem(found: ListedMember, { moreBranches, ...summary }: Transaction
     nextAt: isoTime(summary.nextAtMs),
     waitsFor: summary.waitsFor?.map(({ untilMs, ...wait }) => (untilMs === undefined ? wait : { ...wait, until: isoTime(untilMs) })),
     lock: summary.lock,
+    rerunAs: summary.rerunAs,
     attention: attention.map(attentionBody),
     links: { self, timeline: `${self}/timeline`, actions: `${self}/actions` },
   };

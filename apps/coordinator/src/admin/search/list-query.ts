@@ -11,7 +11,7 @@ import {
   type SearchTerm,
   type TransactionSearch,
 } from '@assent/engine';
-import { isLegalId, isLine, type Status } from '@assent/protocol';
+import { abortKinds, isLegalId, isLine, type Status } from '@assent/protocol';
 import type { Cipher } from '../../rest/access/index.js';
 import { bareText, type QueryText, readChoice, readLimit, readMoment, spellingsOf } from '../../rest/api/requests.js';
 import { LEGAL_ID, LINE } from '../../rest/api/schemas.js';
@@ -36,6 +36,9 @@ export const listQuery = {
     'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces.',
   ),
   status: text('Comma-separated list of `active`, `committing`, `committed`, `aborting`, `aborted`.'),
+  abortedBy: text(
+    'Only transactions that are aborting or aborted for these [kinds of cause](design.md#kinds-of-aborts): a comma-separated list of `rejection`, `deadline`, `error`, `operator`.',
+  ),
   attention: {
     type: 'string',
     enum: ATTENTION,
@@ -122,10 +125,8 @@ export function filterOf(requested: FilterFields): SearchFilter {
   const isAboutAttention = Object.values(ofAttention).some((value) => value !== null);
   return {
     ...everyTransaction,
-    statuses:
-      requested.status === undefined
-        ? []
-        : requested.status.split(',').flatMap((status) => readChoice('status', status.trim(), STATUSES) ?? []),
+    statuses: readChoices('status', requested.status, STATUSES),
+    abortKinds: readChoices('abortedBy', requested.abortedBy, abortKinds),
     attention: readChoice('attention', requested.attention, ATTENTION) ?? (isAboutAttention ? 'any' : null),
     ...ofAttention,
     pattern: readChoice('pattern', requested.pattern, PATTERNS),
@@ -143,6 +144,10 @@ export function filterOf(requested: FilterFields): SearchFilter {
     endedFromMs: moment('endedFrom', requested.endedFrom),
     endedBeforeMs: moment('endedTo', requested.endedTo),
   };
+}
+
+function readChoices<Choice extends string>(name: string, list: string | undefined, choices: readonly Choice[]): readonly Choice[] {
+  return list?.split(',').flatMap((one) => readChoice(name, one.trim(), choices) ?? []) ?? [];
 }
 
 function shortText(name: string, value: string | undefined): string | null {

@@ -1,5 +1,6 @@
 /** `GET /v1/transactions`: searches transactions. The first page also says how many match, and how many need attention for which reason. */
 import type { SearchRequest } from '@assent/engine';
+import { abortKinds } from '@assent/protocol';
 import { Controller, Query } from '@nestjs/common';
 import { Caller, creatorFilterOf, Ownership, openTo, type Principal } from '../../rest/access/index.js';
 import { codeStatusProperties } from '../../rest/api/code-schemas.js';
@@ -55,12 +56,17 @@ const branch = {
 
 const decision = {
   type: 'object',
-  properties: { kind: { type: 'string', enum: ['commit', 'abort'] }, code: { ...textOrNull, description: 'Code of the abort reason.' } },
+  required: ['kind', 'code'],
+  properties: {
+    kind: { type: 'string', enum: ['commit', 'abort'] },
+    code: { ...textOrNull, description: 'Code of the abort reason.' },
+    abortKind: { type: 'string', enum: abortKinds, description: 'Kind of cause of an abort, as in the filter `abortedBy`.' },
+  },
 } as const;
 
 const item = {
   title: 'ListedTransaction',
-  ...partialObject(['moreBranches', 'waitsFor', 'lock', 'root'], {
+  ...partialObject(['moreBranches', 'waitsFor', 'lock', 'root', 'rerunAs'], {
     gid: text,
     name: text,
     pattern: text,
@@ -85,6 +91,7 @@ const item = {
     nextAt: { ...timeOrNull, description: 'When the next call is due, or `null` if none is scheduled.' },
     waitsFor: codeStatusProperties.waitsFor,
     lock: listedLockSchema,
+    rerunAs: { ...text, description: 'Gid of the rerun of this aborted saga.' },
     attention: { type: 'array', items: attention },
     links: { type: 'object', properties: { self: text, timeline: text, actions: text } },
   }),

@@ -24,6 +24,7 @@ export function listCommand(terminal: Terminal): Command {
 export function withFilters(command: Command): Command {
   return command
     .option('--status <list>', 'active, committing, committed, aborting or aborted; separate several with commas')
+    .option('--aborted-by <list>', 'cause of the abort: rejection, deadline, error or operator; separate several with commas')
     .option('--attention <kind>', 'only transactions that are not progressing normally: any, retrying, waiting, parked, paused or mixed')
     .option('--participant <name>', 'has a branch in this participant; with --attention, is held up by this participant')
     .option('--code <code>', 'error code of the abort or of a failed call; with --attention, of the current problem')
@@ -173,6 +174,7 @@ export const actionCommands: readonly ActionCommand[] = [
     example: ' --to 2',
     required: [['--to <version>', 'the version that is deployed, or 0 if it has none']],
   },
+  { name: 'rerun', reason: 'the bug is fixed', description: 'Run an aborted saga again, as a new saga with the same payload' },
 ];
 
 /** Defines a command for each operator action on a transaction, such as `assent retry`. */

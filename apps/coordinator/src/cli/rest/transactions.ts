@@ -14,6 +14,7 @@ import { printCode, printFamily } from './sagas.js';
 /** Options that the REST API takes unchanged, as parameters of the same name. */
 const unchanged = [
   'status',
+  'abortedBy',
   'attention',
   'participant',
   'code',
@@ -133,6 +134,11 @@ interface Actions {
   }[];
 }
 
+function printReruns(terminal: Terminal, { rerunOf, rerunAs }: Transaction): void {
+  if (rerunOf !== undefined) terminal.print(`It is a rerun of ${rerunOf}.`);
+  if (rerunAs !== undefined) terminal.print(`It was rerun as ${rerunAs}.`);
+}
+
 function printLock(terminal: Terminal, { lock }: Transaction): void {
   if (lock === undefined) return;
   const { name, state, holder, waiting = 0, waiters = [] } = lock;
@@ -157,6 +163,7 @@ export async function show(terminal: Terminal, gid: string, options: RestOptions
   terminal.print(`${gid}  ${kindOf(shown)}, ${shown.status}, version ${shown.version}${shown.key === null ? '' : `, key ${shown.key}`}`);
   printBranches(terminal, shown, attention);
   printFamily(terminal, family);
+  printReruns(terminal, shown);
   printLock(terminal, shown);
   printCode(terminal, shown);
   printUrls(terminal, shown);
@@ -253,7 +260,7 @@ export async function act(terminal: Terminal, action: string, gid: string, optio
   // The coordinator refuses the action if the transaction changes between these requests. A signal is valid in any version, and
   // the actions that stop or continue a busy saga must not fail because it makes progress.
   const isForAnyVersion =
-    ['signal', 'pause', 'resume', 'retry', 'lower-version'].includes(action) || (action === 'abort' && options.children);
+    ['signal', 'pause', 'resume', 'retry', 'lower-version', 'rerun'].includes(action) || (action === 'abort' && options.children);
   const presentEtag = async () => (isForAnyVersion ? null : (await api.get(`${pathOf(gid)}/actions`)).etag);
   const etag = ifVersion === undefined ? await presentEtag() : `"${ifVersion}"`;
   const body = {
@@ -302,10 +309,12 @@ function resultInWords(action: string, gid: string, reason: string, result: Resu
   const state = transaction === undefined ? '' : ` It is ${transaction.status}, version ${transaction.version}.`;
   switch (outcome) {
     case 'done':
+      if (action === 'rerun') return `Done: transaction ${gid} runs again as ${transaction?.rerunAs}.`;
       if (action === 'abort' && transaction?.status === 'active')
         return `Transaction ${gid} is not aborted yet: its sender is asked, and the message is delivered if the sender has committed.${state}`;
       return `Done: ${action} of transaction ${gid}${children}.${state}`;
     case 'repeated':
+      if (action === 'rerun') return `Nothing to change: transaction ${gid} has already been rerun as ${transaction?.rerunAs}.`;
       if (action === 'signal')
         return `Nothing to change: transaction ${gid} has this signal. To send it again, give it another --id.${state}`;
       if (action === 'resume') return `Nothing to change: transaction ${gid} is not paused.${state}`;

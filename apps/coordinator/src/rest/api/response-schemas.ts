@@ -171,6 +171,8 @@ export const transactionSchema = {
       'workflow',
       'erased',
       'lock',
+      'rerunOf',
+      'rerunAs',
     ],
     {
       gid: text,
@@ -245,6 +247,8 @@ export const transactionSchema = {
       ...codeStatusProperties,
       erased: { type: 'boolean', description: 'An admin has erased the payloads, results, signals and key.' },
       lock: lockSchema,
+      rerunOf: { ...text, description: 'Gid of the aborted saga that an operator has run again as this saga.' },
+      rerunAs: { ...text, description: 'Gid of the saga as which an operator has run this aborted saga again.' },
       workflow: {
         ...partialObject([], { name: text }),
         description:

@@ -1,0 +1,40 @@
+/** Rerunning aborted sagas in the console: one from its page, and all that match from the list. */
+import { until } from '../e2e/support/coordinators.js';
+import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
+
+describeInBrowser('Sagas that a bug has aborted', () => {
+  let stage: Stage;
+  beforeAll(async () => {
+    stage = await Stage.start();
+  }, START_WITHIN_MS);
+  afterAll(() => stage.stop());
+
+  it('are rerun after a preview, singly and with one job', async () => {
+    const branches = [
+      { id: 'mail', contract: 'payment.mail', compensate: 'none' },
+      { id: 'charge', contract: 'payment.charge' },
+    ];
+    stage.payment.on('payment.charge', 'action', () => ({ status: 500 }));
+    const gids = ['order-1', 'order-2', 'order-3'];
+    for (const gid of gids)
+      await stage.post('/v1/transactions', { gid, key: gid, name: 'checkout', pattern: 'saga', deadlineMs: 1_000, branches });
+    for (const gid of gids) await until('it has aborted', async () => (await stage.shown(gid)).status === 'aborted');
+    stage.payment.reset();
+    const { page, complaints } = await stage.signedIn(stage.keys.ada);
+    const dialog = page.getByRole('dialog');
+    await page.goto(`${stage.assent.url}/console/transactions/order-3`);
+    await page.getByRole('button', { name: /^Rerun…/ }).click();
+    await dialog.getByText('The caller may already have been told of the abort.').waitFor();
+    await dialog.getByLabel(/reason/i).fill('fixed');
+    await dialog.getByRole('button', { name: 'Rerun', exact: true }).click();
+    await dialog.getByRole('link', { name: 'Open it' }).click();
+    await page.getByRole('link', { name: 'Rerun of order-3' }).waitFor();
+    await page.goto(`${stage.assent.url}/console/transactions?name=checkout&abortedBy=error,deadline`);
+    await page.getByRole('button', { name: /^Rerun \d/ }).click();
+    await dialog.getByText('would happen again: mail').waitFor();
+    await dialog.getByLabel(/reason/i).fill('fixed');
+    await dialog.getByRole('button', { name: /^Rerun \d/ }).click();
+    for (const gid of gids) await until('it was rerun', async () => 'rerunAs' in (await stage.shown(gid)));
+    expect(complaints).toEqual([]);
+  });
+});
