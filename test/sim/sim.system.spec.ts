@@ -70,8 +70,19 @@ describe('a simulated installation', () => {
     expect(totals.reached.get('undecided transactions deleted')).toBeGreaterThan(0);
   });
 
-  it('has let signals overtake, abandoned steps, and refused the waiters of an overloaded lock', () => {
-    for (const mark of ['entry overtaken', 'step abandoned', 'waiter refused']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
+  // The campaign has only a few of these worlds, so it may need further ones to reach their marks.
+  it.each([
+    ['entry overtaken', 'batches'],
+    ['step abandoned', 'batches'],
+    ['waiter refused', 'crowd'],
+  ] as const)('reaches the mark "%s" in its own worlds', async (mark, traffic) => {
+    let reached = totals.reached.get(mark) ?? 0;
+    for (let seed = 1; reached === 0 && seed <= 40; seed += 1) {
+      const report = await runSeed(world(seed, { traffic }));
+      expect(brokenIn(report)).toEqual([]);
+      reached = report.marks.get(mark) ?? 0;
+    }
+    expect(reached).toBeGreaterThan(0);
   });
 
   it('has called saga functions before the first write, also for repeated starts', () => {
