@@ -11,7 +11,9 @@ import { startTcpProxy } from '../support/tcp-proxy.js';
 
 const EVENTS = 300;
 const KEYS = 10;
+const PREFETCH = 100;
 const WITHIN_MS = 600_000;
+/** Debian's RabbitMQ 3 gives this queue no delivery limit, as -1 does in RabbitMQ 4, whose default limit is 20. */
 const QUORUM = { 'x-queue-type': 'quorum', 'x-single-active-consumer': true };
 
 let broker: Broker;
@@ -69,16 +71,19 @@ class Scene {
     await work().finally(() => connection.close());
   }
 
-  /** Starts a consumer whose database is down while `work` runs. */
-  async duringOutage(style: Style, work: (statements: BankService) => Promise<void>, then: typeof work): Promise<void> {
+  /** Publishes events while the consumer's database is down, until `isOver`. Then it restarts the consumer, and runs `then`. */
+  async afterOutage({ events, isOver, restartAs }: Outage, then: (statements: BankService) => Promise<void>): Promise<void> {
     const url = new URL(this.databaseUrl);
     const proxy = await startTcpProxy(Number(url.port));
     url.port = String(proxy.port);
     try {
-      const statements = await this.bank.add('statements', style, url.href);
+      const statements = await this.bank.add('statements', 'hasty', url.href);
       proxy.goAway();
-      await work(statements);
+      await this.publish(events);
+      await this.untilConsumer(statements, 'the outage has done its harm', isOver);
+      await statements.kill();
       proxy.heal();
+      statements.start(restartAs);
       await then(statements);
     } finally {
       await proxy.close();
@@ -90,12 +95,13 @@ class Scene {
   }
 }
 
-type Counts = Readonly<Record<'received' | 'acknowledged' | 'returned' | 'ready', number>>;
-
-async function restart(statements: BankService, style: Style): Promise<void> {
-  await statements.kill();
-  statements.start(style);
+interface Outage {
+  readonly events: number;
+  readonly isOver: (counts: Counts) => boolean;
+  readonly restartAs: Style;
 }
+
+type Counts = Readonly<Record<'received' | 'acknowledged' | 'returned' | 'ready', number>>;
 
 const onBoth = {
   'lets no event overtake one whose dependency is away for longer than receive waits': () =>
@@ -138,27 +144,17 @@ const onBoth = {
 };
 
 const onRabbitMq = {
-  "loses and reorders nothing in the recipe's queue during an outage that exhausts the default delivery limit": () =>
+  "loses nothing in the recipe's queue during an outage that would exhaust the default delivery limit": () =>
     withBank('recipe', undefined, (scene) =>
-      scene.duringOutage(
-        'careless',
-        async (statements) => {
-          await scene.publish(EVENTS);
-          await scene.untilConsumer(statements, 'each message was returned 25 times', ({ returned }) => returned > 25 * 100);
-        },
-        (statements) => restart(statements, 'plain').then(() => scene.expectInOrder(EVENTS)),
+      scene.afterOutage({ events: PREFETCH, isOver: ({ returned }) => returned > 25 * PREFETCH, restartAs: 'plain' }, () =>
+        scene.expectInOrder(PREFETCH),
       ),
     ),
 
-  'restores the order of a queue without a delivery limit, after an outage and a restart of the consumer': () =>
-    withBank('unlimited', { ...QUORUM, 'x-delivery-limit': -1 }, (scene) =>
-      scene.duringOutage(
-        'careless',
-        async (statements) => {
-          await scene.publish(EVENTS);
-          await scene.untilConsumer(statements, 'the queue has rotated', ({ returned }) => returned > EVENTS);
-        },
-        (statements) => restart(statements, 'careless').then(() => scene.expectInOrder(EVENTS)),
+  'keeps the order in a queue without a delivery limit, after an outage and a restart of the consumer': () =>
+    withBank('unlimited', QUORUM, (scene) =>
+      scene.afterOutage({ events: EVENTS, isOver: ({ returned }) => returned > EVENTS, restartAs: 'careless' }, () =>
+        scene.expectInOrder(EVENTS),
       ),
     ),
 
@@ -169,30 +165,22 @@ const onRabbitMq = {
       await scene.whileLocked(async () => {
         await scene.publish(EVENTS);
         await leaving.request('/cancel', {});
-        await scene.untilConsumer(arriving, 'later events have overtaken', ({ acknowledged }) => acknowledged >= 100);
+        await scene.untilConsumer(arriving, 'later events have overtaken', ({ acknowledged }) => acknowledged >= PREFETCH);
         await leaving.kill();
       });
       await scene.expectInOrder(EVENTS);
     }),
 
   'holds the keys whose events the default delivery limit has dropped, until they are republished': () =>
-    withBank('limited', QUORUM, (scene) =>
-      scene.duringOutage(
-        'careless',
-        async (statements) => {
-          await scene.publish(EVENTS);
-          await scene.untilConsumer(statements, 'all are dropped', ({ ready, received, returned }) => ready === 0 && received === returned);
-        },
-        async (statements) => {
-          // A new process has forgotten which events it returned.
-          await restart(statements, 'careless');
-          await scene.publish(KEYS);
-          await scene.expectHeld(statements, KEYS);
-          await scene.republish();
-          await scene.expectInOrder(EVENTS + KEYS);
-        },
-      ),
-    ),
+    withBank('limited', { ...QUORUM, 'x-delivery-limit': 20 }, (scene) => {
+      const isOver = ({ ready, received, returned }: Counts) => ready === 0 && received === returned && returned >= 20 * PREFETCH;
+      return scene.afterOutage({ events: PREFETCH, isOver, restartAs: 'careless' }, async (statements) => {
+        await scene.publish(KEYS);
+        await scene.expectHeld(statements, KEYS);
+        await scene.republish();
+        await scene.expectInOrder(PREFETCH + KEYS);
+      });
+    }),
 };
 
 const onKafka = {

@@ -7,8 +7,8 @@ import { type Broker, clientEnvironment, runClient } from './brokers.js';
 import { freePort } from './ports.js';
 import { queryOnce } from './sql-connection.js';
 
-/** `careless` is a consumer of RabbitMQ that does not follow the recipe. */
-export type Style = 'plain' | 'nest' | 'careless';
+/** `careless` is a consumer of RabbitMQ that does not follow the recipe, and `hasty` is one that also returns messages quickly. */
+export type Style = 'plain' | 'nest' | 'careless' | 'hasty';
 type Role = 'accounts' | 'statements';
 
 export const OPERATOR_KEY = 'the-key-of-the-operators';
@@ -40,8 +40,9 @@ export class BankService {
       plain: `examples/brokers/${this.role}.mjs`,
       nest: 'test/brokers/nest-services.ts',
       careless: 'test/brokers/careless.mjs',
+      hasty: 'test/brokers/careless.mjs',
     };
-    const child = spawn(process.execPath, [files[style], this.role], { env: this.env });
+    const child = spawn(process.execPath, [files[style], this.role, style], { env: this.env });
     for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (this.log = `${this.log}${text}`.slice(-3_000)));
     const kill = () => child.kill('SIGKILL');
     process.once('exit', kill);
