@@ -1,5 +1,6 @@
 /** Rerunning aborted sagas in the console: one from its page, and all that match from the list. */
 import { until } from '../e2e/support/coordinators.js';
+import { refusal } from '../e2e/support/scripted-participant.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('Sagas that a bug has aborted', () => {
@@ -14,10 +15,10 @@ describeInBrowser('Sagas that a bug has aborted', () => {
       { id: 'mail', contract: 'payment.mail', compensate: 'none' },
       { id: 'charge', contract: 'payment.charge' },
     ];
-    stage.payment.on('payment.charge', 'action', () => ({ status: 500 }));
+    stage.payment.on('payment.charge', 'action', () => refusal('payload_invalid', 'amount must be a string'));
     const gids = ['order-1', 'order-2', 'order-3'];
     for (const gid of gids)
-      await stage.post('/v1/transactions', { gid, key: gid, name: 'checkout', pattern: 'saga', deadlineMs: 1_000, branches });
+      await stage.post('/v1/transactions', { gid, key: gid, name: 'checkout', pattern: 'saga', policy: 'patient', branches });
     for (const gid of gids) await until('it has aborted', async () => (await stage.shown(gid)).status === 'aborted');
     stage.payment.reset();
     const { page, complaints } = await stage.signedIn(stage.keys.ada);

@@ -19,7 +19,9 @@ describeOnEveryDatabase('Rerunning aborted sagas', (ground) => {
     const apiKeys = Object.entries(roles).map(([name, role]) => `${name}:${role}=${keys[name as Who]}`);
     assent = await ground().start({ ASSENT_AUTH: 'on', ASSENT_API_KEYS: apiKeys.join(','), ASSENT_PARTICIPANTS: `shop=${shop.url}` });
     shop.key = assent.key('shop');
-    await post('/v1/policies', { name: 'brief', deadlineMs: null, forwardAttempts: 1, onExhausted: 'abort', reason: 'tests' }, 'root');
+    // The one attempt must not time out on a busy machine.
+    const limits = { deadlineMs: null, forwardAttempts: 1, forwardTimeoutMs: 60_000, onExhausted: 'abort' };
+    expect((await post('/v1/policies', { name: 'brief', ...limits, reason: 'tests' })).status).toBe(201);
   });
   afterAll(async () => {
     await assent.stop();
@@ -46,7 +48,7 @@ describeOnEveryDatabase('Rerunning aborted sagas', (ground) => {
   }
 
   async function runJob(name: string): Promise<Record<string, unknown>> {
-    const job = { action: 'rerun', query: { name, abortedBy: 'error,deadline' }, reason: 'fixed', perSecond: 500 };
+    const job = { action: 'rerun', query: { name, abortedBy: 'error,deadline' }, reason: 'fixed', perSecond: 100 };
     const path = `/v1/jobs/${String((await post('/v1/jobs', job)).body.id)}`;
     await until('the job has ended', async () => (await get(path)).finishedAt !== null);
     return get(path);
