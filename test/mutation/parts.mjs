@@ -13,13 +13,13 @@ export const parts = {
     sources: ['libs/saga/src/**/*.ts'],
     suites: { folders: ['libs/saga', 'libs/testing', 'libs/client'], pattern: UNIT },
     programs: [],
-    floor: 60,
+    floor: 72,
   },
   protocol: {
     sources: ['libs/protocol/src/step/**/*.ts'],
     suites: { folders: ['libs/protocol', 'test/golden', 'libs/engine', 'libs/testing/src/play'], pattern: UNIT },
     programs: [],
-    floor: 65,
+    floor: 84,
   },
   events: {
     sources: [`${PARTICIPANT}/{features/outbox,features/outcomes,transports/brokers}/**/*.ts`],

@@ -8,6 +8,12 @@ import JestRunner from 'jest-runner';
 /** The names and durations of the tests by suite. The first run writes it into Stryker's copy of the repository, for all workers. */
 const TIMINGS = 'test-timings.json';
 
+/**
+ * A mutant can leave a promise pending, and the usual five minutes would then be spent waiting. A timeout counts as a detection, so the
+ * shorter limit grows with the time that the suite's slowest covering test took without a mutant.
+ */
+const timeoutMsFor = (tests) => 20_000 + 10 * Math.max(...tests.map(({ ms }) => ms));
+
 export default class UntilFailure extends (JestRunner.default ?? JestRunner) {
   runTests(suites, watcher, options) {
     const run = (suite) => super.runTests([suite], watcher, options);
@@ -31,7 +37,11 @@ export default class UntilFailure extends (JestRunner.default ?? JestRunner) {
     this.on('test-file-success', ([, { numFailingTests }]) => {
       hasFailed ||= numFailingTests > 0;
     });
-    for (const suite of this.#covering(suites)) if (!hasFailed) await run(suite);
+    for (const { suite, tests } of this.#covering(suites)) {
+      if (hasFailed) return;
+      this._globalConfig = { ...this._globalConfig, testTimeout: timeoutMsFor(tests) };
+      await run(suite);
+    }
   }
 
   /** Stryker selects the covering tests by their names. */
@@ -41,8 +51,7 @@ export default class UntilFailure extends (JestRunner.default ?? JestRunner) {
     return suites
       .map((suite) => ({ suite, tests: timings[suite.path].filter(({ name }) => chosen.test(name)) }))
       .filter(({ tests }) => tests.length > 0)
-      .map(({ suite, tests }) => ({ suite, meanMs: tests.reduce((sum, { ms }) => sum + ms, 0) / tests.length }))
-      .sort((a, b) => a.meanMs - b.meanMs)
-      .map(({ suite }) => suite);
+      .map(({ suite, tests }) => ({ suite, tests, meanMs: tests.reduce((sum, { ms }) => sum + ms, 0) / tests.length }))
+      .sort((a, b) => a.meanMs - b.meanMs);
   }
 }

@@ -35,8 +35,10 @@ export async function testMutants(name, { seed, sample, workers }) {
     jest: { configFile: 'test/mutation/jest.config.mjs', enableFindRelatedTests: false, config: jestOptionsOf(suites) },
     testRunnerNodeArgs: V8_OPTIONS,
     coverageAnalysis: 'perTest',
+    // Stryker runs at least two, because the checker's process becomes a worker when the sample is drawn.
     concurrency: workers,
     timeoutMS: MUTANT_TIMEOUT_MS,
+    timeoutFactor: 10,
     dryRunTimeoutMinutes: 30,
     tempDirName: join(tmpdir(), 'stryker'),
     ignorePatterns: ['/dist', '/site', '/.assent'],
