@@ -41,7 +41,7 @@ import type { ControlOrder, EnginePorts, ParticipantControl } from './ports.js';
 import { drivableByAll, readCreator, readSenders, withEngineErrors } from './requests.js';
 import { PolicyCache, viewOfRow } from './rows.js';
 import { Backoff, Scheduler } from './time.js';
-import { type FoundTransaction, summaryOf } from './transaction-search.js';
+import { type FoundTransaction, type SearchPorts, summaryOf } from './transaction-search.js';
 import { StoreUnavailableError } from './transaction-store.js';
 import { Waiters } from './waiters.js';
 
@@ -72,7 +72,7 @@ export class Engine {
   private pendingRequests = 0;
 
   constructor(
-    private readonly ports: EnginePorts,
+    private readonly ports: EnginePorts & SearchPorts,
     options: Partial<EngineOptions> & Pick<EngineOptions, 'nodeName'>,
   ) {
     this.options = { ...defaultEngineOptions, ...options };

@@ -222,6 +222,12 @@ export function isAbortedBy(
   return kind !== null && kinds.includes(kind);
 }
 
+/** What the engine takes in addition to `EnginePorts`. */
+export interface SearchPorts {
+  /** Finds the transactions with a business key. If it is absent, a saga with a key cannot be rerun. */
+  readonly search?: Pick<TransactionSearch, 'page'> | undefined;
+}
+
 /** The maximum number of branches that a list shows for each transaction. */
 const MAX_BRANCHES = 20;
 

@@ -2,7 +2,8 @@
 import { type Failpoints, isFinal, noFailpoints } from '@assent/protocol';
 import { Engine } from '../src/engine.js';
 import type { EngineOptions } from '../src/options.js';
-import { type EnginePorts, type Hints, noHints, type ParticipantControlStore } from '../src/ports.js';
+import { type Hints, noHints, type ParticipantControlStore } from '../src/ports.js';
+import type { SearchPorts } from '../src/transaction-search.js';
 import type { OutboxListener, StoredTransaction, TransactionStore } from '../src/transaction-store.js';
 import { RecordingMonitor } from './recording-monitor.js';
 import { ScriptedBranches } from './scripted-branches.js';
@@ -29,7 +30,7 @@ export class World<Database extends Tables, Store extends TransactionStore> {
   hints: Hints = noHints;
   participants: ParticipantControlStore | undefined;
   outboxListener: OutboxListener | null = null;
-  search: EnginePorts['search'];
+  search: SearchPorts['search'];
   readonly random: SeededRandom;
   readonly database: Database;
 

@@ -6,9 +6,8 @@ import { type Definition, deadlineMsOf, type Policy, rerunDefinitionOf, rerunGid
 import { type BeginRequest, EngineError, type EngineErrorCode } from '../api.js';
 import { outcomeUnknown } from '../driver/index.js';
 import type { EngineOptions } from '../options.js';
-import type { EnginePorts } from '../ports.js';
 import { drivableByAll } from '../requests.js';
-import { everyTransaction, type SearchPosition } from '../transaction-search.js';
+import { everyTransaction, type SearchPorts, type SearchPosition } from '../transaction-search.js';
 import type { StoredTransaction, TransactionStore } from '../transaction-store.js';
 import { effectOf } from './action-effect.js';
 import { type CommandPorts, type Commands, MAX_TRIES } from './commands.js';
@@ -16,7 +15,7 @@ import { type ActionRefusal, auditRowOf, derivedId, type OperatorAction, readAct
 import type { ActionResult, OperatorActions } from './operator-actions.js';
 import { type ActionPreview, type Choice, type CurrentState, previewOf } from './previews.js';
 
-export interface RerunPorts extends Pick<CommandPorts, 'driver' | 'policies' | 'time'>, Pick<EnginePorts, 'search'> {
+export interface RerunPorts extends Pick<CommandPorts, 'driver' | 'policies' | 'time'>, SearchPorts {
   readonly store: Pick<TransactionStore, 'read' | 'findAudit' | 'rowBytes'>;
   readonly options: Pick<EngineOptions, 'maxSteps'>;
   readonly oldestVersion: () => number;
