@@ -5,13 +5,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
 // This is not the global, which a test may replace with a fake timer.
 import { setImmediate } from 'node:timers';
+import { inSpanOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
 import { type BatchedCall, BatchFormatError, type BatchLine, readBatch } from '@assent/protocol';
 import { ProblemError } from '../../core/problems.js';
 import type { BranchEndpoint, OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
 import { type HttpAnswer, localResponderOf } from '../../service/endpoint/responses.js';
 import type { VerifiedBatch } from '../../service/endpoint/signature.js';
-import { inTraceOf } from './trace-context.js';
 
 /** Receives the rest of a response. Node's `ServerResponse` and every other writable stream fit. */
 interface Sink {
@@ -41,7 +41,7 @@ export function batchResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexp
     return new Promise((begin) => {
       const lines = new Lines(calls.length, begin);
       for (const [index, call] of calls.entries()) {
-        const answered = inTraceOf(call.traceparent, () => respond(localCallOf(call, batch)));
+        const answered = inSpanOf(call, () => respond(localCallOf(call, batch)));
         void answered.then((answer) => lines.add(index, answer, call.maxBytes));
       }
     });
