@@ -113,7 +113,7 @@ export async function inventoryWith(options: InventoryOptions): Promise<DynamicM
           }),
       }),
       TypeOrmModule.forFeature([StockItem]),
-      ParticipantModule.forRoot({ name, dataSource: 'default', keys: key, strict: true, failpoints, ...serving }),
+      ParticipantModule.forRoot({ name, dataSource: 'default', keys: key, batches: true, strict: true, failpoints, ...serving }),
       OutboxModule.forRoot({ nats, operatorKey, mode, strict: true }),
     ],
   };

@@ -118,6 +118,7 @@ export function orderWith(options: OrderOptions): DynamicModule {
       }),
       TypeOrmModule.forFeature([Product]),
       ParticipantModule.forRoot({
+        batches: true,
         ...serving,
         name: 'order',
         keys: key,

@@ -61,7 +61,7 @@ export async function paymentWith(options: ServiceOptions): Promise<DynamicModul
             migrations: [...participantMigrations, ...resumable([CreateAccounts1764000000002, AddPoints1767000000301])],
           }),
       }),
-      ParticipantModule.forRoot({ name: 'payment', dataSource: 'default', keys: key, strict: true, failpoints, ...serving }),
+      ParticipantModule.forRoot({ name: 'payment', dataSource: 'default', keys: key, batches: true, strict: true, failpoints, ...serving }),
     ],
   };
 }

@@ -63,6 +63,7 @@ export function shippingWith(options: CallerOptions): DynamicModule {
           }),
       }),
       ParticipantModule.forRoot({
+        batches: true,
         ...serving,
         name: 'shipping',
         keys: key,

@@ -18,6 +18,7 @@ const units = placesOf('stock', { columns: ['available', 'sold'], refuse: 'OUT_O
 export const shop = createParticipant({
   name: 'shop',
   keys: process.env.SHOP_KEY ?? '',
+  batches: true,
   strict: true,
   database: drizzleDatabase(db, pool),
   places: [units],

@@ -33,6 +33,7 @@ class ShopController {
       useFactory: (prisma: PrismaService) => ({
         name: 'shop',
         keys: process.env.SHOP_KEY ?? '',
+        batches: true,
         strict: true,
         database: prismaDatabase(prisma, pool),
         coordinator: { urls: [process.env.ASSENT_URL ?? 'http://localhost:4100'] },

@@ -4,6 +4,7 @@
  */
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { type BatchLine, CONTINUATION_STATUS, formatMessageId, isBatchId, readBatch } from '@assent/protocol';
 import { Pool } from 'undici';
 
 export interface BranchTraffic {
@@ -122,14 +123,22 @@ export class BranchProxy {
   private async deliver(call: Call): Promise<{ statusCode: number; headers: Record<string, string>; body: Buffer }> {
     const { statusCode, headers, body } = await this.upstream.request({ method: 'POST', ...call });
     const bytes = Buffer.from(await body.arrayBuffer());
-    this.count(call.headers['webhook-id'], statusCode);
+    const id = call.headers['webhook-id'] ?? '';
+    if (isBatchId(id)) this.countBatch(call.body, statusCode === 200 ? bytes.toString() : '');
+    else this.count(id, statusCode);
     return { statusCode, headers: headersOf(headers), body: bytes };
   }
 
-  private count(messageId: string | undefined, statusCode: number): void {
+  private countBatch(request: Buffer, response: string): void {
+    const lines = response.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line) as BatchLine]));
+    for (const [index, call] of readBatch(request.toString()).entries())
+      this.count(formatMessageId(call), lines.find((line) => line.call === index)?.status ?? 0);
+  }
+
+  private count(messageId: string, statusCode: number): void {
     this.traffic.delivered += 1;
-    if (statusCode !== 200 && statusCode !== 201 && statusCode !== 204) return;
-    const [gid, branch, , op] = (messageId ?? '').split('/');
+    if (![200, 201, 204, CONTINUATION_STATUS].includes(statusCode)) return;
+    const [gid, branch, , op] = messageId.split('/');
     const effect = `${gid}/${branch}/${op}`;
     if (this.succeeded.has(effect)) this.traffic.duplicates += 1;
     this.succeeded.add(effect);
