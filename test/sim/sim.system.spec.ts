@@ -89,6 +89,10 @@ describe('a simulated installation', () => {
     for (const mark of ['function called first', 'needless first call']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
   });
 
+  it('has sent batches of calls, some of which broke off or were refused', () => {
+    for (const mark of ['batch sent', 'batch broken', 'batch refused after it ran']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
+  });
+
   itOnSqlite('runs every tenth seed on the SQL of the SQLite adapter', () => {
     expect(totals.sqliteSeeds).toBe(SEEDS / 10);
   });

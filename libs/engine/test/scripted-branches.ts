@@ -69,6 +69,7 @@ export class ScriptedBranches {
   /** The code with which every call of a node fails. */
   readonly failingNodes = new Map<string, string>();
   readonly localParticipants: string[] = [];
+  sendsBatches = false;
   private fallback: (call: BranchCall) => Answer = () => ({ kind: 'succeeds' });
 
   constructor(private readonly clock: VirtualClock) {}
@@ -130,6 +131,7 @@ export class ScriptedBranches {
       participantOf: (endpoint: Endpoint) => ('contract' in endpoint ? (endpoint.contract.split('.')[0] ?? '') : 'url'),
       problemOf: (endpoint: Endpoint) =>
         'contract' in endpoint && endpoint.contract.startsWith('nobody') ? 'There is no participant "nobody".' : null,
+      sendsBatches: () => this.sendsBatches,
       close: async () => undefined,
     };
   }

@@ -3,6 +3,7 @@
  * for SQL that it does not run. If you change such a line, adapt its mutant.
  */
 import { barrierMutants } from './barrier.mjs';
+import { batchedCallMutants } from './batched-calls.mjs';
 import { byHandMutants } from './by-hand.mjs';
 import { chainMutants } from './chains.mjs';
 import { codeMutants } from './code.mjs';
@@ -40,6 +41,7 @@ export const mutants = [
   ...chainMutants,
   ...continuationMutants,
   ...firstCallMutants,
+  ...batchedCallMutants,
   ...sagaFunctionMutants,
   ...familyMutants,
   ...engineMutants,

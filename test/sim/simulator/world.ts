@@ -31,7 +31,7 @@ export interface WorldOptions {
    * `batches`: sagas that race bursts of signals against a timer. `crowd`: more sagas than their lock can serve.
    * `waited`: like `pools`, but sagas as code whose start requests wait, so that their functions run before the first write.
    */
-  readonly traffic: 'pools' | 'orders' | 'batches' | 'crowd' | 'waited';
+  readonly traffic: 'pools' | 'orders' | 'batches' | 'crowd' | 'waited' | 'batched calls';
   /** Fault classes that are always off. */
   readonly without: readonly string[];
   /** `null`: derived from the seed. */
@@ -296,6 +296,7 @@ export class World {
       ...{ timeline, faults, journal, marks, findings, database, network, durable, ledger, effects, fences, outages, pauses, payloads },
       random: this.random.fork('nodes'),
       options: this.engineOptions,
+      sendsBatches: this.options.traffic === 'batched calls',
       mayCallFirst: this.options.traffic === 'waited',
       bounds: {
         shortestRetryMs: this.isTimeSteady ? shortestRetryMs - 5 : 0,
@@ -304,7 +305,7 @@ export class World {
           : SLOWEST_STORE_MS,
         maxCalls: MAX_CALLS,
       },
-      localParticipants: this.size.continuations ? [...this.services.keys()] : [],
+      localParticipants: this.size.continuations && this.options.traffic !== 'batched calls' ? [...this.services.keys()] : [],
       mayLoseCommits: this.size.losesCommits,
     });
   }
@@ -335,14 +336,15 @@ function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: WorldOp
     losesCommits: random.chance(LOST_COMMITS_SHARE),
     messages: random.fork('messages').chance(MESSAGES_SHARE) ? 0.4 : 0,
     xa: random.fork('xa').chance(XA_SHARE) ? 0.5 : 0,
-    code: traffic === 'waited' || random.fork('code').chance(CODE_SHARE) ? 0.6 : 0,
+    code: traffic === 'waited' || traffic === 'batched calls' || random.fork('code').chance(CODE_SHARE) ? 0.6 : 0,
     locks: random.fork('locks').chance(LOCKS_SHARE) ? 0.8 : 0,
     reconciles: random.fork('reconciliation').chance(RECONCILING_SHARE),
     restores: traffic === 'orders' ? random.fork('restores').pick(['nothing', 'participant', 'coordinators'] as const) : 'nothing',
   };
   return {
     ...size,
-    continuations: size.code > 0 && traffic === 'pools' && random.fork('continuations').chance(CONTINUATIONS_SHARE),
+    continuations:
+      traffic === 'batched calls' || (size.code > 0 && traffic === 'pools' && random.fork('continuations').chance(CONTINUATIONS_SHARE)),
     // After lost commits the records differ already, so it is unknown what a restore has changed.
     restores: size.losesCommits ? 'nothing' : size.restores,
     transactions: transactions ?? (traffic === 'crowd' ? CROWD : size.transactions),

@@ -10,6 +10,7 @@ interface Setting {
   readonly first?: object;
   readonly continuation?: object;
   readonly local?: readonly string[];
+  readonly sendsBatches?: boolean;
   readonly options?: Partial<EngineOptions>;
 }
 
@@ -19,9 +20,16 @@ function script({ world }: Sagas, id: string, response: object): void {
 }
 
 /** A saga whose step `a` is in flight. It returns "continued" if the continuation of `a` is used, and otherwise "called". */
-async function running({ first = { a: inline }, continuation = ending('continued'), local = [], options }: Setting = {}): Promise<Sagas> {
+async function running({
+  first = { a: inline },
+  continuation = ending('continued'),
+  local = [],
+  options,
+  ...more
+}: Setting = {}): Promise<Sagas> {
   const code: Code = ({ steps, open }) => responds('a' in steps ? ending('called') : 'a' in open ? {} : { steps: first });
   const sagas = await Sagas.with(code, ({ branches }) => branches.localParticipants.push(...local), {}, options);
+  Object.assign(sagas.world.branches, more);
   script(sagas, 'a', continuation);
   await sagas.begin();
   await sagas.until('the step is sent', () => sagas.sent('a').length > 0);
@@ -35,6 +43,14 @@ async function expectResult(sagas: Sagas, result: string): Promise<void> {
   const { status, next, branches } = sagas.stored();
   expect([status, next?.state, branches[0]?.forward.state]).toMatchObject(['committed', { result: `"${result}"` }, { result: '7' }]);
 }
+
+it('marks a call of a saga function as a retry only after a failure, although every call has a new number', async () => {
+  const sagas = await Sagas.with(({ steps }) => responds('a' in steps ? ending('called') : { steps: { a: inline } }));
+  sagas.world.branches.script('_initiator', 'next', { kind: 'answer_lost' });
+  await sagas.run();
+  const calls = sagas.world.branches.calls.map(({ op, attempt, isRetry }) => `${op} ${attempt} ${isRetry}`);
+  expect(calls).toEqual(['next 1 false', 'next 2 true', 'run 1 false', 'next 3 false']);
+});
 
 describe('a continuation', () => {
   it('takes a saga of two steps to three calls, and each step is stored before it runs', async () => {
@@ -66,6 +82,13 @@ describe('a continuation', () => {
     const sagas = await running(setting);
     await expectResult(sagas, 'called');
     expect(invitationsOf(sagas)).toEqual([undefined]);
+  });
+
+  it.each([
+    ['is used', 'order', 'continued'],
+    ['is not invited', 'bank', 'called'],
+  ])('%s after a step of %s if calls travel in batches', async (_what, participant, result) => {
+    await expectResult(await running({ first: { a: step(participant) }, sendsBatches: true }), result);
   });
 
   it.each([

@@ -6,6 +6,7 @@ import { describe, unknown } from '../participant/service.js';
 import { asOrdinaryCall } from '../participant/workflow.js';
 import { participantOf } from '../truth/index.js';
 import type { Network } from './network.js';
+import { alone, type SimBatches, type Transmit } from './sim-batches.js';
 
 const QUEUE_MS = [1, 400] as const;
 /** Time to open a new connection. */
@@ -16,6 +17,8 @@ export interface InvokerContext {
   readonly process: SimProcess;
   readonly faults: Faults;
   readonly journal: Journal;
+  /** `null` if every call travels alone. */
+  readonly batches: SimBatches | null;
   /** A call was permitted; from now on nothing can hold it back. */
   readonly leaves: (call: BranchCall) => void;
   readonly ended: (call: BranchCall, outcome: Outcome) => void;
@@ -29,11 +32,17 @@ export class SimInvoker implements BranchInvoker {
 
   invoke(planned: BranchCall, maySend: () => boolean): Promise<CallEnd> {
     const call = asOrdinaryCall(planned);
-    const { faults, process } = this.context;
+    const { faults, process, batches } = this.context;
     return new Promise((resolve) => {
-      if (!faults.strikes('queue')) this.leave(call, maySend, resolve);
-      else process.after(faults.between('queue', ...QUEUE_MS), () => this.leave(call, maySend, resolve));
+      const leave = (transmit?: Transmit) => this.leave(call, maySend, resolve, transmit);
+      const start = () => (batches === null ? leave() : batches.add(call, planned.op === 'run' ? call : alone(call), leave));
+      if (!faults.strikes('queue')) start();
+      else process.after(faults.between('queue', ...QUEUE_MS), start);
     });
+  }
+
+  sendsBatches(): boolean {
+    return this.context.batches !== null;
   }
 
   participantOf(endpoint: Endpoint): string {
@@ -48,7 +57,7 @@ export class SimInvoker implements BranchInvoker {
     // There are no connections between calls.
   }
 
-  private leave(call: BranchCall, maySend: () => boolean, resolve: (end: CallEnd) => void): void {
+  private leave(call: BranchCall, maySend: () => boolean, resolve: (end: CallEnd) => void, transmit?: Transmit): void {
     const { process, leaves, faults } = this.context;
     if (process.isGone) return;
     if (!maySend()) {
@@ -56,15 +65,15 @@ export class SimInvoker implements BranchInvoker {
       return;
     }
     if (faults.strikes('stale-connection')) {
-      process.after(faults.between('stale-connection', ...CONNECT_MS), () => this.leave(call, maySend, resolve));
+      process.after(faults.between('stale-connection', ...CONNECT_MS), () => this.leave(call, maySend, resolve, transmit));
       return;
     }
     leaves(call);
     // The call was permitted, but a process that was killed or stopped at that moment does not send it, or sends it later.
-    process.deliver(() => this.send(call, resolve));
+    process.deliver(() => this.send(call, resolve, transmit));
   }
 
-  private send(call: BranchCall, resolve: (end: CallEnd) => void): void {
+  private send(call: BranchCall, resolve: (end: CallEnd) => void, transmit?: Transmit): void {
     const { network, process, journal, ended, faults } = this.context;
     const name = `${call.gid} ${call.branch} ${call.op} ${call.attempt}`;
     journal.note(process.name, `sends ${name}`);
@@ -86,6 +95,7 @@ export class SimInvoker implements BranchInvoker {
     else if (isUnfit) {
       this.unfit.add(call.gid);
       process.after(1, () => end(unknown('http_404', 'answered 404: contract_unknown'), { isUnfit: true }));
-    } else network.send(process.name, call, participantOf(call.endpoint), end);
+    } else if (transmit !== undefined) transmit(end);
+    else network.send(process.name, call, participantOf(call.endpoint), end);
   }
 }

@@ -16,6 +16,7 @@ import {
   participantOf,
 } from '../truth/index.js';
 import type { Network } from './network.js';
+import { SimBatches } from './sim-batches.js';
 import { SimInvoker } from './sim-invoker.js';
 import { SimMonitor } from './sim-monitor.js';
 import { type CallBounds, WatchedCalls } from './watched-calls.js';
@@ -44,6 +45,8 @@ export interface NodeContext {
   readonly mayLoseCommits: boolean;
   /** True if start requests wait, so that a node may call a saga function once without having stored the saga. */
   readonly mayCallFirst: boolean;
+  /** True if the participants have offered batches of calls. */
+  readonly sendsBatches: boolean;
 }
 
 export interface Running {
@@ -176,8 +179,12 @@ export class SimNode {
     const unstored = new WeakSet<BranchCall>();
     return new SimInvoker({
       ...{ network, process, faults, journal },
+      batches: this.context.sendsBatches
+        ? new SimBatches({ ...this.context, process, random: this.context.random.fork(`batches ${this.name} ${boot}`) })
+        : null,
       leaves: (call) => {
         if (isSeal(call)) return;
+        if (this.context.sendsBatches) this.context.payloads.invites(call);
         const by = incarnation() ?? '';
         if (this.context.mayCallFirst && isFirstCall(call) && durable.row(call.gid)?.owner !== by) {
           this.context.marks.reach(durable.row(call.gid) === undefined ? 'function called first' : 'needless first call');

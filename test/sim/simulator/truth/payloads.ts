@@ -1,5 +1,6 @@
 /** Checks the payloads of calls (D, I): they are the durable ones, and a branch never acts on two different payloads. */
 import type { BranchCall } from '@assent/engine';
+import { participantOf } from './call-ledger.js';
 import type { Durable } from './durable.js';
 import type { Findings } from './findings.js';
 
@@ -14,6 +15,12 @@ export class Payloads {
 
   leaves({ gid, branch, op, payload }: BranchCall): void {
     if (this.differs(gid, branch, payload)) this.findings.add('D', gid, `${op} of ${branch} left with a payload that is not durable`);
+  }
+
+  /** An invitation contains the whole history of a saga, which only the service of its function may see. */
+  invites({ gid, branch, endpoint, invitation }: BranchCall): void {
+    if (invitation !== undefined && participantOf(invitation.endpoint) !== participantOf(endpoint))
+      this.findings.add('D', gid, `${branch} left with the history of another service's saga`);
   }
 
   /** A local transaction has committed the effect of this payload. */
