@@ -36,9 +36,6 @@ export const listQuery = {
     'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces.',
   ),
   status: text('Comma-separated list of `active`, `committing`, `committed`, `aborting`, `aborted`.'),
-  abortedBy: text(
-    'Only transactions that are aborting or aborted for these [kinds of cause](design.md#kinds-of-aborts): a comma-separated list of `rejection`, `deadline`, `error`, `operator`.',
-  ),
   attention: {
     type: 'string',
     enum: ATTENTION,
@@ -73,6 +70,9 @@ export const listQuery = {
   saga: text('Only sagas as code that run this function, such as `shop.order`.'),
   signal: text('Only sagas as code that are waiting for a signal with this name.'),
   lock: text('Only transactions that were started with a lock of exactly this name, whether they hold it, wait for it or have finished.'),
+  abortedBy: text(
+    'Only transactions that are aborting or aborted for these [kinds of cause](design.md#kinds-of-aborts): a comma-separated list of `rejection`, `deadline`, `error`, `operator`.',
+  ),
   createdBy: text('Only transactions that this principal started.'),
   from: text('Started at or after this time (ISO 8601).'),
   to: text('Started before this time (ISO 8601).'),
