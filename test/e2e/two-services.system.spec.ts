@@ -1,85 +1,185 @@
-/** Follows docs/two-services.md: compiles its two files, runs them as processes, and sends its requests. */
+/**
+ * Follows docs/two-services.md: compiles its files, and runs its commands in order, from the sources instead of an installed package.
+ * Only the full matrix uses MySQL itself and starts Prometheus.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import mysql from 'mysql2/promise';
 import ts from 'typescript';
 import { programOf } from '../compat/promises.js';
+import { describeOnFurtherServersInMatrix, runsAllDatabases, type TestServer } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
-import { type TestFolder, testFolder, until } from './support/coordinators.js';
+import { findProgram } from '../support/programs.js';
+import { testFolder, until } from './support/coordinators.js';
 
-const page = readFileSync('docs/two-services.md', 'utf8');
-const sources = [...page.matchAll(/^```ts\n\/\/ (\S+)\n([\s\S]*?)^```$/gm)];
-/** The requests that are followed by a comment with a part of their response. */
-const requests = [...page.matchAll(/^(curl .*)\n# (.*)$/gm)];
-const PORTS_OF_PAGE = ['3000', '3001', '4100'];
+const PORTS_OF_PAGE = ['3000', '3001', '4100', '9091'];
+/** The commands that keep running, with the ports on which they listen. */
+const SERVERS = Object.entries({ 'npx assent start': '4100', 'node dist/shop': '3000', 'node dist/payment': '3001', prometheus: '9091' });
+const NODE = `'${process.execPath}' --import '${resolve('test/e2e/support/typescript.mjs')}'`;
+const prometheus = runsAllDatabases ? findProgram('prometheus') : null;
 
-let folder: TestFolder;
-let firstPort: number;
-const running = new Map<string, ChildProcess>();
-const withPorts = (text: string) => text.replace(/\b(3000|3001|4100)\b/g, (port) => String(firstPort + PORTS_OF_PAGE.indexOf(port)));
+/** A slow machine may need more than the default five seconds. The order that gets stuck need not wait that long. */
+const page = readFileSync('docs/two-services.md', 'utf8')
+  .replace(/(assent\.try\(\w+, \w+)\)/g, '$1, { timeoutMs: 45_000 })')
+  .replace("wait: 'final'", "wait: 'final', timeoutMs: order.id === 'a3' ? 500 : 45_000");
 
-async function start(name: string, port: string, args: readonly string[], env = {}): Promise<void> {
-  const hooks = ['--import', resolve('test/e2e/support/typescript.mjs')];
-  running.set(name, spawn(process.execPath, [...hooks, ...args], { cwd: folder.path, env: { ...process.env, ...env }, stdio: 'ignore' }));
-  await until(`${name} listens`, async () => !(await isFree(Number(withPorts(port)))), 120_000);
+interface Command {
+  readonly text: string;
+  /** The comments below the command, which quote parts of its output. */
+  readonly expected: readonly string[];
 }
 
-async function startAll(): Promise<void> {
-  const dev = withPorts(`${/^npx assent (dev .*)$/m.exec(page)?.[1]} --port 4100`).split(' ');
-  await start('coordinator', '4100', [resolve('apps/coordinator/src/cli.ts'), ...dev]);
-  await until('the coordinator is ready', async () => (await fetch(withPorts('http://localhost:4100/health/ready'))).ok);
-  const keys = JSON.parse(readFileSync(join(folder.path, '.assent/keys.json'), 'utf8'));
-  await Promise.all([
-    start('shop', '3000', ['shop.ts'], { SHOP_KEY: keys.shop }),
-    start('payment', '3001', ['payment.ts'], { PAYMENT_KEY: keys.payment }),
-  ]);
+/** The commands after the first block, which installs the packages. An indented line continues a command. */
+function commandsOf(markdown: string): Command[] {
+  const [, ...blocks] = [...markdown.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
+  return [...blocks.join('').matchAll(/^([^#\s].*(?:\n .*)*)((?:\n# .*)*)/gm)].map(([, text = '', comments = '']) => ({
+    text,
+    expected: comments.split('\n# ').slice(1),
+  }));
 }
 
-async function kill(...names: string[]): Promise<void> {
-  for (const name of names) {
-    const child = running.get(name);
+/** Writes the files of the page into a project next to a link to the clone, and returns the project's folder. */
+function writeProject(parent: string, markdown: string): string {
+  const project = join(parent, 'tea');
+  mkdirSync(project);
+  symlinkSync(resolve('.'), join(parent, 'assent'));
+  symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
+  for (const [, path = '', text = ''] of markdown.matchAll(/^```(?:ts|yaml)\n(?:\/\/|#) (\S+)\n([\s\S]*?)^```$/gm))
+    writeFileSync(join(project, basename(path)), text);
+  return project;
+}
+
+/** A reader's terminals, with ports, databases and a database user of their own. */
+class Terminals {
+  private readonly folder = testFolder();
+  private readonly prefix = `tutorial_${randomBytes(4).toString('hex')}_`;
+  private readonly running = new Map<string, ChildProcess>();
+  private readonly project: string;
+  private exported = '';
+  readonly commands: Command[];
+
+  constructor(
+    private readonly databaseUrl: string,
+    private readonly firstPort: number,
+  ) {
+    const adapted = page
+      .replace(/(?<=:|listen\()(?:3000|3001|4100|9091)\b/g, (port) => String(this.portFor(port)))
+      .replaceAll(':3306/', `:${new URL(databaseUrl).port}/`)
+      .replaceAll('tutorial_', this.prefix);
+    this.project = writeProject(this.folder.path, adapted);
+    this.commands = commandsOf(adapted);
+  }
+
+  /** Runs a command. One that only reads is repeated until its output matches, because the work that it shows is asynchronous. */
+  async follow({ text, expected }: Command): Promise<void> {
+    if (prometheus === null && /^prometheus|api\/v1\/query/.test(text)) return;
+    const server = SERVERS.find(([start]) => text.startsWith(start));
+    if (server !== undefined) return this.start(text, server[1]);
+    let output = '';
+    const matches = async () => {
+      output = await this.run(text);
+      return expected.every((part) => output.includes(part));
+    };
+    if (/^curl(?![\s\S]* -d )|"SELECT /.test(text)) await until(`${text} prints ${expected.join(' and ')}`, matches, 120_000);
+    else await matches();
+    for (const part of expected) expect(output).toContain(part);
+  }
+
+  async run(command: string): Promise<string> {
+    if (command.startsWith('export ')) this.exported += `${command}\n`;
+    const sql = /^sudo mysql -e "([\s\S]*)"$/.exec(command)?.[1];
+    if (sql !== undefined) return this.query(sql);
+    return (await promisify(execFile)('bash', ['-c', this.scriptOf(command)], { cwd: this.project })).stdout;
+  }
+
+  async kill(portOfPage: string): Promise<void> {
+    const child = this.running.get(portOfPage);
     if (child?.kill('SIGKILL')) await once(child, 'exit');
   }
+
+  async close(): Promise<void> {
+    for (const port of this.running.keys()) await this.kill(port);
+    for (const name of ['assent', 'shop', 'payment']) await this.query(`DROP DATABASE IF EXISTS ${this.prefix}${name}`);
+    await this.query(`DROP USER IF EXISTS ${this.prefix}user@'127.0.0.1'`);
+    this.folder.remove();
+  }
+
+  portFor(portOfPage: string): number {
+    return this.firstPort + PORTS_OF_PAGE.indexOf(portOfPage);
+  }
+
+  private async start(command: string, portOfPage: string): Promise<void> {
+    const child = spawn('bash', ['-c', this.scriptOf(`exec ${command}`)], { cwd: this.project });
+    this.running.set(portOfPage, child);
+    let log = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (log += String(chunk)));
+    const port = this.portFor(portOfPage);
+    await until(`${command} listens`, async () => {
+      if (child.exitCode !== null) throw new Error(`${command} exited:\n${log}`);
+      return !(await isFree(port));
+    });
+    if (portOfPage === '4100')
+      await until('the coordinator is ready', async () => (await fetch(`http://127.0.0.1:${port}/health/ready`)).ok);
+  }
+
+  private scriptOf(command: string): string {
+    const variables = command.includes('npx assent') ? `${this.exported}export ASSENT_HTTP_PORT=${this.portFor('4100')}\n` : '';
+    const fromSources = command
+      .replace('npx assent', `${NODE} '${resolve('apps/coordinator/src/cli.ts')}'`)
+      .replace(/node dist\/(\w+)\.js/, `${NODE} $1.ts`)
+      .replace('exec prometheus', `exec '${prometheus}'`);
+    return variables + fromSources;
+  }
+
+  /** Stands in for the client `mysql`, and returns one line for each row. */
+  private async query(sql: string): Promise<string> {
+    const connection = await mysql.createConnection({ uri: this.databaseUrl, multipleStatements: true, rowsAsArray: true });
+    const [rows] = await connection.query(sql).finally(() => connection.end());
+    return sql.startsWith('SELECT') ? (rows as unknown[][]).map((row) => row.join(' ')).join('\n') : '';
+  }
 }
 
-async function sendNext(count: number): Promise<void> {
-  for (const [, command = '', expected] of requests.splice(0, count))
-    expect((await promisify(execFile)('bash', ['-c', withPorts(command)])).stdout).toContain(expected);
-}
-
-beforeAll(async () => {
-  [folder, firstPort] = [testFolder(), await freePortsInARow(3)];
-  symlinkSync(resolve('node_modules'), join(folder.path, 'node_modules'));
-  writeFileSync(join(folder.path, 'package.json'), '{ "type": "module" }');
-  for (const [, path = '', text = ''] of sources) {
-    // A slow machine may need longer than the five seconds for which the page waits.
-    const patient = text.replace('timeoutMs: 5000', 'timeoutMs: order.quantity === 1 ? 1_000 : 120_000');
-    writeFileSync(join(folder.path, basename(path)), withPorts(patient));
+it('The files of the tutorial compile', () => {
+  const folder = testFolder();
+  try {
+    const project = writeProject(folder.path, page);
+    const files = ['modules.ts', 'payment.ts', 'shop.ts'].map((name) => join(project, name));
+    const program = programOf(ts, resolve('.'), files);
+    const problems = files.flatMap((file) => program.getSemanticDiagnostics(program.getSourceFile(file)));
+    expect(problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([]);
+  } finally {
+    folder.remove();
   }
 });
-afterAll(async () => {
-  await kill(...running.keys());
-  folder.remove();
-});
 
-it('The files of the two services compile', () => {
-  const files = ['payment.ts', 'shop.ts'].map((name) => join(folder.path, name));
-  const program = programOf(ts, resolve('.'), files);
-  const problems = files.flatMap((file) => program.getSemanticDiagnostics(program.getSourceFile(file)));
-  expect(problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([]);
-});
+describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
+  let terminals: Terminals;
+  beforeAll(async () => {
+    terminals = new Terminals(await server.start(), await freePortsInARow(PORTS_OF_PAGE.length));
+  });
+  afterAll(() => terminals.close());
 
-it('The saga across two services commits, compensates after a rejection, and finishes after all processes were killed', async () => {
-  await startAll();
-  await sendNext(3);
-  await kill('payment');
-  await sendNext(1);
-  await kill('coordinator', 'shop');
-  await startAll();
-  const committed = async () => (await fetch(withPorts('http://localhost:4100/v1/transactions?status=committed'))).text();
-  await until('both orders are committed', async () => (await committed()).match(/"gid":/g)?.length === 2, 120_000);
-  await sendNext(1);
-  expect(requests).toEqual([]);
+  it('commits, cancels, parks a confirm, and repairs it after the coordinator was killed', async () => {
+    const { commands } = terminals;
+    const commandWith = (part: string) => commands.find(({ text }) => text.includes(part))!;
+    const repair = commands.indexOf(commandWith('misplaced TO'));
+    for (const command of commands.slice(0, repair)) await terminals.follow(command);
+    await terminals.follow({
+      text: `curl -s localhost:${terminals.portFor('4100')}/metrics -H "authorization: Bearer $(cat prometheus.key)"`,
+      expected: ['assent_attention{kind="parked",participant="payment"} 1'],
+    });
+
+    await terminals.kill('4100');
+    await terminals.follow(commandWith('assent start'));
+    for (const command of commands.slice(repair)) await terminals.follow(command);
+
+    // A repeated order takes nothing more, and the customer sees only its status.
+    expect(await terminals.run(commandWith('"id": "a1"').text)).toBe('{"status":"committed"}');
+    expect(await terminals.run(commandWith('SELECT available').text)).toBe('7 0');
+  }, 600_000);
 });
