@@ -239,6 +239,11 @@ export class Engine {
     return this.admitted(gid, (session) => session.operatorActions.readPayload(gid, request));
   }
 
+  /** Like `readPayload`, for the whole transaction and with one audit record. */
+  readAllPayloads(gid: string, request: Omit<PayloadRead, 'branch'>): Promise<ReadonlyMap<string, BranchContent>> {
+    return this.admitted(gid, (session) => session.operatorActions.readAllPayloads(gid, request));
+  }
+
   /** Reads all policies again, after one was added or retired. */
   refreshPolicies(): Promise<void> {
     return withEngineErrors(this.policies.refresh());

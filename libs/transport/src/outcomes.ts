@@ -5,7 +5,18 @@
 import { isUtf8 } from 'node:buffer';
 import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync } from 'node:zlib';
 import type { BranchCall, CallEnd } from '@assent/engine';
-import { depthOf, detailsIn, harmfulContentIn, lineOf, MAX_RESULT_DEPTH, type Outcome, patterns, type Refusal } from '@assent/protocol';
+import {
+  depthOf,
+  detailsIn,
+  harmfulContentIn,
+  lineOf,
+  MAX_FRAME_LENGTH,
+  MAX_RESULT_DEPTH,
+  MAX_STACK_FRAMES,
+  type Outcome,
+  patterns,
+  type Refusal,
+} from '@assent/protocol';
 
 /** Codes and messages are cut to the length of their database columns. */
 const MAX_CODE_LENGTH = 64;
@@ -65,9 +76,13 @@ export function refusalIn(value: unknown): Refusal | null {
 export function participantErrorIn(body: unknown): Pick<Refusal, 'error'> {
   const code = refusalIn(body)?.code;
   if (code === undefined || !isObject(body)) return {};
-  const { name, message } = isObject(body.thrown) ? body.thrown : ({} as Readonly<Record<string, unknown>>);
+  const { name, message, stack } = isObject(body.thrown) ? body.thrown : ({} as Readonly<Record<string, unknown>>);
   if (typeof name !== 'string' || typeof message !== 'string') return { error: { code } };
-  return { error: { code, thrown: { name: clean(name, MAX_CODE_LENGTH), message: clean(message) } } };
+  const thrown = { name: clean(name, MAX_CODE_LENGTH), message: clean(message) };
+  const frames = Array.isArray(stack) ? stack.filter((frame) => typeof frame === 'string').slice(0, MAX_STACK_FRAMES) : [];
+  // Like the stack of an `Error`, this one is not enumerable. That keeps it out of the transaction's row, whose size is limited.
+  if (frames.length > 0) Object.defineProperty(thrown, 'stack', { value: frames.map((frame) => clean(frame, MAX_FRAME_LENGTH)) });
+  return { error: { code, thrown } };
 }
 
 /** Creates a `rejected` outcome from a JSON object. A saga function may also name the step whose rejection it did not catch. */

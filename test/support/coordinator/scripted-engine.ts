@@ -17,6 +17,7 @@ export function scriptedEngine(answers: Partial<Engine>): Engine {
     controlParticipant: unexpected('controlParticipant'),
     ...{ runAction: unexpected('runAction'), previewAction: unexpected('previewAction'), choices: unexpected('choices') },
     ...{ seal: unexpected('seal'), auditRefusal: unexpected('auditRefusal'), refreshPolicies: unexpected('refreshPolicies') },
+    readAllPayloads: unexpected('readAllPayloads'),
     readPayload: unexpected('readPayload'),
     begin: unexpected('begin'),
     creatorOf: async () => null,

@@ -506,6 +506,17 @@ export type JobPreview = {
   })[];
 };
 
+export type LastError = {
+  readonly at: string;
+  readonly branch: string;
+  readonly op: string;
+  /** The failing code in words, such as `charge action (payment.charge)`. */
+  readonly where: string;
+  readonly message: string;
+  /** What the participant reports about a failed call. */
+  readonly error?: ParticipantError;
+};
+
 export type ListedBranch = {
   readonly id: string;
   readonly participant: string;
@@ -615,6 +626,8 @@ export type Overview = {
   readonly causes: readonly Cause[];
   /** The events that wait for an operator, for each configured participant. */
   readonly deadLetters: readonly DeadLetters[];
+  /** Transactions that errors or deadlines have aborted in the last 24 hours, and that have not been rerun. */
+  readonly aborts: RecentAborts;
   readonly nodes: readonly CoordinatorNode[];
   /** Unfinished transactions. */
   readonly inProgress: number;
@@ -726,6 +739,8 @@ export type ParticipantError = {
   readonly thrown?: {
     readonly name: string;
     readonly message: string;
+    /** Its first stack frames. Only in `attempts` and `lastError`. */
+    readonly stack?: readonly string[];
   };
 };
 
@@ -815,6 +830,20 @@ export type Problem = {
   })[];
   /** Current state of the transaction, if the command came too late. */
   readonly transaction?: object;
+};
+
+export type RecentAborts = {
+  /** Start of these 24 hours. */
+  readonly from: string;
+  /** `false`: only the newest transactions were counted. */
+  readonly complete: boolean;
+  /** By the name of the transactions: at most 20 names, the most frequent first. */
+  readonly flows: readonly ({
+    readonly name: string;
+    readonly error: number;
+    readonly deadline: number;
+    readonly lastAt: string;
+  })[];
 };
 
 export type ReconciledParticipant = {
@@ -1146,6 +1175,10 @@ export type Timeline = {
   /** Only for a child saga: its most distant ancestor. */
   readonly root?: RootSaga;
   readonly headline: string;
+  /** Kind of cause of an abort, as in the filter `abortedBy`. */
+  readonly abortKind?: 'rejection' | 'deadline' | 'error' | 'operator';
+  /** The latest call in which a handler or the saga function has thrown an error, unless its operation has recovered since. */
+  readonly lastError?: LastError;
   readonly summary: Summary;
   /** Why the transaction or one of its child sagas needs attention or waits. */
   readonly attention: readonly Attention[];

@@ -1,9 +1,15 @@
 /** Shows why a call has failed: the error that the service's own code has thrown, or else where to find it. */
-import type { Summary } from '../data/types.js';
+import type { ParticipantError } from '../data/types.js';
 import { withVisibleDirections } from './json.js';
 import { IsolatedText } from './text.js';
 
-export function CallFailure({ wait: { error, message, participant } }: { readonly wait: Summary['waits'][number] }) {
+interface FailedCall {
+  readonly error?: ParticipantError | undefined;
+  readonly message: string;
+  readonly participant: string | null;
+}
+
+export function CallFailure({ wait: { error, message, participant } }: { readonly wait: FailedCall }) {
   const thrown = error?.thrown;
   if (thrown?.name === '***') return <span>The error is masked, because it can contain personal data. Operators can read it.</span>;
   if (thrown !== undefined)

@@ -21,6 +21,8 @@ export interface Change {
   readonly safety: Safety;
   /** Set if the coordinator accepts no reason for this change, so that the dialog does not ask for one. */
   readonly withoutReason?: true;
+  /** The reason with which the dialog opens. */
+  readonly defaultReason?: string;
   /** Form fields for the parameters of the change. */
   readonly fields?: ReactNode;
   /** Previews the change with a dry run, and is called again when a field changes. Rejects if the coordinator would reject the change. */
@@ -107,7 +109,7 @@ function ChangeForm({ change, setNames, isSending, error }: ChangeFormProps) {
       {withoutReason !== true && (
         <label className="field">
           Reason
-          <textarea name="reason" rows={2} required maxLength={500} />
+          <textarea name="reason" rows={2} required maxLength={500} defaultValue={change.defaultReason} />
           <small>Kept in the audit log with your name.</small>
         </label>
       )}

@@ -10,9 +10,11 @@ export function indentedJson(text: string): string {
   let depth = 0;
   let out = '';
   const line = () => `\n${'  '.repeat(depth)}`;
+  let previous = '';
   for (const [token] of text.matchAll(TOKENS)) {
     // True right after an opening bracket, so that a closing bracket here would end an empty object or array.
-    const isEmpty = /[[{]\s*$/.test(out);
+    const isEmpty = previous === '[' || previous === '{';
+    previous = token;
     if (token === ']' || token === '}') {
       depth -= 1;
       out = isEmpty ? `${out.trimEnd()}${token}` : `${out}${line()}${token}`;

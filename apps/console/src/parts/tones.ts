@@ -1,5 +1,5 @@
 /** Status indicators ("signs"): each transaction, branch or call state has a colour (`tone`), an icon (`shape`) and a label (`word`). */
-import type { Attention, AttentionKind, Branch, Call, Outcome, Status } from '../data/types.js';
+import type { Attention, AttentionKind, Branch, Call, Outcome, Status, Timeline } from '../data/types.js';
 import type { Shape } from './icon.js';
 
 /**
@@ -67,4 +67,13 @@ export function waitReason({ kind, code, cause, errorCode }: Pick<Attention, 'ki
 /** Returns the call that represents a branch's state: its commit or rollback call once that has started, and otherwise its forward call. */
 export function currentCall({ forward, end }: Branch): Call | null {
   return end !== null && end.outcome !== 'none' && end.outcome !== 'skipped' ? end : (forward ?? end);
+}
+
+/** Returns the status indicator for an abort that no one intended, or `null` for any other transaction. */
+export function faultSign({ abortKind, lastError }: Pick<Timeline, 'abortKind' | 'lastError'>): Sign | null {
+  if (abortKind === 'error') return sign('bad', 'bad', 'Aborted by an error');
+  if (abortKind !== 'deadline') return null;
+  return lastError === undefined
+    ? sign('wait', 'wait', 'Aborted by a deadline')
+    : sign('bad', 'bad', 'Aborted by a deadline, after errors');
 }

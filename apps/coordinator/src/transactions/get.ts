@@ -1,5 +1,5 @@
 /** Returns the stored state of a transaction, at once or after a wait, and on request its history, payloads and links to other tools. */
-import type { AuditRow, TransactionStore } from '@assent/engine';
+import type { AuditRow, BranchContent, TransactionStore } from '@assent/engine';
 import { type OpView, readLeniently, type TimelineAction, type TimelineCall, type TransactionView } from '@assent/protocol';
 import { parseJson, traceIdOf } from '@assent/transport';
 import { readMilestone, readTimeout } from '@assent/transport/api';
@@ -36,8 +36,11 @@ const getQuery = {
 
 const waitQuery = { until: waitSchema, timeoutMs: timeoutSchema } as const;
 
-const payloadsSchema = requestOf(['branch', 'reason'], {
-  branch: { ...idSchema, description: `${idSchema.description} Use \`_initiator\` for the input and the result of a saga as code.` },
+const payloadsSchema = requestOf(['reason'], {
+  branch: {
+    ...idSchema,
+    description: `${idSchema.description} Use \`_initiator\` for the input and the result of a saga as code. Default: all branches.`,
+  },
   reason: reasonSchema,
 });
 
@@ -56,6 +59,19 @@ const payloadsAnswer = {
     },
     signals: { type: 'object', description: 'Only for `_initiator`: the payloads of all signals, by their id.' },
     audit: { ...text, description: 'Id of the audit record.' },
+  },
+} as const;
+
+const allPayloadsAnswer = {
+  type: 'object',
+  properties: {
+    gid: text,
+    branches: {
+      type: 'array',
+      items: { type: 'object' },
+      description: 'For each branch, the fields of the response for that branch, except `gid` and `audit`.',
+    },
+    audit: payloadsAnswer.properties.audit,
   },
 } as const;
 
@@ -135,7 +151,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
 
   @Route('POST /v1/transactions/{gid}/payloads', {
     name: 'payloads',
-    summary: 'Shows the payload and the results of a branch',
+    summary: 'Shows the payload and the results of a branch, or of all branches',
     notes:
       'Payloads and results can contain sensitive data, so every read is audited. Before the coordinator responds, it writes a record ' +
       'with the action `read-payload` and your reason to the audit log.',
@@ -143,7 +159,14 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
   -d '{ "branch": "charge", "reason": "the customer disputes the amount" }'`,
     access: openTo.operators,
     body: payloadsSchema,
-    answers: [{ status: 200, meaning: "The branch's payload and results, with no value masked.", schema: payloadsAnswer }],
+    answers: [
+      {
+        status: 200,
+        meaning:
+          "The branch's payload and results, with no value masked. Without `branch`, the array `branches` has those of every branch.",
+        schema: { anyOf: [payloadsAnswer, allPayloadsAnswer] },
+      },
+    ],
     errors: ['invalid_gid', 'not_found', 'unknown_branch', ...engineErrors],
   })
   async show(
@@ -153,13 +176,20 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
   ): Promise<object> {
     const gid = readGid(gidText);
     const audit = newGid();
-    const { payload, ops, code } = await this.engine.get().readPayload(gid, { id: audit, branch, by, reason });
-    const recorded = code && {
-      history: readLeniently(code.history),
-      signals: Object.fromEntries(code.signals.map((signal) => [signal.id, readLeniently(signal.payload)])),
-    };
-    return { gid, branch, payload: readLeniently(payload), results: resultsOf(ops), ...recorded, audit };
+    const engine = this.engine.get();
+    if (branch !== undefined)
+      return { gid, branch, ...contentBody(await engine.readPayload(gid, { id: audit, branch, by, reason })), audit };
+    const contents = await engine.readAllPayloads(gid, { id: audit, by, reason });
+    return { gid, branches: [...contents].map(([id, content]) => ({ branch: id, ...contentBody(content) })), audit };
   }
+}
+
+function contentBody({ payload, ops, code }: BranchContent): object {
+  const recorded = code && {
+    history: readLeniently(code.history),
+    signals: Object.fromEntries(code.signals.map((signal) => [signal.id, readLeniently(signal.payload)])),
+  };
+  return { payload: readLeniently(payload), results: resultsOf(ops), ...recorded };
 }
 
 function readParts(text: string): readonly (typeof PARTS)[number][] {

@@ -130,6 +130,15 @@ export class OperatorActions {
     return content;
   }
 
+  /** Like `readPayload`, for the saga function and all branches, by their ids. */
+  async readAllPayloads(gid: string, request: Omit<PayloadRead, 'branch'>): Promise<ReadonlyMap<string, BranchContent>> {
+    const { tx, storedView } = await this.currentState(gid);
+    const ids = [...(storedView.code === undefined ? [] : [initiatorBranch]), ...storedView.branches.map(({ id }) => id)];
+    const contents = new Map(ids.map((id) => [id, contentOf(tx, storedView, id)]));
+    await this.writeAudit(auditRowOfRead(gid, request, storedView.version, this.ports.time.nowMs()));
+    return contents;
+  }
+
   /** Writes the audit row for an action that the REST API rejected before it reached the engine. */
   async auditRefusal(gid: string, refusedAction: RefusedByCaller): Promise<void> {
     const { version } = (await this.currentState(gid)).storedView;
@@ -286,7 +295,12 @@ function contentOf(tx: Transaction, { version, finishedAtMs }: TransactionView, 
   return { payload: tx.definition.branches[index]!.payload, ops: [forward, end] };
 }
 
-function auditRowOfRead(gid: string, { id, branch, by: principal, reason }: PayloadRead, version: number, atMs: number): AuditRow {
+function auditRowOfRead(
+  gid: string,
+  { id, branch, by: principal, reason }: Omit<PayloadRead, 'branch'> & Partial<PayloadRead>,
+  version: number,
+  atMs: number,
+): AuditRow {
   return { id, gid, atMs, principal, action: 'read-payload', reason, detail: JSON.stringify({ outcome: 'done', version, branch }) };
 }
 

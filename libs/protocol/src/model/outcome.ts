@@ -21,7 +21,14 @@ export interface ParticipantError {
 export interface ThrownError {
   readonly name: string;
   readonly message: string;
+  /** Its first stack frames, such as `at charge (/app/payments.js:12:7)`. Only the log of failed calls stores them. */
+  readonly stack?: readonly string[];
 }
+
+/** How many stack frames of an error are kept. */
+export const MAX_STACK_FRAMES = 6;
+/** How many characters of each stack frame are kept. */
+export const MAX_FRAME_LENGTH = 300;
 
 /** The `error` member of a problem, for spreading into another one. */
 export function errorIn({ error }: Pick<Refusal, 'error'>): Pick<Refusal, 'error'> {

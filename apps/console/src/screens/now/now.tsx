@@ -7,6 +7,7 @@ import { PARTICIPANTS_POLL_MS, useLive } from '../../data/live.js';
 import type { AuditEntry, Overview, Page, Participants } from '../../data/types.js';
 import { AuditLine, jobOf, refusalOf } from '../../parts/audit-line.js';
 import { Answer, Empty, Panel } from '../../parts/panels.js';
+import { Aborts } from './aborts.js';
 import { Causes } from './causes.js';
 import { Figures } from './figures.js';
 import { Nodes, ParticipantLines } from './services.js';
@@ -24,6 +25,7 @@ export function NowScreen() {
             <Figures now={now} />
             <div className="halves">
               <div className="stack">
+                <Aborts aborts={now.aborts} asOf={now.asOf} />
                 <Causes now={now} />
                 <RecentActions asOf={now.asOf} />
               </div>

@@ -38,7 +38,7 @@ function Unknown({ outage }: { readonly outage: Outage }) {
   );
 }
 
-function NoProblem({ now: { perMinute, waiting } }: { readonly now: Overview }) {
+function NoProblem({ now: { perMinute, waiting, aborts } }: { readonly now: Overview }) {
   const ended = (perMinute.committed.at(-1) ?? 0) + (perMinute.aborted.at(-1) ?? 0);
   return (
     <section className="verdict calm" data-tone="good" aria-label="State">
@@ -50,7 +50,11 @@ function NoProblem({ now: { perMinute, waiting } }: { readonly now: Overview }) 
         <p>
           {ended > 0 && `${count(ended)} transactions finished in the last minute. `}
           {waiting.all > 0 && `${count(waiting.all)} ${waiting.all === 1 ? 'recovers' : 'recover'} without help. `}
-          Nothing needs attention.
+          {aborts?.flows.length > 0 ? (
+            <b>Errors or deadlines have aborted transactions in the last 24 hours.</b>
+          ) : (
+            'Nothing needs attention.'
+          )}
         </p>
       </div>
     </section>

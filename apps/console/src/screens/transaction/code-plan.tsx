@@ -8,6 +8,7 @@ import { IsolatedText, Moment } from '../../parts/text.js';
 import { isNote, noteLabel, noteName, noteSign, type Stage, stagesOf, stepSign, stillRunning } from './code.js';
 import { useChildSign } from './family.js';
 import { End, functionSign, Step, signOf } from './plan.js';
+import { RejectionDetails } from './rejection-details.js';
 import { undoOrder } from './undo-order.js';
 
 /** The number of stages that are shown before the user expands the list. */
@@ -35,7 +36,7 @@ export function CodePlan({ tx, asOf }: PlanProps) {
               <li>
                 <Step
                   name={tx.code.contract ?? 'function'}
-                  label="names the steps"
+                  label="saga function"
                   sign={functionSign(tx.code.call, tx)}
                   outcome={tx.code.call.outcome}
                 />
@@ -92,6 +93,7 @@ function StepCards({ step, tx, place }: { readonly step: Branch; readonly tx: Tr
   return (
     <>
       <Step name={id} label={`${what}${pivot ? ', pivot' : ''}`} sign={sign} outcome={call.outcome}>
+        <RejectionDetails call={call} />
         {childGid !== undefined && <Link href={`/transactions/${childGid}`}>Open {id}</Link>}
       </Step>
       {forward !== null && end !== null && <End branch={step} end={end} tx={tx} place={step.undone ? undefined : place} />}

@@ -1,5 +1,6 @@
-/** The button that shows the payload and the result of a branch. They can be personal data, so the audit log records each reader. */
+/** The button that shows all payloads and results of a transaction. They can be personal data, so the audit log records each reader. */
 import { useRefusal } from '../../data/allowed.js';
+import { useMe } from '../../data/live.js';
 import { requestText } from '../../data/server.js';
 import type { Transaction } from '../../data/types.js';
 import type { Change } from '../../parts/confirm.js';
@@ -10,13 +11,14 @@ import { openConfirmDialog } from '../../parts/open-dialog.js';
 
 export function PayloadsButton({ tx }: { readonly tx: Transaction }) {
   const refusal = useRefusal('operator');
+  const defaultReason = useMe()?.mode === 'development' ? 'Debugging in development mode' : '';
   return (
     <>
       <button
         type="button"
         className="button"
         aria-disabled={refusal !== null || undefined}
-        onClick={() => refusal === null && openConfirmDialog(showPayloads(tx))}
+        onClick={() => refusal === null && openConfirmDialog(showPayloads(tx, defaultReason))}
       >
         Show values…
       </button>
@@ -25,28 +27,16 @@ export function PayloadsButton({ tx }: { readonly tx: Transaction }) {
   );
 }
 
-function showPayloads({ gid, branches, code }: Transaction): Change {
+function showPayloads({ gid }: Transaction, defaultReason: string): Change {
   const path = `v1/transactions/${encodeURIComponent(gid)}/payloads`;
-  const bodyOf = (values: FormData) => ({ branch: fieldText(values, 'branch'), reason: fieldText(values, 'reason') });
-  // The dialog suggests a branch that needs attention.
-  const suspect = branches.find(({ attention }) => attention !== 'none') ?? branches[0];
+  const bodyOf = (values: FormData) => ({ reason: fieldText(values, 'reason') });
   return {
-    title: 'Show payload and result',
+    title: 'Show all payloads and results',
     consequence: 'Payloads can contain personal data.',
     undo: 'Not possible: the audit log records that you looked.',
     verb: 'Show',
     safety: 'harmless',
-    fields: (
-      <label className="field">
-        Branch
-        <select name="branch" defaultValue={suspect?.id}>
-          {branches.map(({ id }) => (
-            <option key={id}>{id}</option>
-          ))}
-          {code !== undefined && <option value="_initiator">{code.contract ?? 'function'}: input, values and signals</option>}
-        </select>
-      </label>
-    ),
+    defaultReason,
     curl: (values) => curlOf(path, bodyOf(values)),
     send: async (values) => <pre>{indentedJson(await requestText(path, { body: bodyOf(values) }))}</pre>,
   };

@@ -5,6 +5,7 @@ import { Icon } from '../../parts/icon.js';
 import { IsolatedText } from '../../parts/text.js';
 import { outcomeSigns, type Sign } from '../../parts/tones.js';
 import { useChildSign } from './family.js';
+import { RejectionDetails } from './rejection-details.js';
 import { blockerOf, isChain, undoOrder } from './undo-order.js';
 import { endpointName } from './urls.js';
 
@@ -53,7 +54,9 @@ function Forward({ branch, forward, tx, place, isOneByOne }: ForwardProps) {
   const order = isOneByOne || branch.after.length === 0 ? '' : `, after ${branch.after.join(', ')}`;
   const label = `${tx.pattern === 'saga' ? `do ${place}` : forward.op}${order}${branch.pivot ? ', pivot' : ''}`;
   return (
-    <Step name={branch.contract ?? nameOf(branch, forward)} label={label} sign={signOf(forward, isParked)} outcome={forward.outcome} />
+    <Step name={branch.contract ?? nameOf(branch, forward)} label={label} sign={signOf(forward, isParked)} outcome={forward.outcome}>
+      <RejectionDetails call={forward} />
+    </Step>
   );
 }
 
@@ -64,7 +67,11 @@ export function End(props: { readonly branch: Branch; readonly end: Call; readon
   // A compensation is labelled with its position in the rollback order. Other operations show their name, such as `confirm`.
   const isUndo = end.op === 'compensate' || end.op === 'undo';
   const label = isUndo ? `undo ${place ?? ''}` : end.op;
-  return <Step name={nameOf(branch, end)} label={label} sign={sign} outcome={end.outcome} isBack={isUndo} />;
+  return (
+    <Step name={nameOf(branch, end)} label={label} sign={sign} outcome={end.outcome} isBack={isUndo}>
+      <RejectionDetails call={end} />
+    </Step>
+  );
 }
 
 function nameOf(branch: Branch, { op }: Call): string {

@@ -4,11 +4,14 @@ import { Link } from 'wouter';
 import type { Summary, Transaction, WaitKind } from '../../data/types.js';
 import { CallFailure } from '../../parts/call-failure.js';
 import { duration, IsolatedText, Moment } from '../../parts/text.js';
-import { currentCall, needsOperator, type Tone } from '../../parts/tones.js';
+import { currentCall, needsOperator, type Sign, type Tone } from '../../parts/tones.js';
+import { RejectionDetails } from './rejection-details.js';
 
 interface StateSummaryProps {
   readonly tx: Transaction;
   readonly summary: Summary;
+  /** Set if an error or a deadline has aborted the transaction. */
+  readonly fault: Sign | null;
   /** The coordinator's time when it responded. */
   readonly asOf: string;
 }
@@ -79,6 +82,7 @@ function DecisionCell({ tx, summary: { decision }, asOf }: StateSummaryProps) {
             .join(': ')}
         </IsolatedText>
       )}
+      {reason && <RejectionDetails call={tx.branches.find(({ id }) => id === (reason.step ?? reason.branch))?.forward ?? tx.code?.call} />}
     </Cell>
   );
 }
@@ -102,14 +106,21 @@ function Progress({ tx, summary: { decision, done, total, remaining } }: StateSu
   );
 }
 
-function Ended({ tx: { createdAt, finishedAt, mixed } }: StateSummaryProps) {
+function Ended({ tx: { createdAt, finishedAt, mixed }, fault }: StateSummaryProps) {
+  const after = `after ${duration(Date.parse(finishedAt!) - Date.parse(createdAt))}`;
+  if (fault !== null && !mixed)
+    return (
+      <Cell title="Ended" words={fault.word} tone={fault.tone}>
+        {after}
+      </Cell>
+    );
   return (
     <Cell
       title="Ended"
       words={mixed ? 'With different outcomes, settled by an operator' : 'All branches agree'}
       tone={mixed ? 'held' : 'good'}
     >
-      after {duration(Date.parse(finishedAt!) - Date.parse(createdAt))}
+      {after}
     </Cell>
   );
 }

@@ -7,7 +7,7 @@ import { Icon } from '../../parts/icon.js';
 import { usePageTitle } from '../../parts/page-title.js';
 import { Answer, Panel, Pill } from '../../parts/panels.js';
 import { IsolatedText, shortId } from '../../parts/text.js';
-import { needsOperator, statusSigns, waitSign } from '../../parts/tones.js';
+import { faultSign, needsOperator, statusSigns, waitSign } from '../../parts/tones.js';
 import { titleOf } from '../../parts/transaction-title.js';
 import { Actions } from './actions.js';
 import { CallChart } from './call-chart.js';
@@ -15,6 +15,7 @@ import { CodePlan, Signals } from './code-plan.js';
 import { Content } from './content.js';
 import { ParkedChild, ShownTimeline } from './family.js';
 import { History } from './history.js';
+import { LastErrorPanel } from './last-error.js';
 import { LockPanel } from './lock.js';
 import { Plan } from './plan.js';
 import { StateSummary } from './state-summary.js';
@@ -34,7 +35,10 @@ export function TransactionScreen({ gid }: { readonly gid: string }) {
         <>
           <Heading tx={tx} timeline={timeline.data} />
           <div className="detail acting">
-            <Answer query={timeline}>{({ summary, asOf }) => <StateSummary tx={tx} summary={summary} asOf={asOf} />}</Answer>
+            {timeline.data !== undefined && <LastErrorPanel tx={tx} timeline={timeline.data} />}
+            <Answer query={timeline}>
+              {(found) => <StateSummary tx={tx} summary={found.summary} fault={faultSign(found)} asOf={found.asOf} />}
+            </Answer>
             <div className="stack">
               <LockPanel tx={tx} />
               <Answer query={timeline}>{(found) => <TimelinePanels tx={tx} timeline={found} />}</Answer>
@@ -78,7 +82,7 @@ function TimelinePanels({ tx, timeline }: { readonly tx: Transaction; readonly t
           <CallChart tx={tx} timeline={timeline} />
         </Panel>
       )}
-      {(tx.branches.some(({ forward, end }) => forward !== null || end !== null) || tx.code !== undefined) && (
+      {(tx.branches.some(({ forward, end }) => forward !== null || end !== null) || Boolean(tx.code?.call ?? tx.code?.notes)) && (
         <Panel title="Plan" more={tx.pattern === 'saga' ? 'undone in reverse order' : undefined}>
           {tx.code === undefined ? <Plan tx={tx} /> : <CodePlan tx={tx} asOf={timeline.asOf} />}
         </Panel>
@@ -96,7 +100,7 @@ function Heading({ tx, timeline }: { readonly tx: Transaction; readonly timeline
   const { attention = [], root } = timeline ?? {};
   const { gid, workflow, name, status, pattern, policy, mixed, links } = tx;
   const worst = attention.find(needsOperator) ?? attention[0];
-  const sign = worst === undefined ? statusSigns[status] : waitSign(worst);
+  const sign = worst === undefined ? (faultSign(timeline ?? {}) ?? statusSigns[status]) : waitSign(worst);
   const words = new Set([
     status,
     ...attention.map((one) => `${one.child === undefined ? '' : 'child '}${waitSign(one).word}`),

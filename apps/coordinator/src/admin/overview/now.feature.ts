@@ -12,6 +12,7 @@ import { NodeReports } from '../participants/node-reports.js';
 import { DeadLetterOverview, deadLettersSchema } from './dead-letters.js';
 import { MinuteRecorder } from './minute-recorder.js';
 import { OverviewService } from './overview.js';
+import { RecentAborts, recentAbortsSchema } from './recent-aborts.js';
 import { problemKinds } from './situation.js';
 
 const listOf = (items: object) => ({ type: 'array', items }) as const;
@@ -97,6 +98,7 @@ const nowSchema = {
     waiting: waitingSchema,
     causes: { ...listOf(causeSchema), description: 'Why transactions need attention, at most 50 causes, the most frequent first.' },
     deadLetters: { ...listOf(deadLettersSchema), description: 'The events that wait for an operator, for each configured participant.' },
+    aborts: recentAbortsSchema,
     nodes: listOf(nodeSchema),
     inProgress: { ...count, description: 'Unfinished transactions.' },
     refusedLastMinute: { ...count, description: 'New transactions rejected with 429 in the last 60 seconds.' },
@@ -132,4 +134,7 @@ class NowController {
   }
 }
 
-export const now: Feature = { controllers: [NowController], providers: [OverviewService, NodeReports, MinuteRecorder, DeadLetterOverview] };
+export const now: Feature = {
+  controllers: [NowController],
+  providers: [OverviewService, NodeReports, MinuteRecorder, DeadLetterOverview, RecentAborts],
+};

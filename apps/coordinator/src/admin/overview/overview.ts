@@ -27,6 +27,7 @@ import { causeBody } from '../search/list-body.js';
 import { DeadLetterOverview } from './dead-letters.js';
 import { readLockProblems } from './lock-problems.js';
 import { alertOf, type KnownAlert, problemsOf } from './problems.js';
+import { RecentAborts } from './recent-aborts.js';
 import type { Hour, HourOfCalls } from './situation.js';
 import { type Problem, type Situation } from './situation.js';
 
@@ -66,6 +67,7 @@ export class OverviewService {
     private readonly reports: NodeReports,
     private readonly waits: RefusedWaits,
     private readonly deadLetters: DeadLetterOverview,
+    private readonly aborts: RecentAborts,
   ) {}
 
   /** Throws what the engine and the store throw. */
@@ -84,10 +86,11 @@ export class OverviewService {
       this.reports.ofOthers(),
       this.clockJump.get(),
     ]);
-    const [oldest, eventsSinceMs, letters] = await Promise.all([
+    const [oldest, eventsSinceMs, letters, aborts] = await Promise.all([
       this.oldest(unfinished),
       this.eventsSinceMs(others),
       this.deadLetters.read(statuses),
+      this.aborts.read(),
     ]);
     const { probeEveryMs } = this.configuration.breaker;
     const situation = {
@@ -113,6 +116,7 @@ export class OverviewService {
       waiting,
       causes: causes.slice(0, MAX_CAUSES).map(causeBody),
       deadLetters: letters.body,
+      aborts,
       nodes: nodes.map((one) => this.nodeBody(one, hour, others)),
       // Idle transactions plus those that each node is driving.
       inProgress: unfinished.atRest + nodes.reduce((sum, { transactions }) => sum + transactions, 0),

@@ -1,6 +1,18 @@
 /** `GET /v1/transactions/{gid}/timeline`: what happened to a transaction, in order, with a summary for people. */
 import { rootsOf } from '@assent/engine';
-import { headlineOf, isHandled, momentInWords, momentsOf, type Summary, summaryOf, type TransactionView } from '@assent/protocol';
+import {
+  abortKindOf,
+  abortKinds,
+  headlineOf,
+  isHandled,
+  lastErrorOf,
+  momentInWords,
+  momentsOf,
+  type Summary,
+  summaryOf,
+  type TimelineCall,
+  type TransactionView,
+} from '@assent/protocol';
 import { Controller, Param, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
@@ -105,15 +117,30 @@ const entry = {
   },
 } as const;
 
+const lastErrorSchema = {
+  title: 'LastError',
+  description: 'The latest call in which a handler or the saga function has thrown an error, unless its operation has recovered since.',
+  ...partialObject(['error'], {
+    at: time,
+    branch: text,
+    op: text,
+    where: { ...text, description: 'The failing code in words, such as `charge action (payment.charge)`.' },
+    message: text,
+    error: participantErrorSchema,
+  }),
+} as const;
+
 export const timelineSchema = {
   title: 'Timeline',
-  ...partialObject(['root'], {
+  ...partialObject(['root', 'abortKind', 'lastError'], {
     gid: text,
     status: text,
     version: { type: 'integer' },
     asOf: time,
     root: rootSaga,
     headline: text,
+    abortKind: { type: 'string', enum: abortKinds, description: 'Kind of cause of an abort, as in the filter `abortedBy`.' },
+    lastError: lastErrorSchema,
     summary: summarySchema,
     attention: { type: 'array', items: attention, description: 'Why the transaction or one of its child sagas needs attention or waits.' },
     entries: { type: 'array', items: entry },
@@ -167,11 +194,30 @@ class TimelineController {
       asOf: isoTime(asOfMs),
       root: rootBody(roots.get(gid)),
       headline: headlineWithChildren(headlineOf(view, asOfMs, attention), childWaits),
+      abortKind: abortKindOf(view) ?? undefined,
+      lastError: lastErrorBody(view, attempts),
       summary: summaryBody(view, summaryWithChildren(summaryOf(view, asOfMs, attention, attempts), view, childWaits)),
       attention: [...attention, ...inheritedAttention(troubled)].map(attentionBody),
-      entries: momentsOf(view, attempts, actions).map((moment) => entryOf(view, moment)),
+      entries: momentsOf(view, attempts.map(withoutStack), actions).map((moment) => entryOf(view, moment)),
     };
   }
+}
+
+function lastErrorBody(view: TransactionView, attempts: readonly TimelineCall[]): object | undefined {
+  const call = lastErrorOf(view, attempts);
+  if (call === undefined) return undefined;
+  const { startedAtMs, branch, op, message = '', error } = call;
+  const contract = view.branches.find(({ id }) => id === branch)?.contract ?? branch;
+  const step = contract === branch ? `${branch} ${op}` : `${branch} ${op} (${contract})`;
+  const where = op === 'next' ? `the saga function ${view.code?.contract ?? view.name}` : step;
+  return { at: isoTime(startedAtMs), branch, op, where, message, error };
+}
+
+/** A timeline can have 1,000 failed calls, which would all repeat the same frames. */
+function withoutStack(call: TimelineCall): TimelineCall {
+  if (call.error?.thrown === undefined) return call;
+  const { stack: _stack, ...thrown } = call.error.thrown;
+  return { ...call, error: { ...call.error, thrown } };
 }
 
 function summaryBody({ decision }: TransactionView, { waits, withoutAction, ...progress }: Summary): object {

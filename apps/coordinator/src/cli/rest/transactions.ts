@@ -9,6 +9,7 @@ import type { BodyOf, ResponseOf } from '../../rest/api/schemas.js';
 import { heading, parseDuration, type Terminal, UsageError } from '../command.js';
 import { printNext, printTable } from '../table.js';
 import { type Answer, CoordinatorApi, type RestOptions } from './api.js';
+import { printLastError } from './last-error.js';
 import { printCode, printFamily } from './sagas.js';
 
 /** Options that the REST API takes unchanged, as parameters of the same name. */
@@ -161,6 +162,7 @@ export async function show(terminal: Terminal, gid: string, options: RestOptions
   const { headline, attention, entries, ...family } = timeline.body as Timeline;
   terminal.print(heading(terminal, headline));
   terminal.print(`${gid}  ${kindOf(shown)}, ${shown.status}, version ${shown.version}${shown.key === null ? '' : `, key ${shown.key}`}`);
+  printLastError(terminal, family);
   printBranches(terminal, shown, attention);
   printFamily(terminal, family);
   printReruns(terminal, shown);

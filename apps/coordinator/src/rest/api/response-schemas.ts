@@ -12,9 +12,12 @@ export const participantErrorSchema = {
   ...partialObject(['thrown'], {
     code: { ...text, description: 'Such as `saga_changed`, or `internal` if a handler has thrown an error.' },
     thrown: {
-      type: 'object',
       description: 'The error of the handler, if the service sends error details. It is masked for viewers.',
-      properties: { name: text, message: text },
+      ...partialObject(['stack'], {
+        name: text,
+        message: text,
+        stack: { type: 'array', items: text, description: 'Its first stack frames. Only in `attempts` and `lastError`.' },
+      }),
     },
   }),
 } as const;

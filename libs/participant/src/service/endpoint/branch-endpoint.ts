@@ -122,7 +122,7 @@ export class BranchEndpoint {
     return this.verified(headers, () => this.parts.verifier.verifyBatch(headers, body));
   }
 
-  /** The name and the message of an unexpected error from `answer`, if the response to this request may contain them. */
+  /** Describes an unexpected error from `answer`, if the response to this request may contain them. */
   disclosed(error: unknown, { headers, local }: Pick<BranchRequest, 'headers' | 'local'>): ThrownError | undefined {
     const { errorDetails, verifier } = this.parts;
     if (error instanceof ProblemError || errorDetails === 'withheld') return undefined;
