@@ -38,6 +38,15 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
       { inline: 'Assent, inline steps', remote: 'Assent, remote steps', listed: 'Assent, listed steps', restate: 'Restate' },
       shown,
     ),
+    compared('throughput with ten inline steps, against Restate', 'restate.*.ten.ratio', shown),
+    compared('CPU time with ten inline steps, against Restate', 'restate.*.ten.cpu_ratio', shown),
+    ['time of the first thousand sagas, against the eighth', shown('restate.cold.inline', 1), shown('restate.cold.restate', 1)],
+  ],
+  batches: (shown) => [
+    ...Object.entries({ inline: 'inline steps', remote: 'remote steps', listed: 'listed steps', tcc: 'TCC branches' }).map(
+      ([form, title]) => [`two ${title}, against single calls`, shown(`batches.${form}.ratio`, 2)],
+    ),
+    ['two listed steps, against dtm', shown('batches.batched.against_dtm', 2)],
   ],
   locks: (shown) => [
     ["time from the last response of a lock's holder to the first call of the next waiter, median, ms", shown('locks.next_p50_ms', 1)],
@@ -59,7 +68,11 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
   embedded: (shown) => [
     compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
     compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
-    ...contenders('embedded', { embedded: 'embedded coordinator', separate: 'separate coordinator' }, shown),
+    ...contenders(
+      'embedded',
+      { embedded: 'embedded coordinator, pg', typeorm: 'embedded coordinator, TypeORM', separate: 'separate coordinator, TypeORM' },
+      shown,
+    ),
     ...contenders('embedded', { dbos: 'DBOS, plain steps', dbos_transactions: 'DBOS, transactional steps' }, shown),
     ['start time, ms', shown('embedded.added_start_ms')],
     ['memory after the start, MB', shown('embedded.added_mb')],
