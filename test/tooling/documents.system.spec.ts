@@ -93,7 +93,7 @@ describe('the documents', () => {
 
   it('show in the README exactly the file, commands and output that test/outside runs', () => {
     const readme = readFileSync('README.md', 'utf8');
-    const blocks = [...readme.matchAll(/^```[jt]s\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
+    const blocks = [...readme.matchAll(/^```js\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
     const steps = [...readme.matchAll(/^(.*node .*?) +# (.*)$/gm)].map(([, commands, lines]) => ({
       commands,
       expected: lines?.split(', '),
