@@ -29,13 +29,10 @@ export const accessVariables = {
       'The roles are `service`, `viewer`, `operator` and `admin`. Set the first admin key here, or create it with `assent keys create`.',
     shownDefault: 'none',
   }),
-  ASSENT_METRICS_PUBLIC: z
-    .enum(['no', 'yes'], { error: 'must be no or yes' })
-    .default('no')
-    .meta({
-      description:
-        '`yes` serves `/metrics` without authentication. Metrics contain the names of participants, transactions and steps, but no gids.',
-    }),
+  ASSENT_METRICS_PUBLIC: z.enum(['no', 'yes'], { error: 'must be no or yes' }).default('no').meta({
+    description:
+      '`yes` serves `/metrics` without authentication. Metrics contain the names of participants, transactions and steps, but no gids.',
+  }),
   ASSENT_CONSOLE: z
     .enum(['off', 'on'], { error: 'must be off or on' })
     .default('on')
