@@ -6,5 +6,5 @@ export function trafficOf(seed: number): WorldOptions['traffic'] {
   if ([1, 16].includes(seed % 32)) return 'batches';
   if ([12, 23].includes(seed % 32)) return 'waited';
   if ([7, 19].includes(seed % 32)) return 'batched calls';
-  return seed % 32 === 12 ? 'crowd' : 'pools';
+  return seed % 32 === 14 ? 'crowd' : 'pools';
 }

@@ -67,7 +67,7 @@ export function listPathOf(query: ListQuery): string {
   });
   const parameters = new URLSearchParams({ counts: 'no' });
   for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined) parameters.set(name, name === 'from' || name === 'to' ? new Date(value).toISOString() : String(value));
+    if (value !== undefined) parameters.set(name, name === 'from' || name === 'to' ? new Date(value as Date).toISOString() : String(value));
   }
   return `/v1/transactions?${parameters.toString()}`;
 }

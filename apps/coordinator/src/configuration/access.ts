@@ -30,8 +30,7 @@ export const accessVariables = {
     shownDefault: 'none',
   }),
   ASSENT_METRICS_PUBLIC: z.enum(['no', 'yes'], { error: 'must be no or yes' }).default('no').meta({
-    description:
-      '`yes` serves `/metrics` without authentication. Metrics contain the names of participants, transactions and steps, but no gids.',
+    description: '`yes` serves `/metrics` without authentication. Metrics name participants, transactions and steps, but no gids.',
   }),
   ASSENT_CONSOLE: z
     .enum(['off', 'on'], { error: 'must be off or on' })

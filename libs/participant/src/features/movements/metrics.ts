@@ -39,7 +39,7 @@ export class MovementMetrics {
     const reruns = 'Times that a batch of calls was retried or split, by reason';
     this.calls = new Histogram({ name: 'assent_service_group_calls', help: calls, labelNames: ['service'], buckets: CALLS, registers });
     this.reruns = new Counter({ name: 'assent_service_group_reruns_total', help: reruns, labelNames: ['service', 'reason'], registers });
-    const lateWrites = 'Writes that were refused because the handler that had started them was rolled back';
+    const lateWrites = 'Writes that were refused because their handler was rolled back';
     this.lateWrites = new Counter({ name: 'assent_service_late_writes_total', help: lateWrites, labelNames: ['service'], registers });
     this.lateWrites.inc({ service }, 0);
     this.calls.zero({ service });

@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 
 const protocolError = (type: string) => Object.assign(new Error('refused'), { type });
-const failWith = (error: Error | undefined) => () => Promise.reject(error as Error);
+const failWith = (error: Error | undefined) => jest.fn().mockRejectedValue(error);
 const publishAll = (events: readonly OutgoingEvent[]) => Promise.all(events.map((event) => endOf(publish(event))));
 const many = (length: number, more: Partial<OutgoingEvent> = {}) => Array.from({ length }, (_, id) => anEvent(id, more));
 
