@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { root } from '../root.mjs';
 
 const LICENSE_FILE = /^(licen[cs]e|notice|copying)/i;
+const RULE = '='.repeat(80);
 
 /** The manifest and the `path` of every package that has one of these files, whose paths are relative to the repository. */
 export function packagesOf(files) {
@@ -12,15 +13,19 @@ export function packagesOf(files) {
   return paths.map((path) => ({ ...JSON.parse(readFileSync(join(path, 'package.json'), 'utf8')), path }));
 }
 
-/** One text with the name, version and license of each package. */
+/** One text with the name, version and license of each package. Packages with the same license text share one copy of it. */
 export function licensesOf(packages) {
-  return packages.map(licenseOf).join('\n');
+  const titles = new Map();
+  for (const one of packages) {
+    const text = licenseTextOf(one);
+    titles.set(text, [...(titles.get(text) ?? []), `${one.name} ${one.version} (${one.license})`]);
+  }
+  return [...titles].map(([text, names]) => `${RULE}\n${names.join('\n')}\n${RULE}\n\n${text}\n`).join('\n');
 }
 
-function licenseOf({ name, version, license, author, path }) {
+function licenseTextOf({ name, license, author, path }) {
   const texts = readdirSync(path).filter((file) => LICENSE_FILE.test(file));
   if (texts.length === 0 && license === undefined) throw new Error(`${name} is bundled, but names no license`);
   const by = typeof author === 'string' ? author : (author?.name ?? name);
-  const text = texts.map((file) => readFileSync(join(path, file), 'utf8').trim()).join('\n\n') || `Copyright ${by}`;
-  return `${'='.repeat(80)}\n${name} ${version} (${license})\n${'='.repeat(80)}\n\n${text}\n`;
+  return texts.map((file) => readFileSync(join(path, file), 'utf8').trim()).join('\n\n') || `Copyright ${by}`;
 }
