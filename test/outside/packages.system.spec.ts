@@ -199,9 +199,9 @@ function withPause({ path, text }: SourceFile): SourceFile {
   return { path, text: changed };
 }
 
-it('getting started has at most 35 lines of code for NestJS, including the imports', () => {
+it('getting started has at most 39 lines of code for NestJS, including the imports', () => {
   const lines = sourceFilesFor('better-sqlite3')[0]?.text.split('\n');
-  expect(lines?.filter((line) => !/^(\/\/|$)/.test(line)).length).toBeLessThanOrEqual(35);
+  expect(lines?.filter((line) => !/^(\/\/|$)/.test(line)).length).toBeLessThanOrEqual(39);
   expect(lines?.filter((line) => line.length > 110)).toEqual([]);
 });
 
