@@ -28,6 +28,6 @@ export const parts = {
       pattern: UNIT_AND_DATABASE,
     },
     programs: ['nats'],
-    floor: 35,
+    floor: 55,
   },
 };

@@ -42,12 +42,6 @@ const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
     compared('CPU time with ten inline steps, against Restate', 'restate.*.ten.cpu_ratio', shown),
     ['time of the first thousand sagas, against the eighth', shown('restate.cold.inline', 1), shown('restate.cold.restate', 1)],
   ],
-  batches: (shown) => [
-    ...Object.entries({ inline: 'inline steps', remote: 'remote steps', listed: 'listed steps', tcc: 'TCC branches' }).map(
-      ([form, title]) => [`two ${title}, against single calls`, shown(`batches.${form}.ratio`, 2)],
-    ),
-    ['two listed steps, against dtm', shown('batches.batched.against_dtm', 2)],
-  ],
   locks: (shown) => [
     ["time from the last response of a lock's holder to the first call of the next waiter, median, ms", shown('locks.next_p50_ms', 1)],
     ['the same time, p99, ms', shown('locks.next_p99_ms', 1)],
