@@ -18,7 +18,7 @@ interface LockedStartsParts {
   readonly warn: (message: StartMessage, problem: string) => void;
 }
 
-/** What became of a lock's queue in one round. `next` is the gid with which the queue can go on at once. */
+/** The result of one round over a lock's queue. `next` is the gid with which the queue can go on at once. */
 interface Turn {
   readonly delivered: readonly DeliveredMessage[];
   readonly next?: string | undefined;
