@@ -23,7 +23,6 @@ describe('a contract that the service does not serve', () => {
   });
 
   it('is named at boot if a class declares it and no module provides the class', () => {
-    // Suites before this one in the same process have declared classes, too.
     expect(warn.mock.calls).toContainEqual([
       'Forgotten declares "theatre.forgotten", but calls of it will fail: no module provides the class. Add it to "providers", unless you left it out on purpose.',
     ]);
