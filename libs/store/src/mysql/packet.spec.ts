@@ -64,6 +64,15 @@ describe('the packet of a flush', () => {
     expect([tablesFor(1), tablesFor(4), tablesFor(5)]).toEqual([0, 0, 1]);
   });
 
+  it('needs no temporary table for many sagas at the same step', () => {
+    const updates = gids(130).map((gid, place) =>
+      anUpdate(gid, me, { fromVersion: place < 120 ? 1 : 2, image: anImage({ definition: `{"of":"${gid}"}` }) }),
+    );
+    const { sql, statements } = packFlush({ ...batch, updates }, MAX_BYTES);
+    expect(statements.flatMap((one) => one.expectedRows ?? [])).toEqual([100, 20, 10]);
+    expect(sql).not.toContain('JOIN');
+  });
+
   it('limits the number of statements if all updates differ', () => {
     const updates = gids(250).map((gid, place) => anUpdate(gid, me, { image: null, dueAtMs: place }));
     const twins = gids(40).map((gid, place) => anUpdate(`t-${gid}`, me, { image: null, dueAtMs: 1_000 + Math.floor(place / 2) }));

@@ -4,7 +4,7 @@
  * last is COMMIT. The statements in between have a fixed order, so that all nodes lock rows in the same order.
  */
 import type { Declaration, FlushBatch, Incarnation, RowUpdate } from '@assent/engine';
-import { UnstorableError } from '../rows.js';
+import { inChunks, UnstorableError } from '../rows.js';
 import { events } from './mysql-outbox.js';
 import { DECLARE_DEAD, fence, findStalled } from './sql/nodes.js';
 import {
@@ -45,7 +45,7 @@ const FENCE = 1;
 
 /** A sanity limit on the total rows in one flush. The engine's writer has a far lower limit, so this one only catches a bug there. */
 const MAX_ROWS = 10_000;
-/** How many groups of identical updates get their own statement. Finished transactions form one or two. `updateEach` writes the rest. */
+/** How many groups of updates get their own statement. Finished transactions form one or two. `updateEach` writes the rest. */
 const MAX_GROUPS = 8;
 /**
  * Up to this many ungrouped rows are updated with one statement each, instead of with `updateEach`. That function needs a temporary table,
@@ -139,30 +139,36 @@ function updateAll({ updates, flush }: FlushBatch): readonly Statement[] {
 }
 
 /**
- * The longest `progress` that is considered for grouping. It fits the decision time, which transactions that are decided together share.
+ * The longest `progress` that is compared with others. It fits the decision time, which transactions that are decided together share.
  * Longer values are almost never identical, so comparing them would waste time.
  */
 const MAX_EQUAL_CHARS = 48;
+/**
+ * The sizes of a group whose rows differ in their documents, such as sagas as code at the same step. Its statement takes half the time of
+ * `updateEach`. The server compares each row with all gids of such a group, and smaller groups would multiply the statements.
+ */
+const SIMILAR = { minRows: 6, maxRows: 100 };
 
 type Group = readonly [RowUpdate, ...RowUpdate[]];
 
-/** Groups updates that set the same values, and returns the largest groups. */
+/** Groups updates that can share a statement, and returns the largest groups. */
 function grouped(updates: readonly RowUpdate[]): { readonly groups: readonly Group[]; readonly others: readonly RowUpdate[] } {
+  if (updates.length < 2) return { groups: [], others: updates };
   const byKey = new Map<string, [RowUpdate, ...RowUpdate[]]>();
-  const others: RowUpdate[] = [];
   for (const update of updates) {
-    if (update.image !== null && (update.image.progress.length > MAX_EQUAL_CHARS || update.image.definition !== undefined)) {
-      others.push(update);
-      continue;
-    }
-    const key = groupKey(update);
+    const key = hasOwnDocuments(update) ? groupKey(update) : `${groupKey(update)} ${update.image?.progress}`;
     const group = byKey.get(key);
     if (group === undefined) byKey.set(key, [update]);
     else group.push(update);
   }
-  const bySize = [...byKey.values()].sort((a, b) => b.length - a.length);
-  const groups = bySize.filter((group, place) => place < MAX_GROUPS && group.length > 1);
-  return { groups, others: [...others, ...bySize.filter((group) => !groups.includes(group)).flat()] };
+  const limited = [...byKey.values()].flatMap((group) => (hasOwnDocuments(group[0]) ? inChunks(group, SIMILAR.maxRows) : [group]));
+  const bySize = (limited as Group[]).sort((a, b) => b.length - a.length);
+  const groups = bySize.filter((group) => group.length >= (hasOwnDocuments(group[0]) ? SIMILAR.minRows : 2)).slice(0, MAX_GROUPS);
+  return { groups, others: bySize.filter((group) => !groups.includes(group)).flat() };
+}
+
+function hasOwnDocuments({ image }: RowUpdate): boolean {
+  return image !== null && (image.progress.length > MAX_EQUAL_CHARS || image.definition !== undefined);
 }
 
 /** Rows of other tables about transactions that this flush updates. They are written only if the update succeeds. */
