@@ -75,7 +75,7 @@ export class Requester {
   async send(request: Omit<HttpRequest, 'timeoutMs'>, waitMs: number): Promise<HttpAnswer> {
     const traceparent = currentContext()?.traceparent;
     const traced = traceparent === undefined ? request : { ...request, headers: { [header.traceparent]: traceparent } };
-    return this.channel.send({ ...traced, timeoutMs: waitMs + this.requestTimeoutMs });
+    return this.channel.send(Object.assign({}, traced, { timeoutMs: waitMs + this.requestTimeoutMs }));
   }
 
   /** Returns the body fields that ask the coordinator to wait. They are recomputed for each attempt, from the time that remains. */

@@ -64,7 +64,7 @@ export function imageOf(tx: Transaction): Image {
     definition: tx.definitionText,
     progress: progress.json,
   };
-  const named = textsOfDefinition(tx.definition);
+  const named = textsOfDefinition(tx.definition, tx.definitionText);
   return named.length + progress.texts.length === 0 ? image : { ...image, texts: [...named, ...progress.texts] };
 }
 
@@ -319,7 +319,7 @@ export function hasRoom({ definitionText, definition }: Transaction, rowBytes: n
   // A saga that has continued is never replayed, so a full one can use this space for the payload of its successor.
   const resultBytes = continuedAs({ definition }) === undefined ? replayBytes : 0;
   const journalBytes = definition.code?.journal ? PROGRESS_BYTES + NOTE_BYTES * definition.code.notes.length : 0;
-  const maxBytes = rowBytes - bytesOfTexts(textsOfDefinition(definition));
+  const maxBytes = rowBytes - bytesOfTexts(textsOfDefinition(definition, definitionText));
   return takesAtMost(definitionText, maxBytes - REST_BYTES - resultBytes - journalBytes - BRANCH_BYTES * definition.branches.length);
 }
 

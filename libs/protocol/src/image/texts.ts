@@ -28,6 +28,7 @@ const MAX_INLINE_TEXT_CHARS = 128;
 const TEXT_MEMBERS: ReadonlySet<string> = new Set(['payload', 'result', 'value', 'input']);
 /** Matches a reference to a stored text. It cannot match inside a JSON string, because quotes are escaped there. */
 const REFERENCE = /"(payload|result|value|input)":\{"text":"([0-9a-f]{64})"\}/g;
+const REFERENCE_START = '{"text":"';
 
 export const NO_TEXTS: readonly StoredText[] = [];
 
@@ -36,24 +37,25 @@ export const NO_TEXTS: readonly StoredText[] = [];
  * saga function, which all states of one saga share.
  */
 const hashed = new WeakMap<object, Map<string, StoredText>>();
+/** Only large definitions are cached, because an entry outlives its key until the next full garbage collection. */
 const definitionColumns = new WeakMap<Definition, Column>();
 
 /** Serializes the `definition` column. Only sagas with a journal use references, because older nodes never drive such sagas. */
 export function definitionTextOf(definition: Definition): string {
-  return definition.code?.journal ? definitionColumnOf(definition).json : JSON.stringify(definition);
+  return isLarge(definition) ? definitionColumnOf(definition).json : JSON.stringify(definition);
 }
 
-/** The texts that the column `definition` refers to. */
-export function textsOfDefinition(definition: Definition): readonly StoredText[] {
-  return definition.code?.journal ? definitionColumnOf(definition).texts : NO_TEXTS;
+/** The texts that the column `definition` refers to. `json` is the content of that column. */
+export function textsOfDefinition(definition: Definition, json: string): readonly StoredText[] {
+  return json.includes(REFERENCE_START) && isLarge(definition) ? definitionColumnOf(definition).texts : NO_TEXTS;
+}
+
+function isLarge(definition: Definition): boolean {
+  return Boolean(definition.code?.journal) && (definitionColumns.has(definition) || charsIn(definition) > MAX_INLINE_IMAGE_CHARS);
 }
 
 function definitionColumnOf(definition: Definition): Column {
-  const column =
-    definitionColumns.get(definition) ??
-    (charsIn(definition) > MAX_INLINE_IMAGE_CHARS
-      ? withReferences(definition, 'definition', definition)
-      : { json: JSON.stringify(definition), texts: NO_TEXTS });
+  const column = definitionColumns.get(definition) ?? withReferences(definition, 'definition', definition);
   definitionColumns.set(definition, column);
   return column;
 }
@@ -108,7 +110,7 @@ interface Columns {
 
 /** The hashes of the texts that a row refers to. */
 export function referencesIn({ definition, progress }: Columns): readonly string[] {
-  if (!definition.includes('{"text":"') && !progress.includes('{"text":"')) return [];
+  if (!definition.includes(REFERENCE_START) && !progress.includes(REFERENCE_START)) return [];
   return [definition, progress].flatMap((json) => Array.from(json.matchAll(REFERENCE), ([, , hash = '']) => hash));
 }
 

@@ -122,7 +122,7 @@ function answerTo(tx: Transaction, text: string, atMs: EpochMs): Answer {
   const named = response.named.filter(({ json }) => json.value === undefined);
   const next = prematureReturn(tx, end.outcome) ?? withResponse(tx, { ...response, named, wait: 'none' }, atMs);
   if ('kind' in next) return { tx, outcome: next };
-  const outcome = { ...end.outcome, named: text };
+  const outcome = { named: text, ...end.outcome };
   if (end.continueWith === undefined) return { tx: next, outcome };
   const obstacle = obstacleToContinuing(tx);
   return obstacle === null ? { tx: withHandOver(next, end.continueWith, atMs), outcome } : { tx, outcome: obstacle };

@@ -22,7 +22,9 @@ export interface Callback {
 export type Returned = { readonly result: unknown } | { readonly kept: ResultText };
 
 export class Attempts {
+  /** Creating its `signal` is costly, and happens only if a callback reads it or the call times out. */
   private readonly controller = new AbortController();
+  private timeoutError: Error | undefined;
   private readonly stopListening: (() => void)[] = [];
   /** The callbacks that have not ended. One may outlive the call, if the late result of an earlier run has overtaken it. */
   private running = 0;
@@ -41,6 +43,7 @@ export class Attempts {
         const error = new Error(
           `The inline step "${this.id}" did not finish within the timeout of its call, so its outcome is unknown. The option "callTimeoutMs" allows more time`,
         );
+        this.timeoutError = error;
         reject(error);
         this.controller.abort(error);
       };
@@ -63,7 +66,7 @@ export class Attempts {
     const key = `${gid} ${begunAtMs} ${this.id} ${callback.name}`;
     const kept = this.late.get(key);
     if (kept !== undefined) return { kept };
-    if (this.controller.signal.aborted) return this.runAndKeep(callback, key);
+    if (this.timeoutError !== undefined) return this.runAndKeep(callback, key);
     const overtaken = new Promise<Returned>((resolve) => this.stopListening.push(this.late.listen(key, (text) => resolve({ kept: text }))));
     return Promise.race([overtaken, this.runAndKeep(callback, key)]);
   }
@@ -73,12 +76,11 @@ export class Attempts {
   }
 
   private async runAndKeep(callback: Callback, key: string): Promise<Returned> {
-    const { signal } = this.controller;
     const { invoke } = callback;
     let hasReadSignal = false;
     const argument = this.argumentFor(callback, () => {
       hasReadSignal = true;
-      return signal;
+      return this.controller.signal;
     });
     const hadTime = !this.isOverdue;
     this.running += 1;
@@ -89,13 +91,13 @@ export class Attempts {
       this.running -= 1;
     }
     // A callback that blocks the event loop is late although the timer has not fired.
-    const isLate = signal.aborted || (hadTime && this.isOverdue);
+    const isLate = this.timeoutError !== undefined || (hadTime && this.isOverdue);
     // A callback that knows of the timeout may have returned early, with a part of its result.
     const text = isLate && !hasReadSignal ? callback.textOf(result) : undefined;
     if (text === undefined) return { result };
     this.late.keep(key, text);
     // The retry goes on from here, so this call must not compensate too.
-    signal.throwIfAborted();
+    if (this.timeoutError !== undefined) throw this.timeoutError;
     return { kept: text };
   }
 
@@ -103,13 +105,12 @@ export class Attempts {
     const { id } = this;
     const argument = {
       key: hashOf([this.call.gid, id, name === 'undo' ? name : 'action'], KEY_LENGTH),
-      get signal() {
-        return readSignal();
-      },
       retryAfter(when: unknown): never {
         throw new RetryLaterError(id, when);
       },
     };
+    Object.defineProperty(argument, signalReader, { value: readSignal });
+    Object.defineProperty(argument, 'signal', SIGNAL);
     return Object.defineProperty(
       argument,
       'attempt',
@@ -117,6 +118,17 @@ export class Attempts {
     ) as InlineAttempt;
   }
 }
+
+const signalReader = Symbol('signalReader');
+
+/** All arguments share this getter. V8 allocates accessors in its old generation, so a closure would keep each run alive for much longer. */
+const SIGNAL = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [signalReader]: () => AbortSignal }): AbortSignal {
+    return this[signalReader]();
+  },
+};
 
 /** It is not enumerable, so that a callback may still copy its argument. */
 const NO_ATTEMPT = {

@@ -23,8 +23,9 @@ const AFTERMATH_MS = 10_000;
 const afterMicrotasks: (work: () => void) => unknown =
   'clock' in Reflect.get(process, 'nextTick') ? setImmediate : process.nextTick.bind(process);
 
-/** Finds a promise's watcher by transaction context. Up to Node 22, a separate `AsyncLocalStorage` would slow down every promise. */
-const watchers = new WeakMap<TransactionContext, PromiseWatcher<Owner>>();
+/** Queues microtasks. Each new promise would pass through all hooks of the process. */
+const RESOLVED = Promise.resolve();
+
 /** The hooks stay installed during a run and for `AFTERMATH_MS` after it. While `isMuted` is set, new promises are not observed. */
 const hooks = { isInstalled: false, isMuted: false, activeRuns: 0, neededUntilMs: 0, microtasks: 0 };
 
@@ -49,8 +50,22 @@ class Watched extends Stamp {
   }
 }
 
-/** The `watchers` of every copy of this library, because the test kit and the application may have loaded different ones. */
-const allWatchers = shared('saga-watchers.v1', () => new Set<typeof watchers>()).add(watchers);
+/** Keeps the watcher of a transaction context in the same way. Up to Node 22, another `AsyncLocalStorage` would slow down every promise. */
+class WatcherOf extends Stamp {
+  readonly #watcher: PromiseWatcher<Owner>;
+
+  constructor(context: TransactionContext, watcher: PromiseWatcher<Owner>) {
+    super(context);
+    this.#watcher = watcher;
+  }
+
+  static get(context: object): PromiseWatcher<Owner> | undefined {
+    return #watcher in context ? context.#watcher : undefined;
+  }
+}
+
+/** Finds the watchers of every copy of this library, because the test kit and the application may have loaded different ones. */
+const allWatchers = shared('saga-watchers.v1', () => new Set<Pick<typeof WatcherOf, 'get'>>()).add(WatcherOf);
 
 /** True if the calling code belongs to a saga function, and not to one of its callbacks. */
 export function isInSagaFunction(): boolean {
@@ -61,7 +76,7 @@ export function isInSagaFunction(): boolean {
 function onInit(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
   if (hooks.isMuted) return;
   const context = currentContext();
-  if (context !== undefined) watchers.get(context)?.add(promise, parent, context);
+  if (context !== undefined) WatcherOf.get(context)?.add(promise, parent, context);
 }
 
 function onSettled(promise: Promise<unknown>): void {
@@ -130,7 +145,7 @@ class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
 
   get isInCallback(): boolean {
     const context = currentContext();
-    return context !== undefined && !this.arms.has(context) && watchers.get(context) === this;
+    return context !== undefined && !this.arms.has(context) && WatcherOf.get(context) === this;
   }
 
   get currentArm(): Arm | undefined {
@@ -188,7 +203,7 @@ class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
 
   callback<T>(work: () => T): T {
     return runInContext(currentContext() ?? {}, () => {
-      watchers.set(currentContext()!, this);
+      new WatcherOf(currentContext()!, this);
       return work();
     });
   }
@@ -233,7 +248,7 @@ class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
     if (this.isGuardQueued) return;
     // Add the rejection handler in a microtask, because the promise is not fully constructed while the hook runs.
     this.isGuardQueued = true;
-    muted(() => void Promise.resolve().then(() => this.guardAll()));
+    muted(() => void RESOLVED.then(() => this.guardAll()));
   }
 
   endTurnSoon(): void {
@@ -246,7 +261,7 @@ class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
       this.cause = undefined;
       this.onTurnEnd();
     };
-    muted(() => void Promise.resolve().then(() => muted(() => afterMicrotasks(endTurn))));
+    muted(() => void RESOLVED.then(() => muted(() => afterMicrotasks(endTurn))));
   }
 
   close(): void {

@@ -77,7 +77,8 @@ export class Methods {
       begunAt: new Date(call.begunAtMs),
       step: step('contract'),
       child: step('child'),
-      run: (id: string, action: InlineStep['action'], options?: object) => waitFor(() => this.inline(id, { ...options, action }, arm)),
+      run: (id: string, action: InlineStep['action'], options?: object) =>
+        waitFor(() => this.inline(id, Object.assign({}, options, { action }), arm)),
       value: (id: string, read: () => unknown, options?: ValueOptions) => waitFor(() => this.value(requests.value(id), read, options, arm)),
       sleep: (time: number | Date, options?: { id?: string }) => waitFor(() => this.enter(requests.sleep(time, options?.id, prefix), arm)),
       signal: (name: string, options?: { timeoutMs?: number }) =>

@@ -15,6 +15,13 @@ import { checkChild, durationMs, jsonOf, MAX_OLD_SLEEP_MS, MAX_WAIT_MS, requireL
 const MAX_ATTEMPTS = 1_000_000;
 const MAX_CALL_MS = 600_000;
 
+/** The fingerprint of an inline step depends only on its kind. */
+const INLINE_CHECKS = {
+  step: hashOf(['inline', false, false]),
+  irreversible: hashOf(['inline', true, false]),
+  pivot: hashOf(['inline', false, true]),
+};
+
 type GivenOptions = { readonly [Key in keyof ChildOptions]?: ChildOptions[Key] | undefined };
 
 /** What a step calls. `prefix` is the start of its automatic id. */
@@ -83,7 +90,10 @@ export class Requests {
     if (pivot === true ? undo !== undefined : typeof undo !== 'function' && undo !== 'none')
       throw misuse(`"${id}" needs either the option "undo", which is a function or 'none', or "pivot: true"`);
     const options = { compensate: undo === 'none' ? undo : undefined, pivot, timeoutMs, attempts, callTimeoutMs };
-    return { isInline: true, ...this.withOptions(id, '"inline":true', hashOf(['inline', undo === 'none', pivot === true]), options) };
+    const check = pivot === true ? INLINE_CHECKS.pivot : INLINE_CHECKS[undo === 'none' ? 'irreversible' : 'step'];
+    const isRecorded = this.history.steps[id]?.check === check;
+    const { kind, text } = this.withOptions(id, isRecorded ? undefined : '"inline":true', check, options);
+    return { id, kind, text, check, isInline: true };
   }
 
   value(given: string): Request {

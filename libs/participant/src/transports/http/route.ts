@@ -69,7 +69,7 @@ export function responderOf(endpoint: BranchEndpoint, options: ResponderOptions)
       if (respondToBatch !== null && isBatchPath(path))
         return await respondToBatch(request.headers, await readBody(request, MAX_BATCH_BYTES, bodyTimeoutMs));
       const body = await readBody(request, longestBodyBytes(maxBodyBytes, path.op), bodyTimeoutMs);
-      return httpAnswer(await endpoint.answer({ ...path, headers: request.headers, body }));
+      return httpAnswer(await endpoint.answer({ headers: request.headers, body, ...path }));
     } catch (error) {
       if (!(error instanceof ProblemError)) onUnexpected(error, `${request.method} ${request.url}`, callFields(request.headers));
       return errorAnswer(error, endpoint.disclosed(error, { headers: request.headers }));
