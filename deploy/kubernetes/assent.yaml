@@ -100,7 +100,7 @@ spec:
             matchLabels: { app: "coordinator" }
       containers:
         - name: coordinator
-          image: assent:0.3.0
+          image: assent:0.4.0
           ports:
             - { name: http, containerPort: 4100 }
           env:
