@@ -123,6 +123,18 @@ describeEveryStore('a flush', (under) => {
     for (const gid of own) expect(await under().store.read(gid)).toMatchObject({ version: 2, progress: `of ${gid}` });
   });
 
+  it('gives each of many sagas at the same step its own texts, unless another node owns it', async () => {
+    const node = await Node.enter(under().store);
+    // As numbers or without regard to case, some of these gids would be equal.
+    const own = ['a', 'A', '1', '01', '1.0', '1e0', 'b', 'long'];
+    await node.commit({ begins: [...own.map((gid) => aBegin(gid, node.incarnation)), aBegin('theirs', bits63())] });
+    const textsOf = (gid: string) => ({ progress: `it's \\ 😀 ${gid}`.repeat(gid === 'long' ? 9_000 : 9), definition: `{"of":"${gid}"}` });
+    const updates = [...own, 'theirs'].map((gid) => anUpdate(gid, node.incarnation, { image: anImage(textsOf(gid)) }));
+    expect((await node.commit({ updates })).conflicts).toEqual(['theirs']);
+    expect(await under().store.read('theirs')).toMatchObject({ version: 1, progress: '' });
+    for (const gid of own) expect(await under().store.read(gid)).toMatchObject({ version: 2, ...textsOf(gid) });
+  });
+
   it('updates a resting row only for nodes that expect it to rest', async () => {
     const node = await Node.enter(under().store);
     await node.commit({ begins: [aBegin('rests', null), aBegin('owned', node.incarnation)] });

@@ -18,6 +18,7 @@ const flush = bits63();
 const gids = ['tx-00007', 'tx-00011', 'tx-00013'];
 const [first = '', ...others] = gids;
 const owned = (gid: string, image: ReturnType<typeof anImage> | null) => anUpdate(gid, me, { image, owner: null });
+const withOwnText = (gid: string) => owned(gid, anImage({ progress: gid }));
 const each = (shape: 'ownership' | 'image' | 'definition', image: ReturnType<typeof anImage> | null) =>
   updateEach(
     shape,
@@ -61,6 +62,7 @@ const statements: readonly Planned[] = [
   ['the verdict', skipFlush(me, 9), { coordinator_node: 'PRIMARY' }],
   ['declaring predecessors', declarePredecessors({ incarnation: me, name: 'node-7' }), { coordinator_node: 'by_state' }],
   ['a group of updates', updateGroup([owned(first, anImage()), ...others.map((gid) => owned(gid, anImage()))], flush), { g: 'PRIMARY' }],
+  ['a group with different texts', updateGroup([withOwnText(first), ...others.map(withOwnText)], flush), { g: 'PRIMARY' }],
   ['a group of claims', updateGroup([anUpdate(first, null, { owner: me, image: null })], flush), { g: 'PRIMARY' }],
   ['updates of the owner', each('ownership', null), { g: 'PRIMARY' }],
   ['updates of images', each('image', anImage({ progress: '{}' })), { g: 'PRIMARY' }],
