@@ -1,7 +1,7 @@
 /** The recipes of docs/brokers.md on real brokers. Each broker starts once; `npm run faults` also kills them. */
 import { BrokerBank, type Style } from '../support/broker-bank.js';
 import { type Broker, brokerKinds, MAX_MESSAGE_BYTES, runClient } from '../support/brokers.js';
-import { postgres } from '../support/databases.js';
+import { itInMatrix, postgres } from '../support/databases.js';
 
 async function runRecipe(bank: BrokerBank, style: Style): Promise<void> {
   await bank.prepare('not an event');
@@ -39,6 +39,14 @@ async function runRecipe(bank: BrokerBank, style: Style): Promise<void> {
   await accounts.kill('SIGTERM');
 }
 
+async function expectNoWarning(bank: BrokerBank): Promise<void> {
+  await bank.prepare();
+  const [accounts, statements] = await Promise.all([bank.add('accounts', 'plain'), bank.add('statements', 'plain')]);
+  for (let n = 0; n < 8; n += 1) await accounts.request('/', { account: `a${n % 2}`, amount: n });
+  await bank.until('all lines are written', async () => (await bank.count('statement_line')) === 8);
+  expect([accounts.log, statements.log]).toEqual(['', '']);
+}
+
 for (const { title, isInstalled, start } of brokerKinds) {
   (isInstalled() && postgres.url !== null ? describe : describe.skip)(title, () => {
     let broker: Broker;
@@ -56,6 +64,12 @@ for (const { title, isInstalled, start } of brokerKinds) {
         await runRecipe(bank, style).finally(() => bank.close().then(() => database.drop()));
       },
     );
+
+    itInMatrix('logs no warning while nothing fails', async () => {
+      const database = await postgres.createDatabase('assent_bank');
+      const bank = new BrokerBank(broker, database.url, 'quiet.changed');
+      await expectNoWarning(bank).finally(() => bank.close().then(() => database.drop()));
+    });
 
     it.concurrent('loses no event with the default settings of a ClientProxy', async () => {
       const stored = title === 'Kafka' ? {} : { optional: 'sent', deliveryMode: 2, content: '{"pattern":"probe","data":{}}' };

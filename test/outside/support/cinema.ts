@@ -80,5 +80,9 @@ export function itRunsTheCinema(project: () => OutsideProject): void {
       expect(await payTwice('b1', 'eve')).toEqual([refused, refused]);
       expect(await balanceOf('eve')).toEqual({ id: 'eve', balance: 500, frozen: 0 });
     });
+
+    it('have logged no warning', () => {
+      for (const url of [seats, wallet]) expect(project().outputs.get(Number(new URL(url).port))).not.toMatch(/WARN|Warning/);
+    });
   });
 }

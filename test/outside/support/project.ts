@@ -24,6 +24,8 @@ const CLONE = 'npm install ../assent';
 
 export class OutsideProject {
   readonly folder = mkdtempSync(join(tmpdir(), 'assent-outside-'));
+  /** What the server on each port has printed so far. */
+  readonly outputs = new Map<number, string>();
   private readonly servers: ChildProcess[] = [];
   private readonly ports = new Set<number>();
   private readonly environment: NodeJS.ProcessEnv;
@@ -97,7 +99,11 @@ export class OutsideProject {
     });
     this.servers.push(server);
     let output = '';
-    for (const stream of [server.stdout, server.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    const collect = (chunk: Buffer) => {
+      output += chunk.toString();
+      this.outputs.set(port, output);
+    };
+    for (const stream of [server.stdout, server.stderr]) stream.on('data', collect);
     const untilMs = Date.now() + COMMAND_WITHIN_MS;
     while (!(await isReady(output))) {
       if (server.exitCode !== null || Date.now() > untilMs) throw new Error(`"${commands}" does not get ready:\n${output}`);
