@@ -4,7 +4,7 @@ import { describeInMatrix } from '../support/databases.js';
 import { adapters } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
 import { describeWithDatabase } from './support/stack.js';
-import { transactionalLibraries } from './support/transactional.js';
+import { inNewTransactionalContext, transactionalLibraries } from './support/transactional.js';
 
 type Handler = (tx: unknown) => Promise<void>;
 
@@ -37,7 +37,8 @@ for (const { name, server, open, execute } of [...adapters, ...recipes, ...trans
   const declare = () =>
     describeWithDatabase(`generated handlers with ${name}`, server, (url) => {
       it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {
-        await checkHandlersOn(url(), { open, execute, nest: NESTING[name] });
+        const apart = name === 'typeorm-transactional' ? inNewTransactionalContext : undefined;
+        await checkHandlersOn(url(), { open, execute, nest: NESTING[name], apart });
       });
     });
   // Prisma covers the driver mariadb, and the library's own suite covers mysql2.

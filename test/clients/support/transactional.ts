@@ -1,5 +1,6 @@
 /** The `@Transactional()` libraries as stacks. Their statements ignore `tx`, and find the transaction through the async context. */
 
+import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { PrismaClient } from '@generated/postgresql';
 import { Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
@@ -9,6 +10,7 @@ import { type Database, guardPool } from 'assent/participant/standalone';
 import { ClsModule } from 'nestjs-cls';
 import { DataSource } from 'typeorm';
 import * as transactional from 'typeorm-transactional';
+import { getTransactionalContext } from 'typeorm-transactional/dist/common/index.js';
 import { mariadb, postgres, type TestServer } from '../../support/databases.js';
 import { openPrisma, openPrismaOnMariadb } from './adapters.js';
 import { POOL_SIZE, type Stack, stack } from './stack.js';
@@ -46,6 +48,15 @@ async function openTypeorm({ type }: TestServer, url: string) {
     },
   };
   return { database, client, close: () => dataSource.destroy().then(() => transactional.deleteDataSourceByName('default')) };
+}
+
+/**
+ * typeorm-transactional gives all code that a transaction has started one mutable store. If that code opens two transactions that overlap,
+ * the second tries to join the first, which the participant refuses with an error.
+ */
+export function inNewTransactionalContext<T>(work: () => T): T {
+  const { context } = getTransactionalContext() as unknown as { readonly context: AsyncLocalStorage<unknown> };
+  return context.run(undefined, work);
 }
 
 const execute = (service: Service, sql: string) => service.run(sql);

@@ -12,9 +12,12 @@ const RESPONSES: Readonly<Record<number, 'succeeded' | 'rejected'>> = { 204: 'su
 interface Client<Tx, Global> extends Pick<HandlerTarget<Tx>, 'nest' | 'suspendsOuter'> {
   readonly open: (url: string) => DatabaseUnderTest<Tx, Global> | Promise<DatabaseUnderTest<Tx, Global>>;
   readonly execute: Execute<NoInfer<Tx | Global>>;
+  /** Starts a transaction of the application outside the client's own async context. */
+  readonly apart?: ((start: () => Promise<unknown>) => Promise<unknown>) | undefined;
 }
 
-export async function checkHandlersOn<Tx, Global>(url: string, { open, execute, ...more }: Client<Tx, Global>, count?: number) {
+export async function checkHandlersOn<Tx, Global>(url: string, tested: Client<Tx, Global>, count?: number) {
+  const { open, execute, apart = (start) => start(), ...more } = tested;
   const server = await openHandlerServer(url);
   const { database: plain, client, close } = await open(server.url);
   const [handlers, flushes] = [new Map<string, Handler<Tx>>(), new Map<Tx, Flush>()];
@@ -34,7 +37,7 @@ export async function checkHandlersOn<Tx, Global>(url: string, { open, execute, 
   };
   try {
     await participants.long.start();
-    const transaction: HandlerTarget<Tx>['transaction'] = (work) => participants.long.transaction(work);
+    const transaction: HandlerTarget<Tx>['transaction'] = (work) => apart(() => participants.long.transaction(work));
     const outside = (sql: string) => execute(client, sql);
     await checkGeneratedHandlers<Tx>({ ...server.parts, ...more, hasFlush: true, call, transaction, inside: execute, outside }, count);
   } finally {
