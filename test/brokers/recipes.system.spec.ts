@@ -44,7 +44,8 @@ async function expectNoWarning(bank: BrokerBank): Promise<void> {
   const [accounts, statements] = await Promise.all([bank.add('accounts', 'plain'), bank.add('statements', 'plain')]);
   for (let n = 0; n < 8; n += 1) await accounts.request('/', { account: `a${n % 2}`, amount: n });
   await bank.until('all lines are written', async () => (await bank.count('statement_line')) === 8);
-  expect([accounts.log, statements.log]).toEqual(['', '']);
+  const lines = `${accounts.log}\n${statements.log}`.split('\n');
+  expect(lines.filter((line) => line !== '' && !line.startsWith('{"level":"INFO"'))).toEqual([]);
 }
 
 for (const { title, isInstalled, start } of brokerKinds) {
