@@ -79,15 +79,23 @@ describeOnPostgres('the program of the build f196a6ec', (server) => {
   const migrate = async (from: number) =>
     queryOnce(`${database.url}?schema=public`, (await schemaStatements({ database: 'postgres', from })).join(';'));
 
+  /** The program reads the waiters as soon as the outbox's saga is stored, but the coordinator queues it for its lock only afterwards. */
+  async function untilSettled(what: string, condition: () => Promise<boolean>): Promise<void> {
+    await until(what, condition);
+    if (what !== 'the outbox has started its saga') return;
+    const ticket = "SELECT gid FROM assent.lock_ticket WHERE gid = 'in-outbox'";
+    await until('that saga is in the queue of its lock', async () => (await queryOnce(database.url, ticket)).length > 0);
+  }
+
   it('works as with that build', async () => {
     await migrate(0);
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
+    expect(await run({ database: database.url, logger, until: untilSettled })).toEqual(outcome);
   });
 
   it('finishes sagas in races, successors and waiters for a lock, and continues with its outbox, inbox and dead letters', async () => {
     await queryOnce(database.url, gunzipSync(readFileSync(join(__dirname, 'f196a6ec/embedded.sql.gz'))).toString());
     await queryOnce(`${database.url}?schema=public`, makeRecent(Date.now()));
     await migrate(RELEASED_SCHEMA_VERSION);
-    expect(await resume({ database: database.url, logger, until })).toEqual(outcome);
+    expect(await resume({ database: database.url, logger, until: untilSettled })).toEqual(outcome);
   });
 });
