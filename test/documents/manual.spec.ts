@@ -18,4 +18,8 @@ describe('the manual', () => {
     const guides = [...pages.filter((page) => ![...GENERATED, ...INTERNALS].includes(page)), '../deploy/README.md'];
     expect(guides.flatMap((page) => read(page).match(/\S+/g) ?? []).length).toBeLessThanOrEqual(MAX_WORDS);
   });
+
+  it('has at most 1,300 words about performance', () => {
+    expect(read('performance.md').match(/\S+/g)?.length).toBeLessThanOrEqual(1_300);
+  });
 });

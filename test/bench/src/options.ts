@@ -10,7 +10,7 @@ export const help = `Usage: npm run bench -- [options]
   --quick           Run everything once: a functional check, not a measurement
   --server NAME     mariadb (default), mysql, or postgres (for the coordinator; the services of the shop use MariaDB)
   --json FILE       Write all figures as JSON
-  --report          Write the main figures to docs/performance.md, each table only if the run has measured all of it
+  --report          Write the main figures to docs/performance.md, if the run has the scenarios of one of that page's commands
   --from FILE       Read the figures from an earlier --json file instead of running scenarios
   --rounds N        Number of rounds (default ${fullSettings.rounds}); comparisons of two servers split each into shorter ones
   --round-ms N      Duration of a round and of the warm-up in milliseconds (default ${fullSettings.roundMs}; ${quickSettings.roundMs} with --quick)
@@ -24,12 +24,9 @@ export const help = `Usage: npm run bench -- [options]
 
 /** The scenarios of `--page`, by server. The comparison with dtm is not among them, because it needs `--target`. */
 const pageScenarios: Readonly<Record<string, readonly string[]>> = {
-  mariadb: [
-    ...['restate', 'embedded', 'checkout', 'saga', 'sqlite', 'postgres', 'tcc', 'nats', 'takeover', 'drain', 'growth', 'memory'],
-    ...['workflows', 'overload', 'console', 'locks', 'brokers', 'scaling'],
-  ],
+  mariadb: ['restate', 'embedded', 'checkout', 'overload', 'scaling', 'takeover', 'memory', 'other-code'],
   mysql: ['checkout-by-pattern'],
-  postgres: ['growth', 'console', 'scaling'],
+  postgres: ['growth', 'scaling'],
 };
 
 /** Another server to compare with, or this one over the wire of others. */

@@ -66,8 +66,8 @@ describe('the rows of the page', () => {
 
   it('describe the measurement without local paths, and have a place', () => {
     const [origin, ...rows] = rowsWith(checkouts);
-    expect(origin).toContain('| checkouts | `npm run bench -- --scenario saga --profile DIR` | 2026-11-25, `abc1234`, a quick run |');
-    expect(rows).toContain('| XA | 1,234 | 1,234.4 | 1,234.4 | 1,234 | 1,234.4 | 1,234.4 |');
+    expect(origin).toContain('| patterns | `npm run bench -- --scenario saga --profile DIR` | 2026-11-25, `abc1234`, a quick run |');
+    expect(rows).toContain('| one article | 1,234 | 1,234 | 1,234 | 1,234 |');
     expect(withRows(readFileSync('docs/performance.md', 'utf8'), [origin!, ...rows])).toContain(rows.at(-1));
   });
 
@@ -81,43 +81,16 @@ describe('the rows of the page', () => {
     expect(written).toContain('| saga as code with inline steps, against Restate | 777.00 | 777.00 |');
   });
 
-  it('have a place for signals and large sagas', () => {
-    const names = ['signal_p99_ms', 'fan_out.commit_s', 'fan_out.abort_s', 'large.log_ratio'];
-    const rows = rowsWith(Object.fromEntries(names.map((name) => [`workflows.${name}`, 2])));
-    expect(withRows(readFileSync('docs/performance.md', 'utf8'), rows)).toContain('| time until a signal wakes its saga, p99, ms | 2.0 |');
-  });
-
-  it('have a place for the comparison with plain calls', () => {
-    const ratios = ['1', '16', '64'].map((load) => `${load}.*.cpu_ratio`).concat('one_article.*.speed_ratio', 'rush.*.speed_ratio');
-    ratios.push('1.*.speed_ratio', '64.*.speed_ratio');
-    const names = ratios.flatMap((name) => ['tcc', 'saga'].map((way) => `checkout.${name.replace('*', way)}`));
-    const rows = rowsWith(Object.fromEntries(names.map((name, index) => [name, index / 8])));
-    expect(rows).toHaveLength(8);
-    expect(withRows(readFileSync('docs/performance.md', 'utf8'), rows)).toContain('| CPU time of an order, 64 in flight | 0.50 | 0.63 |');
-  });
-
-  it('have a place for the comparison with dtm', () => {
-    const rows = rowsWith({ 'target.1.assent_against_it': 1, 'target.64.assent_against_it': 2 });
-    expect(withRows(readFileSync('docs/performance.md', 'utf8'), rows)).toContain('| two-step saga, against dtm | 1.00 | 2.00 |');
-  });
-
   it('of a run on PostgreSQL have their own places, and leave those of MariaDB alone', () => {
-    const compared = ['64', '1'].flatMap((load) =>
-      ['tx_per_s', 'p50_ms', 'p99_ms', 'ratio'].map((part) => [`postgres.${load}.${part}`, 1] as const),
-    );
-    const figures = measured({
-      ...Object.fromEntries(compared),
-      'memory.most_mb': 250,
-      'growth.time_ratio': 1.1,
-      'console.server.now_p95_ms': 30,
-    });
-    const rows = rowsOf(reportOf({ ...run, database: 'PostgreSQL 15.14', figures }, 'abc1234'));
-    expect(rows.map((row) => row.split('|')[1])).toEqual(Array(7).fill(expect.stringContaining('PostgreSQL')));
-    expect(withRows(readFileSync('docs/performance.md', 'utf8'), rows)).toContain('| saga on PostgreSQL, one at a time | 1 | 1.00 |');
+    const everything = jest.spyOn(Figures.prototype, 'value').mockReturnValue(1);
+    const rows = rowsOf(reportOf({ ...run, database: 'PostgreSQL 15.14', figures: new Figures() }, 'abc1234'));
+    everything.mockRestore();
+    expect(rows.map((row) => row.split('|')[1])).toEqual(Array(3).fill(expect.stringContaining('PostgreSQL')));
+    expect(withRows(readFileSync('docs/performance.md', 'utf8'), rows)).toContain('| PostgreSQL | 1 | 1 | 1 | 1 |');
   });
 
   it('are left as they are by a run that has not measured all of their table', () => {
-    const { 'checkout-by-pattern.50.16.xa.p50_ms': _, ...others } = checkouts;
+    const { 'checkout-by-pattern.50.16.xa.orders_per_s': _, ...others } = checkouts;
     expect(rowsWith({ ...others, 'saga.64.tx_per_s': 5_000 })).toEqual([]);
   });
 });

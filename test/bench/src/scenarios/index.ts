@@ -18,6 +18,7 @@ import { memory } from './memory.js';
 import { nats } from './nats.js';
 import { open } from './open.js';
 import { orderOverload } from './order-overload.js';
+import { otherCode } from './other-code.js';
 import { overload } from './overload.js';
 import { aborting, tcc } from './patterns.js';
 import { plainPool } from './plain-pool.js';
@@ -73,6 +74,7 @@ export const scenarios: readonly Scenario[] = [
   takeover,
   operatorConsole,
   memory,
+  otherCode,
   raw,
 ];
 

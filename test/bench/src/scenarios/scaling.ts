@@ -1,12 +1,12 @@
 /** What a two-step saga costs the database server when 1, 2, 4 and 8 nodes share it. Each node gets the same number of sagas in flight. */
 import { Pool } from 'undici';
-import { rowOf } from '../../../support/page-rows.js';
 import type { SqlConnection } from '../../../support/sql-connection.js';
 import { closedLoop } from '../closed-loop.js';
 import { familyCpuUs, serverWrites } from '../gauges.js';
 import { transactionWork, twoStepSaga, type Work } from '../load/index.js';
-import { NODE_COUNTS, scalingRows } from '../report/rows.js';
 import { type Bench, FULL_LOAD, noOpNames, type Scenario } from './scenario.js';
+
+const NODE_COUNTS = [1, 2, 4, 8];
 
 export const scaling: Scenario = {
   name: 'scaling',
@@ -26,7 +26,6 @@ export const scaling: Scenario = {
       await measure(bench, connection, works);
     }
     figures.add('scaling.stored_bytes', 'bytes', await storedBytesPerRow(connection));
-    for (const row of scalingRows(figures, connection.dialect === 'postgres' ? 'PostgreSQL' : 'MariaDB')) say(rowOf(...row.map(String)));
   },
 };
 
