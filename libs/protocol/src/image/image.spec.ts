@@ -201,4 +201,17 @@ describe('the durable image', () => {
     expect(ended[0]).toMatchObject({ status: 'committed', progress: '{"times":[]}' });
     expect(ended[1]).toEqual(ended[0]);
   });
+
+  it('does not date an early confirm at the end, if another one succeeds long after a load', () => {
+    const succeed = (tx: Transaction, name: string, op: 'try' | 'confirm', atMs: number) => {
+      const call = { branch: name, op, attempt: 1, atMs };
+      return step(step(tx, { kind: 'sent', ...call }).tx, { kind: 'replied', ...call, outcome: { kind: 'succeeded' }, random: 0.5 }).tx;
+    };
+    let tx = begin(origin, define({ pattern: 'tcc', branches: [branch('a', {}), branch('b', {})] }), policy);
+    for (const name of ['a', 'b']) tx = succeed(tx, name, 'try', 1_010);
+    tx = reload(succeed(tx, 'a', 'confirm', 1_020));
+    tx = succeed(tx, 'b', 'confirm', 90_000);
+    const { status, branches } = view(load({ origin, image: imageOf(tx), policy, version: 1, finishedAtMs: 90_000 }), 1, 90_000);
+    expect([status, ...branches.map(({ end }) => end?.times?.startedAtMs)]).toEqual(['committed', undefined, 90_000]);
+  });
 });

@@ -6,6 +6,7 @@ import { freshOpState } from '../model/op-states.js';
 import { errorIn, type ParticipantError } from '../model/outcome.js';
 import type {
   AbortReason,
+  BranchState,
   CallTimes,
   FailedPolls,
   Journal,
@@ -217,9 +218,14 @@ export function writeTimes({ branches, createdAtMs, decision, status }: Transact
     }
   }
   if (!isKnown || (decision?.kind === 'commit' && lastMs - createdAtMs <= accuracyMs)) return null;
-  if (status === 'committed' && lastMs - firstMs <= accuracyMs) return [];
+  if (status === 'committed' && lastMs - firstMs <= accuracyMs && !branches.some(hasEndedEarly)) return [];
   const timesOf = ({ times }: OpState) => (times === null ? [-1, -1] : [times.startedAtMs - createdAtMs, times.durationMs ?? 0]);
   return branches.map(({ forward, end }) => (end.times === null ? timesOf(forward) : [...timesOf(forward), ...timesOf(end)]));
+}
+
+/** True if the branch was committed so soon after the start that the row from which it was loaded had no times. */
+function hasEndedEarly({ end: { state, times } }: BranchState): boolean {
+  return state.kind === 'succeeded' && state.by === 'answer' && times === null;
 }
 
 /** Reads the timing of one call from a branch's list in `ProgressJson.times`. `at` is 0 for the forward op and 2 for the end op. */
