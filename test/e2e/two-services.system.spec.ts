@@ -5,7 +5,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import mysql from 'mysql2/promise';
@@ -59,7 +59,7 @@ class Terminals {
   private readonly folder = testFolder();
   private readonly prefix = `tutorial_${randomBytes(4).toString('hex')}_`;
   private readonly running = new Map<string, ChildProcess>();
-  private readonly project: string;
+  readonly project: string;
   private exported = '';
   readonly commands: Command[];
 
@@ -173,6 +173,9 @@ describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
       text: `curl -s localhost:${terminals.portFor('4100')}/metrics -H "authorization: Bearer $(cat prometheus.key)"`,
       expected: ['assent_attention{kind="parked",participant="payment"} 1'],
     });
+
+    // By default, Debian's Prometheus writes to a system folder, which a reader may not change.
+    expect(existsSync(join(terminals.project, 'data'))).toBe(prometheus !== null);
 
     await terminals.kill('4100');
     await terminals.follow(commandWith('assent start'));
