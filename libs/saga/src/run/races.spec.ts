@@ -47,6 +47,14 @@ describe('a race returns', () => {
     expect(resumed).not.toHaveBeenCalled();
   });
 
+  it("without running the loser's finally block", async () => {
+    const cleanUp = jest.fn();
+    const exchange = await started(racing((scope) => scope.sleep(60_000).finally(cleanUp)));
+    expect(await exchange.signal('cancel').requests()).toEqual(['after']);
+    await exchange.finish();
+    expect(cleanUp).not.toHaveBeenCalled();
+  });
+
   it.each<[string, Arm, RaceOptions]>([
     ['a step without a compensation', (scope) => irreversible(scope, 'charge'), {}],
     [
