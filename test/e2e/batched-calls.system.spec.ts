@@ -99,7 +99,8 @@ describeOnCoordinatorServer.each(['configured', 'registered'])('a %s service tha
     onBatch = (response) => response.writeHead(403).end();
     for (const gid of await roundWithBatch()) {
       const { attempts } = (await assent.get(`/v1/transactions/${gid}?include=attempts`)).body;
-      expect(JSON.stringify(attempts)).not.toMatch(/403|bad_answer/);
+      const withoutTimes = JSON.stringify(attempts, (key, value) => (key === 'at' || key === 'durationMs' ? undefined : value));
+      expect(withoutTimes).not.toMatch(/403|bad_answer/);
     }
   });
 });
