@@ -21,6 +21,13 @@ export const comparisons = {
 /** A group has one line about its measurement, so a run writes all of its rows or none. */
 const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
   'all others': (shown) => [...comparisonRows(shown), ...latencyRows(shown), ...sizingRows(shown)],
+  'DBOS, embedding': (shown) => [
+    compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
+    compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
+    latencyRow('embedded SQL steps', 'embedded.*.embedded', shown),
+    ['start of an embedded coordinator, ms', shown('embedded.added_start_ms')],
+    ['its memory after 3,000 sagas, MB', shown('embedded.added_under_load_mb')],
+  ],
   'dtm, batches': (shown) => [
     compared(comparisons.dtm, 'target.*.assent_against_it', shown),
     ['against single calls', ...['inline', 'remote', 'listed', 'tcc'].map((form) => shown(`batches.${form}.ratio`, 2))],
@@ -54,8 +61,6 @@ function comparisonRows(shown: Shown): readonly Row[] {
   return [
     compared(comparisons.inline, 'restate.*.inline.ratio', shown),
     compared(comparisons.ten, 'restate.*.ten.ratio', shown),
-    compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
-    compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
     compared(comparisons.saga, 'checkout.*.saga.speed_ratio', shown),
     compared(comparisons.tcc, 'checkout.*.tcc.speed_ratio', shown),
     ['CPU time of ten steps against Restate, 64 in flight', shown('restate.64.ten.cpu_ratio', 2)],
@@ -65,17 +70,13 @@ function comparisonRows(shown: Shown): readonly Row[] {
 }
 
 function latencyRows(shown: Shown): readonly Row[] {
-  const names = {
-    'listed steps': 'restate.*.listed',
-    'inline steps': 'restate.*.inline',
-    'remote steps': 'restate.*.remote',
-    'embedded SQL steps': 'embedded.*.embedded',
-  };
-  return Object.entries(names).map(([title, name]) => {
-    const [alone, loaded] = [name.replace('*', '1'), name.replace('*', '64')];
-    const underLoad = ['p50_ms', 'p99_ms', 'tx_per_s'].map((part) => shown(`${loaded}.${part}`));
-    return [title, shown(`${alone}.p50_ms`, 1), shown(`${alone}.p99_ms`, 1), ...underLoad];
-  });
+  return ['listed', 'inline', 'remote'].map((form) => latencyRow(`${form} steps`, `restate.*.${form}`, shown));
+}
+
+function latencyRow(title: string, name: string, shown: Shown): Row {
+  const [alone, loaded] = [name.replace('*', '1'), name.replace('*', '64')];
+  const underLoad = ['p50_ms', 'p99_ms', 'tx_per_s'].map((part) => shown(`${loaded}.${part}`));
+  return [title, shown(`${alone}.p50_ms`, 1), shown(`${alone}.p99_ms`, 1), ...underLoad];
 }
 
 function sizingRows(shown: Shown): readonly Row[] {
@@ -85,8 +86,6 @@ function sizingRows(shown: Shown): readonly Row[] {
     ['commits with overloaded participants, against their capacity', shown('overload.participants.committed_ratio', 2)],
     ['commits of an overloaded node, against its capacity', shown('overload.coordinator.committed_ratio', 2)],
     databaseCosts('MariaDB', shown),
-    ['start of an embedded coordinator, ms', shown('embedded.added_start_ms')],
-    ['its memory after 3,000 sagas, MB', shown('embedded.added_under_load_mb')],
     ['an unrelated `await` without the library, µs', shown('other-code.nothing.await_us', 2)],
     ['the same beside handlers', shown('other-code.handlers.await_us', 2)],
     ['the same beside saga functions', shown('other-code.sagas.await_us', 2)],
