@@ -1,4 +1,4 @@
-/** Writes the results of the simulator and of its planted mistakes into their rows of `docs/reliability.md`. */
+/** Writes the result of the simulator into its row of `docs/reliability.md`. */
 import { execFileSync } from 'node:child_process';
 import { rowOf, writeRows } from '../support/page-rows.js';
 import type { Totals } from './totals.js';
@@ -24,8 +24,4 @@ export function writeFigures({ totals, measured }: Figures): void {
 export function provenance(): string {
   const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
   return `${new Date().toISOString().slice(0, 10)}, \`${commit}\``;
-}
-
-export function writeMutantFigures(found: number, planted: number, measured: string): void {
-  writeRows(FILE, [rowOf('`npm run sim:mutants`', `${planted} bugs, planted one at a time`, `${found} found`, measured)]);
 }

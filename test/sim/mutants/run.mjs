@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { testWorkers, V8_OPTIONS } from '../../../scripts/test-workers.mjs';
 import { compileTree, root, sources } from '../compile.mjs';
@@ -16,12 +16,10 @@ const SEEDS = 2_000;
 const MAX_DURATION_MS = 300_000;
 
 const { values: options } = parseArgs({
-  options: { only: { type: 'string' }, figures: { type: 'boolean', default: false }, list: { type: 'boolean', default: false } },
+  options: { only: { type: 'string' }, list: { type: 'boolean', default: false } },
 });
 
 const started = Date.now();
-const figures = options.figures ? await loadFigures() : null;
-const measured = figures?.provenance() ?? '';
 const chosen = mutants.filter(({ name }) => options.only === undefined || name.includes(options.only));
 if (options.list) {
   for (const { name, file } of chosen) console.log(`${name}  (${file})`);
@@ -36,7 +34,6 @@ await Promise.all(
     for (const mutant of waiting) await judge(mutant);
   }),
 );
-figures?.writeMutantFigures(killed.length, chosen.length, measured);
 const seconds = ((Date.now() - started) / 1_000).toFixed(0);
 console.log(`${killed.length} passed, ${survivors.length} failed: ${killed.length} of ${chosen.length} mutants killed in ${seconds} s`);
 process.exitCode = survivors.length === 0 && chosen.length > 0 ? 0 : 1;
@@ -99,11 +96,4 @@ function run(args, more) {
       resolve({ output, code });
     });
   });
-}
-
-async function loadFigures() {
-  const folder = compileTree('sim');
-  const figures = await import(pathToFileURL(`${folder}/test/sim/figures.js`));
-  rmSync(folder, { recursive: true, force: true });
-  return figures;
 }
