@@ -24,6 +24,7 @@ const HARMS = 10;
 /** Pauses are spread around the lease of five seconds. */
 const MAX_PAUSE_MS = 9_000;
 const ENDS_WITHIN_MS = 300_000;
+const READ_WITHIN_MS = 10_000;
 
 const lockOf = (saga: number) => saga % LOCKS;
 const aborts = (saga: number) => Math.floor(saga / LOCKS + saga) % 5 === 0;
@@ -125,6 +126,15 @@ async function startNode(home: string, label: string, databaseUrl: string, witne
   return node;
 }
 
+/** What each node's database holds of the oldest unfinished sagas, to explain a run that has stalled. */
+async function stateOf(urls: readonly string[]): Promise<string> {
+  const sql = `SELECT g.gid, g.status, g.owner, g.due_at, g.definition, g.progress, t.ticket, l.id AS held_lock, a.code AS attention
+    FROM global_transaction g LEFT JOIN lock_ticket t ON t.gid = g.gid LEFT JOIN transaction_lock l ON l.holder = g.gid
+    LEFT JOIN attention a ON a.gid = g.gid WHERE g.finished_at IS NULL ORDER BY g.created_at LIMIT 10`;
+  const read = (url: string) => Promise.race([queryOnce(url, sql).catch(String), pause(READ_WITHIN_MS, 'no response', { ref: false })]);
+  return JSON.stringify(await Promise.all(urls.map(read)));
+}
+
 /** `urls` has the database of each node. */
 async function run(urls: readonly string[], scale: number): Promise<Findings> {
   const [home, witness, sagas] = [mkdtempSync(join(tmpdir(), 'assent-locks-')), new Witness(), Math.round(SAGAS * scale)];
@@ -145,6 +155,8 @@ async function run(urls: readonly string[], scale: number): Promise<Findings> {
       audit: { violations, committed: sagas - aborted, aborted, parked: 0, convergedAfterMs: 0 },
       figures: { ...unmeasured, orders: sagas, seconds, underFault: sagas, harms, repeats, refusals: {} },
     };
+  } catch (cause) {
+    throw new Error(`${String(cause)}\n${await stateOf(urls)}`, { cause });
   } finally {
     await Promise.all(nodes.map((node) => node.killHard()));
     witness.server.close();
