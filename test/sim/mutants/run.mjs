@@ -66,11 +66,11 @@ async function bySimulation(mutant) {
   return { by: `invariant ${invariant} after ${kill.seeds} seeds (seed ${kill.seed}): ${detail.split('\n')[0]}` };
 }
 
-/** A failing suite detects a mutant, provided that it ran. */
+/** A failing suite detects a mutant, provided that it ran. A test that hangs must time out before its suite is killed. */
 async function bySuite(mutant) {
   const config = fileURLToPath(new URL('jest.config.mjs', import.meta.url));
   const args = [join(root, 'node_modules/jest/bin/jest.js'), '--config', config, '--runInBand', '--json', '--silent', mutant.suite];
-  const { output } = await run(args, { ASSENT_MUTANT: JSON.stringify(mutant) });
+  const { output } = await run([...args, `--testTimeout=${MAX_DURATION_MS / 2}`], { ASSENT_MUTANT: JSON.stringify(mutant) });
   const start = output.indexOf('{"');
   if (start < 0) return { by: null, why: `${mutant.suite} did not run: ${output.slice(-400)}` };
   const result = JSON.parse(output.slice(start));
