@@ -3,8 +3,9 @@ import { inspectDatabase, migrations, type OpenedStore, openTransactionStore } f
 import { KeyAdministration } from '../../apps/coordinator/src/admin/keys/key-administration.js';
 import { ApiKeys } from '../../apps/coordinator/src/rest/access/api-keys.js';
 import { StoreHandle } from '../../apps/coordinator/src/rest/handles.js';
+import { WriterConnection } from '../../libs/store/src/mysql/writer-connection.js';
 import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../support/clusters.js';
-import { aBegin, Node } from './support/rows.js';
+import { aBegin, anAttempt, anUpdate, Node } from './support/rows.js';
 
 const LEASE_MS = 10_000;
 
@@ -50,6 +51,37 @@ describeOnGalera('two coordinators, each on its own node of a Galera cluster,', 
     }
     const sql = 'SELECT principal FROM api_key GROUP BY principal HAVING COUNT(DISTINCT role) > 1';
     expect(await opened[0]?.dataSource.query(sql)).toEqual([]);
+  });
+
+  it('store all of an acknowledged group commit, and nothing of a refused one, while they write the same rows', async () => {
+    const acknowledged: string[] = [];
+    const send = jest.spyOn(WriterConnection.prototype, 'send');
+    let refused = 0;
+    const compete = async (writer: number) => {
+      const { store } = await openTransactionStore({ url: database.urls[writer % 2]!, leaseMs: 60_000 });
+      try {
+        const node = await Node.enter(store, `rival-${writer}`);
+        const shared = `shared-${writer >> 1}`;
+        while ((await store.read(shared)) === null) await node.flush({ begins: [aBegin(shared, null)] });
+        for (let round = 0; round < 800; round += 1) {
+          const gid = `rival-${writer}-${round}`;
+          const update = anUpdate(shared, null, { fromVersion: (await store.read(shared))!.version, image: null });
+          const result = await node.flush({ begins: [aBegin(gid, null)], updates: [update], attempts: [anAttempt(gid)] });
+          expect(['committed', 'retryable', 'locked']).toContain(result.kind);
+          if (result.kind === 'committed') acknowledged.push(gid);
+          else refused += 1;
+        }
+      } finally {
+        await store.close();
+      }
+    };
+    await Promise.all(Array.from({ length: 8 }, (_, writer) => compete(writer)));
+    const rows = await opened[0]!.dataSource.query<{ gid: string }[]>("SELECT gid FROM global_transaction WHERE gid LIKE 'rival-%'");
+    expect(rows.map(({ gid }) => gid).sort()).toEqual(acknowledged.sort());
+    expect(refused).toBeGreaterThan(0);
+    // Only a few of a thousand conflicts strike between two statements of a packet, so the rounds above can miss that.
+    expect(send.mock.calls.filter(([sql]) => /;(UPDATE|INSERT)/.test(sql)).length).toBe(0);
+    send.mockRestore();
   });
 
   it('do not take a commit for lost because a database node is behind', async () => {

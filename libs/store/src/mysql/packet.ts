@@ -41,7 +41,7 @@ export interface StatementReply {
 }
 
 /** The index of the fence among the packet's statements. It follows BEGIN. */
-const FENCE = 1;
+export const FENCE = 1;
 
 /** A sanity limit on the total rows in one flush. The engine's writer has a far lower limit, so this one only catches a bug there. */
 const MAX_ROWS = 10_000;
