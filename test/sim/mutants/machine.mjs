@@ -131,8 +131,8 @@ export const machineMutants = [
   {
     name: 'forgets at another node that an abort is an answer',
     file: 'libs/engine/src/commands/recorder.ts',
-    original: 'body: JSON.stringify({ code, message, answersCheck, options })',
-    mutated: 'body: JSON.stringify({ code, message, options })',
+    original: 'body: JSON.stringify({ code, message, cause, answersCheck, options })',
+    mutated: 'body: JSON.stringify({ code, message, cause, options })',
     suite: 'libs/engine/src/commands/other-node.spec.ts',
   },
   {
@@ -248,7 +248,7 @@ export const machineMutants = [
   {
     name: 'lets an abort command decide about a two-phase message',
     file: `${protocol}/step/commands.ts`,
-    original: 'if (needsCheckBack(tx) && event.answersCheck !== true) return checkBackNow(tx);',
+    original: "if (needsCheckBack(tx) && event.answersCheck !== true) return checkBackNow(tx, event.cause?.kind ?? 'operator');",
     mutated: '',
   },
   {

@@ -60,7 +60,7 @@ export class DtmOperations {
     if (view.pattern === 'message' && !isWorkflow && status === 'active')
       throw failure(`${refusal} only the sender of a prepared message can decide it. ${howToStop(gid)}`);
     const reason = isWorkflow ? 'stopped by force; its finished steps are not undone' : 'stopped by force';
-    const stopped = status === 'active' ? await this.transactions.rollBack(view, reason, reply) : view;
+    const stopped = status === 'active' ? await this.transactions.rollBack(view, { message: reason }, reply) : view;
     await this.transactions.ended(stopped, reply).catch((error: unknown) => {
       if (!(error instanceof DtmError) || error.status !== 425) throw error;
       throw new DtmError(425, `It has aborted, and its rollback continues. ${howToStop(gid)} ONGOING`);

@@ -44,6 +44,8 @@ export interface DtmTransaction extends DtmGid {
   readonly protocol: string;
   /** The client's reason for a rollback, reduced to one line. */
   readonly rollbackReason: string;
+  /** What an abort with this request means. */
+  readonly abortKind: 'rejection' | 'error';
   readonly options: DtmOptions;
 }
 
@@ -77,6 +79,7 @@ export function readTransaction(body: unknown): DtmTransaction {
     customData: textOf(fields.custom_data),
     protocol: textOf(fields.protocol),
     rollbackReason: lineIn(fields.rollback_reason),
+    abortKind: abortKindIn(fields),
     options: {
       waitsForResult: fields.wait_result === true,
       timeoutToFail: secondsIn(fields.timeout_to_fail),
@@ -133,4 +136,14 @@ function headersIn(value: unknown): Readonly<Record<string, string>> {
   const wrong = headers.find(([name, text]) => !HEADER.name.test(name) || !HEADER.value.test(text));
   if (wrong !== undefined) throw failure(`branch_headers has an invalid header: ${JSON.stringify(wrong[0].slice(0, 80))}.`);
   return Object.fromEntries(headers.filter(([name]) => !OWN_HEADERS.test(name)));
+}
+
+/**
+ * A client aborts a TCC or XA transaction whenever its function fails, and FAILURE is dtm's word for a business refusal. The word comes last,
+ * so it is looked for before the reason is shortened. A message is aborted without a reason when its sender has rolled back.
+ */
+function abortKindIn(fields: ReturnType<typeof fieldsOf>): DtmTransaction['abortKind'] {
+  const reason = textOf(fields.rollback_reason);
+  const hasRolledBack = fields.trans_type === 'msg' && reason === '';
+  return hasRolledBack || reason.includes('FAILURE') ? 'rejection' : 'error';
 }

@@ -1,7 +1,7 @@
 /** The commands by which dtm clients start and drive transactions. Each command is safe to retry. */
-import type { BeginRequest, BeginResult } from '@assent/engine';
+import type { AbortRequest, BeginRequest, BeginResult } from '@assent/engine';
 import { readTrace } from '@assent/observability';
-import { type Definition, hasReached, type LateOptions, type OpView, type TransactionView } from '@assent/protocol';
+import { type Definition, hasReached, type OpView, type TransactionView } from '@assent/protocol';
 import type { FastifyReply } from 'fastify';
 import { type Ownership, principalOf } from '../rest/access/index.js';
 import type { EngineHandle, StoreHandle } from '../rest/handles.js';
@@ -84,7 +84,8 @@ export class DtmTransactions {
     const mayAbort = view.pattern !== 'saga' && (view.status === 'active' || view.status === 'aborting');
     if (!mayAbort) throw notAbortable(view);
     const options = this.definitions.lateOptionsOf(transaction, view.policy);
-    const aborted = await this.rollBack(view, transaction.rollbackReason, reply, options).catch(async (error: unknown) => {
+    const why = { message: transaction.rollbackReason, cause: { kind: transaction.abortKind }, options };
+    const aborted = await this.rollBack(view, why, reply).catch(async (error: unknown) => {
       throw hasCode(error, 'already_committing') ? notAbortable(await this.find(transaction, reply)) : error;
     });
     if (!transaction.options.waitsForResult) return null;
@@ -97,9 +98,13 @@ export class DtmTransactions {
    * Requests an abort. For a message, this triggers a check-back, and the sender's response decides. A workflow is aborted without one,
    * because its progress is stored in the coordinator.
    */
-  async rollBack({ gid }: TransactionView, message: string, reply: FastifyReply, options?: LateOptions): Promise<TransactionView> {
+  async rollBack(
+    { gid }: TransactionView,
+    why: Pick<AbortRequest, 'message' | 'cause' | 'options'>,
+    reply: FastifyReply,
+  ): Promise<TransactionView> {
     const isDecided = (await this.definitionOf(gid))?.dialect?.type === WORKFLOW;
-    const reason = { code: BY_REQUEST, message, options, by: principalOf(reply).name };
+    const reason = { ...why, code: BY_REQUEST, by: principalOf(reply).name };
     return (await this.engine.get().abort(gid, isDecided ? { ...reason, answersCheck: true } : reason)).view;
   }
 
@@ -196,8 +201,9 @@ export class DtmTransactions {
     const wasAsked = (checkBack?.call ?? null) !== null;
     if (!wasAsked && (await this.definitionOf(gid))?.dialect?.type !== WORKFLOW) return false;
     try {
-      // For an undecided message, an abort only makes the check-back due.
-      const { kind } = await this.engine.get().abort(gid, { code: BY_REQUEST, message: '', by: principalOf(reply).name });
+      // For an undecided message, an abort only makes the check-back due. If that ends in an abort, the sender has chosen it.
+      const request: AbortRequest = { code: BY_REQUEST, message: '', cause: { kind: 'rejection' }, by: principalOf(reply).name };
+      const { kind } = await this.engine.get().abort(gid, request);
       return kind === 'done' && !paused;
     } catch (error) {
       if (hasCode(error, 'already_committing')) return false;

@@ -79,7 +79,8 @@ export class DtmWorkflows {
   }
 
   private async decide(view: TransactionView, { isSuccess, result, reason }: WorkflowEnd, reply: FastifyReply): Promise<TransactionView> {
-    if (!isSuccess) return this.transactions.rollBack(view, reason, reply);
+    // A client reports only a business failure. After any other error, the workflow stays open and runs again.
+    if (!isSuccess) return this.transactions.rollBack(view, { message: reason, cause: { kind: 'rejection' } }, reply);
     const engine = this.engine.get();
     const note = { id: RESULT, payload: result, bytes: Buffer.byteLength(result, 'base64') };
     if (result !== '') await engine.register(view.gid, { branch: this.definitions.noteOf(note), waitMs: 0 });

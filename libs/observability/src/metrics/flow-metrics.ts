@@ -15,6 +15,7 @@ const OUTCOMES = ['committed', 'aborted'] as const;
 
 class Flow {
   started = 0;
+  invalidPayloads = 0;
   readonly finished = { committed: 0, aborted: 0 };
   readonly aborts: Record<AbortKind, number> = { rejection: 0, deadline: 0, error: 0, operator: 0 };
   readonly durations: Readonly<Record<(typeof OUTCOMES)[number], Series>>;
@@ -48,6 +49,9 @@ export class FlowMetrics {
     counter(registry, flowMetrics.aborts, (write) => {
       for (const { name, aborts } of flows()) for (const cause of abortKinds) write({ flow: name, cause }, aborts[cause]);
     });
+    counter(registry, flowMetrics.invalidPayloads, (write) => {
+      for (const { name, invalidPayloads } of flows()) write({ flow: name }, invalidPayloads);
+    });
     histogram(registry, flowMetrics.duration, () => flows().flatMap(({ durations }) => Object.values(durations)));
     counter(registry, flowMetrics.calls, (write) => {
       for (const { labels, calls } of [...this.#steps.values(), ...(this.#otherSteps ? [this.#otherSteps] : [])])
@@ -65,6 +69,7 @@ export class FlowMetrics {
     const cause = abortKindOf(view);
     flow.finished[outcome] += 1;
     if (cause !== null) flow.aborts[cause] += 1;
+    if (cause === 'error' && view.decision?.reason?.code === 'payload_invalid') flow.invalidPayloads += 1;
     if (view.finishedAtMs !== null) flow.durations[outcome].observe((view.finishedAtMs - view.createdAtMs) / 1_000);
   }
 

@@ -324,6 +324,8 @@ export function acceptedInWords({ deadlineAtMs, createdAtMs, policy }: Transacti
   return `accepted (${deadline}, policy ${policy.name} v${policy.version})`;
 }
 
+const REQUEST_WORDS = { operator: 'requested', error: 'its initiator failed', rejection: 'its initiator rejected' } as const;
+
 export function reasonInWords(view: TransactionView): string {
   const reason = view.decision?.reason;
   if (reason === undefined) return '';
@@ -335,7 +337,7 @@ export function reasonInWords(view: TransactionView): string {
   const isTheirReason =
     branch === undefined || isOfFunction || view.branches.some(({ id, forward }) => id === branch && forward?.outcome === 'rejected');
   if (code === 'attempts_exhausted' && !isTheirReason) return ` (${message})`;
-  const by = branch === undefined ? 'requested' : `${labelOf(view, step ?? branch)} rejected`;
+  const by = branch === undefined ? REQUEST_WORDS[reason.kind ?? 'operator'] : `${labelOf(view, step ?? branch)} rejected`;
   return ` (${by}: ${code}${message === '' ? '' : `: ${message}`})`;
 }
 

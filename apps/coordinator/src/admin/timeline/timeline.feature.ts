@@ -4,6 +4,7 @@ import {
   abortKindOf,
   abortKinds,
   headlineOf,
+  initiatorBranch,
   isHandled,
   lastErrorOf,
   momentInWords,
@@ -119,7 +120,8 @@ const entry = {
 
 const lastErrorSchema = {
   title: 'LastError',
-  description: 'The latest call in which a handler or the saga function has thrown an error, unless its operation has recovered since.',
+  description:
+    'The latest call in which a handler or the saga function has thrown an error, unless its operation has recovered since. Otherwise, the error for which the initiator has aborted.',
   ...partialObject(['error'], {
     at: time,
     branch: text,
@@ -205,12 +207,19 @@ class TimelineController {
 
 function lastErrorBody(view: TransactionView, attempts: readonly TimelineCall[]): object | undefined {
   const call = lastErrorOf(view, attempts);
-  if (call === undefined) return undefined;
+  if (call === undefined) return initiatorErrorBody(view);
   const { startedAtMs, branch, op, message = '', error } = call;
   const contract = view.branches.find(({ id }) => id === branch)?.contract ?? branch;
   const step = contract === branch ? `${branch} ${op}` : `${branch} ${op} (${contract})`;
   const where = op === 'next' ? `the saga function ${view.code?.contract ?? view.name}` : step;
   return { at: isoTime(startedAtMs), branch, op, where, message, error };
+}
+
+/** The failure for which the initiator has aborted the transaction. A handler's error takes precedence, because it is usually the cause. */
+function initiatorErrorBody({ decision, erased }: TransactionView): object | undefined {
+  if (decision?.reason?.kind !== 'error' || erased) return undefined;
+  const { message, error } = decision.reason;
+  return { at: isoTime(decision.atMs), branch: initiatorBranch, op: 'abort', where: 'the service that started it', message, error };
 }
 
 /** A timeline can have 1,000 failed calls, which would all repeat the same frames. */

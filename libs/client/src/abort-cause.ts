@@ -1,0 +1,64 @@
+/** Describes the error that has ended a `globalTransaction` for the coordinator (docs/design.md#kinds-of-aborts). */
+import { BusinessRejection, errorOf, isErrorOf, thrownOf } from '@assent/context';
+import { lineOf } from '@assent/protocol';
+import type { AssentClientOptions } from './client-options.js';
+import { AssentRequestError, AssentUnavailableError, BranchRejectedError, BranchUndecidedError } from './errors.js';
+import type { AbortOptions } from './requests.js';
+import type { TransactionResult } from './transaction-result.js';
+
+const MAX_REASON_LENGTH = 200;
+const MAX_NAME_LENGTH = 64;
+const MAX_MESSAGE_LENGTH = 500;
+const WITHHELD = 'the service has thrown an error';
+
+/** The 4xx statuses that report a fault instead of an answer: a lack of credentials, a timeout and a rate limit. */
+const FAULT_STATUSES: ReadonlySet<number> = new Set([401, 408, 429]);
+
+/** Returns the arguments of the abort after `error`. `begun` is the coordinator's response to the start of the transaction. */
+export function abortAfter(
+  error: unknown,
+  { mode, joinToken }: Pick<TransactionResult, 'mode' | 'joinToken'>,
+  errorDetails: AssentClientOptions['errorDetails'],
+): [reason: string, options?: AbortOptions] {
+  // Coordinators up to 0.4.0 name no mode and accept only a text. Those that issue no join token have no viewers to hide it from.
+  const isOlder = mode === undefined;
+  const isSentByDefault = isOlder ? joinToken === undefined : mode === 'development';
+  const isSent = errorDetails === undefined ? isSentByDefault : errorDetails === 'sent';
+  const text = lineWithin(MAX_REASON_LENGTH, typeof error === 'string' ? error : errorOf(error).message) || 'aborted by its initiator';
+  if (isOlder) return [isSent || isRefusal(error) ? text : publicReasonOf(error)];
+  if (isRefusal(error)) return [text, { kind: 'rejection' }];
+  return [publicReasonOf(error), { kind: 'error', ...(isSent && { error: errorOf(error) }) }];
+}
+
+/** Converts an error to the member `thrown` of an abort request. */
+export function thrownInAbort(error: unknown): { readonly name: string; readonly message: string } {
+  const { name, message } = thrownOf(error);
+  return { name: lineWithin(MAX_NAME_LENGTH, name), message: lineWithin(MAX_MESSAGE_LENGTH, message) };
+}
+
+function isRefusal(error: unknown): boolean {
+  return isErrorOf(BusinessRejection, error) || isErrorOf(BranchRejectedError, error) || isRefusingResponse(error);
+}
+
+/**
+ * True for an exception with which the service refuses its own caller: those of Nest and Hono have `getResponse`, and those of http-errors
+ * have `expose`. The errors of HTTP clients such as Axios have a `status` too, but they report a failed call.
+ */
+function isRefusingResponse(error: unknown): boolean {
+  const { status, getResponse, expose } = Object(error) as Readonly<Record<string, unknown>>;
+  const isResponse = typeof getResponse === 'function' || expose === true;
+  return isResponse && typeof status === 'number' && status >= 400 && status < 500 && !FAULT_STATUSES.has(status);
+}
+
+/** Describes a failure without any text of the application, so that everyone may read it. */
+function publicReasonOf(error: unknown): string {
+  if (error instanceof BranchUndecidedError) return lineWithin(MAX_REASON_LENGTH, error.message);
+  if (error instanceof AssentRequestError || error instanceof AssentUnavailableError)
+    return lineWithin(MAX_REASON_LENGTH, `a request to the coordinator has failed with ${error.code}`);
+  return WITHHELD;
+}
+
+/** Returns a text that the coordinator accepts: a single line without control characters or lone surrogates. */
+function lineWithin(maxLength: number, text: unknown): string {
+  return lineOf(String(text).slice(0, maxLength).replace(/\p{C}/gu, ' '));
+}
