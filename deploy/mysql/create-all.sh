@@ -11,4 +11,6 @@ CREATE DATABASE IF NOT EXISTS shop_payment CHARACTER SET utf8mb4;
 CREATE DATABASE IF NOT EXISTS shop_shipping CHARACTER SET utf8mb4;
 CREATE USER IF NOT EXISTS 'shop'@'%' IDENTIFIED BY '$SHOP_DATABASE_PASSWORD';
 GRANT ALL PRIVILEGES ON \`shop\\_%\`.* TO 'shop'@'%';
+-- A service with XA branches lists the prepared ones at its start.
+GRANT XA_RECOVER_ADMIN ON *.* TO 'shop'@'%';
 SQL

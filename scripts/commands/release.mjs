@@ -1,7 +1,8 @@
-/** `npm run release`: checks the current commit, builds the site and the packages, and tags it (CONTRIBUTING.md, "Releases"). */
+/** `npm run release`: checks the current commit, builds the site, the packages and the images, and tags it (CONTRIBUTING.md, "Releases"). */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { checkImages } from '../image/check.mjs';
 import { root } from '../root.mjs';
 import { giveUp, say } from '../say.mjs';
 
@@ -31,11 +32,14 @@ export function run([option, ...others]) {
   if (option === '--publish') npm('whoami');
   npm('run', 'docs', '--', 'build');
   npm('run', 'pack');
-  if (option === '--dry-run') return say(NAME, `built ${tarball} and site/dist; nothing was tested, tagged or published`);
+  const images = checkImages(NAME, version);
+  if (option === '--dry-run')
+    return say(NAME, `built ${tarball} and site/dist; ${images}; no suite ran, and nothing was tagged or published`);
   // The tests rewrite dist/packages, so the packages are made again.
   for (const script of ['typecheck', 'lint', 'test:matrix', 'pack']) npm('run', script);
   if (cleanCommit() !== commit) giveUp(NAME, 'the current commit changed during the checks. Start again');
   if (!isTagged) git('tag', '--annotate', '--message', `Assent ${version}`, tag);
+  say(NAME, images);
   say(NAME, `tagged ${tag}; push it with: git push --follow-tags`);
   if (option === '--publish') npm('publish', tarball);
   else say(NAME, `publish it with: npm publish ${tarball}`);

@@ -152,7 +152,7 @@ describe('the other files of the deployment', () => {
 
   it('define an image that runs as an unprivileged user and stops at SIGTERM', () => {
     const dockerfile = readFileSync(join(deploy, '../Dockerfile'), 'utf8');
-    expect(dockerfile).toMatch(/^USER node$/m);
+    expect(dockerfile.match(/^USER .*/gm)).toEqual(['USER 1000:1000', 'USER 1000:1000']);
     expect(dockerfile.match(/^FROM (\S+)/gm)?.at(-1)).toMatch(/-slim$/);
     for (const [, source = ''] of dockerfile.matchAll(/^COPY (?!--from)(.*) \S+$/gm))
       for (const path of source.split(' ')) {

@@ -97,7 +97,9 @@ const program = findProgram('helm');
   const render = (values: object, chart = CHART) => manifestsIn(helm(['template', 'coordinator', chart, '--values', '-'], values));
   const monitored = { serviceMonitor: { enabled: true, secretKey: 'viewer-key' }, prometheusRule: { enabled: true } };
 
-  it.each([{}, monitored])('passes the linter with %j', (values) => {
+  const published = { ingress: { enabled: true, hosts: ['assent.example'] } };
+
+  it.each([{}, monitored, published])('passes the linter with %j', (values) => {
     expect(helm(['lint', '--strict', CHART, '--values', '-'], values)).toContain('0 chart(s) failed');
   });
 
@@ -119,9 +121,10 @@ const program = findProgram('helm');
   it('scrapes each node once, with a key, under the job name that the alert rules expect', () => {
     const manifests = render(monitored);
     const [balanced, headless] = ofKind(manifests, 'Service');
-    expect(balanced?.metadata.labels).toBeUndefined();
+    expect(balanced?.metadata.labels).not.toHaveProperty('app');
+    expect(headless?.metadata.labels).toMatchObject({ app: 'coordinator-nodes' });
     expect(ofKind(manifests, 'ServiceMonitor')[0]?.spec).toMatchObject({
-      selector: { matchLabels: headless?.metadata.labels },
+      selector: { matchLabels: { app: 'coordinator-nodes' } },
       endpoints: [
         {
           authorization: { credentials: { name: 'assent', key: 'viewer-key' } },
@@ -130,6 +133,45 @@ const program = findProgram('helm');
       ],
     });
   });
+
+  it('gives every resource the recommended labels, and keeps them out of the selectors, which an upgrade cannot change', () => {
+    const podLabels = { 'app.kubernetes.io/name': 'own' };
+    const manifests = render({
+      ...monitored,
+      ...published,
+      podLabels,
+      serviceAccount: { create: true },
+      networkPolicy: { namespaces: ['shop'] },
+    });
+    const labels = {
+      'app.kubernetes.io/name': 'assent',
+      'app.kubernetes.io/instance': 'coordinator',
+      'app.kubernetes.io/version': version,
+    };
+    for (const { metadata } of manifests) expect(metadata.labels).toMatchObject(labels);
+    const [{ spec }] = ofKind(manifests, 'StatefulSet') as [Manifest];
+    expect(spec).toHaveProperty('selector', { matchLabels: { app: 'coordinator' } });
+    expect(spec.template).toMatchObject({ metadata: { labels: { ...labels, ...podLabels, app: 'coordinator' } } });
+    for (const service of ofKind(manifests, 'Service')) expect(service.spec).toHaveProperty('selector', { app: 'coordinator' });
+  });
+
+  it.each([{}, { ingress: null }])('has no Ingress with %j', (values) => {
+    expect(ofKind(render(values), 'Ingress')).toEqual([]);
+  });
+
+  it.each(['*.example', { host: '*.example' }, { host: '*.example', paths: [{ path: '/', pathType: 'Prefix' }] }])(
+    'publishes the host %j',
+    (host) => {
+      const tls = [{ secretName: 'tls', hosts: ['*.example'] }];
+      const [ingress] = ofKind(
+        render({ ingress: { enabled: true, className: 'nginx', annotations: { timeout: 60 }, hosts: [host], tls } }),
+        'Ingress',
+      );
+      const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'coordinator', port: { name: 'http' } } } }];
+      expect(ingress?.spec).toEqual({ ingressClassName: 'nginx', tls, rules: [{ host: '*.example', http: { paths } }] });
+      expect(ingress?.metadata).toMatchObject({ annotations: { timeout: '60' } });
+    },
+  );
 
   it('derives the grace period and the ports from the variables', () => {
     const manifests = render({ env: { ASSENT_DRAIN_MS: 1_000_000, ASSENT_DTM_PORT: 36_789 }, networkPolicy: { namespaces: ['shop'] } });
@@ -223,6 +265,7 @@ const program = findProgram('helm');
 
   it.each([
     [{ replica: 2 }, 'replica'],
+    [{ ingress: { enabled: true } }, 'Set ingress.hosts'],
     [{ podLabels: { app: 'shop' } }, 'Remove podLabels.app'],
     [{ extraEnv: { ASSENT_AUTH: 'off' } }, 'Remove ASSENT_AUTH from extraEnv'],
     [{ env: { ASSENT_AUTH: true } }, 'ASSENT_AUTH'],

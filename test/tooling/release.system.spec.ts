@@ -1,9 +1,16 @@
-/** The release script, in a temporary repository and with a stand-in for npm that records its calls. */
+/** The release script, in a temporary repository and with stand-ins for npm and the container tools that record their calls. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
+/** Works only if it is named in TOOLS, and fails at the command FAILS. */
+const CONTAINER_TOOL = `#!/bin/sh
+tool=$(basename "$0")
+if [ "$1" = info ]; then echo "$TOOLS" | grep -q "$tool"; exit; fi
+echo "$tool $1" >> calls
+[ "$1" != "$FAILS" ]
+`;
 const FILES = {
   'package.json': '{ "version": "1.2.3" }',
   'package-lock.json': '{ "version": "1.2.3" }',
@@ -12,6 +19,9 @@ const FILES = {
   '.gitignore': 'calls\n',
   '.gitconfig': '[user]\nname = test\nemail = test@example.com\n',
   'programs/npm': '#!/bin/sh\necho "$*" >> calls\nif [ "$2" = test:matrix ]; then eval "$TESTS"; fi\n',
+  'programs/docker': CONTAINER_TOOL,
+  'programs/podman': CONTAINER_TOOL,
+  'programs/buildah': CONTAINER_TOOL,
   calls: '',
 };
 const RELEASE = `"${process.execPath}" scripts/run.mjs release`;
@@ -50,6 +60,19 @@ describe('a release', () => {
   });
 
   it.each([
+    ['docker,podman', ['docker build', 'docker run'], 'started the images with docker'],
+    ['podman,buildah', ['podman build', 'podman run'], 'started the images with podman'],
+    ['buildah', ['buildah build', 'buildah from', 'buildah run', 'buildah rm'], 'started the images with buildah'],
+    ['', [], 'the images were NOT built'],
+  ])('says whether it has built and started both images with the tools "%s"', (tools, steps, report) => {
+    const { stdout, stderr } = shell(`TOOLS=${tools} ${RELEASE}`);
+    expect(calls()).toEqual([...BUILD, ...steps, ...steps, ...CHECKS]);
+    expect(stdout + stderr).toContain(report);
+  });
+
+  it.each([
+    ['an image cannot be built', 'TOOLS=docker FAILS=build', 'docker could not build assent:1.2.3'],
+    ['an image does not start', 'TOOLS=buildah FAILS=run', 'assent:1.2.3 does not start'],
     ['a file is not committed', 'touch notes;', '?? notes'],
     ['the changelog lacks the version', 'echo "## Unreleased" > CHANGELOG.md;', 'CHANGELOG.md has the version Unreleased'],
     ['the version is already released', 'git tag v1.2.3; git commit --allow-empty -m next;', 'already names another commit'],

@@ -8,6 +8,20 @@
 { app: {{ include "assent.name" . | quote }} }
 {{- end }}
 
+{{/*
+The recommended labels, as JSON. The argument lists the root context and then maps of further labels, which win.
+They are never part of a selector. Helm itself adds app.kubernetes.io/managed-by, which would be wrong in the plain manifests.
+*/}}
+{{- define "assent.labels" -}}
+{{- $root := first . }}
+{{- $recommended := dict
+  "app.kubernetes.io/name" $root.Chart.Name
+  "app.kubernetes.io/instance" $root.Release.Name
+  "app.kubernetes.io/version" $root.Chart.AppVersion
+  "app.kubernetes.io/component" "coordinator" }}
+{{- include "assent.strings" (prepend (rest .) $recommended) }}
+{{- end }}
+
 {{/* The ports of a coordinator by name, as YAML. */}}
 {{- define "assent.ports" -}}
 http: {{ int .Values.env.ASSENT_HTTP_PORT }}
@@ -56,6 +70,7 @@ dtm: {{ int . }}
   "image" (list "registry" "repository" "tag" "digest" "pullPolicy" "pullSecrets")
   "secret" (list "name" "keys")
   "service" (list "type" "port" "annotations")
+  "ingress" (list "enabled" "className" "annotations" "hosts" "tls")
   "serviceAccount" (list "create" "name" "annotations" "automount")
   "probes" (list "startup" "liveness" "readiness")
   "disruptionBudget" (list "enabled" "maxUnavailable" "minAvailable")

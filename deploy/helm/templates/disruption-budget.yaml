@@ -4,6 +4,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
+  labels: {{ include "assent.labels" (list .) }}
 spec:
   {{- with .Values.disruptionBudget.minAvailable }}
   minAvailable: {{ . }}

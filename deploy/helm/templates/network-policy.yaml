@@ -4,6 +4,7 @@ kind: NetworkPolicy
 metadata:
   name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
+  labels: {{ include "assent.labels" (list .) }}
 spec:
   podSelector:
     matchLabels: {{ include "assent.selector" . }}

@@ -5,7 +5,7 @@ kind: PrometheusRule
 metadata:
   name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{ toJson .Values.prometheusRule.labels }}
+  labels: {{ include "assent.labels" (list . .Values.prometheusRule.labels) }}
 spec:
   groups:
     {{- required "The chart's alerts.yml has no rules. It must be a link to deploy/prometheus/alerts.yml, or a copy of it" $groups | toYaml | nindent 4 }}

@@ -4,5 +4,6 @@ kind: ServiceAccount
 metadata:
   name: {{ include "assent.serviceAccount" . }}
   namespace: {{ .Release.Namespace }}
+  labels: {{ include "assent.labels" (list .) }}
   annotations: {{ include "assent.strings" (list .Values.serviceAccount.annotations) }}
 {{- end }}

@@ -4,7 +4,7 @@ kind: ServiceMonitor
 metadata:
   name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{ toJson .Values.serviceMonitor.labels }}
+  labels: {{ include "assent.labels" (list . .Values.serviceMonitor.labels) }}
 spec:
   selector:
     matchLabels: { app: {{ include "assent.name" . }}-nodes }

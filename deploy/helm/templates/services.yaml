@@ -3,6 +3,7 @@ kind: Service
 metadata:
   name: {{ include "assent.name" . }}
   namespace: {{ .Release.Namespace }}
+  labels: {{ include "assent.labels" (list .) }}
   {{- with .Values.service.annotations }}
   annotations: {{ include "assent.strings" (list .) }}
   {{- end }}
@@ -22,7 +23,7 @@ kind: Service
 metadata:
   name: {{ include "assent.name" . }}-nodes
   namespace: {{ .Release.Namespace }}
-  labels: { app: {{ include "assent.name" . }}-nodes }
+  labels: {{ include "assent.labels" (list . (dict "app" (print (include "assent.name" .) "-nodes"))) }}
 spec:
   clusterIP: None
   selector: {{ include "assent.selector" . }}

@@ -94,6 +94,12 @@ describe('The configuration', () => {
     ]);
   });
 
+  it.each(['mysql', 'mariadb', 'postgresql'])('advises to percent-encode the password in a %s URL, without showing it', (scheme) => {
+    const [problem] = problemsOf({ ASSENT_DATABASE_URL: `${scheme}://assent:p@secret/9@host/assent` });
+    expect(problem).toMatch(/percent-encode/i);
+    expect(problem).not.toContain('secret');
+  });
+
   it('reports all problems at once, and never shows a key', () => {
     const problems = problemsOf({
       ASSENT_HTTP_PORT: '70000',

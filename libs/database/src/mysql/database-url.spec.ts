@@ -23,6 +23,7 @@ describe('the URL of a database', () => {
   });
 
   it.each([
+    ['mysql://assent:p@secret/9@host/assent', /^Invalid database URL.*%2F for \//],
     ['mysql://ada:p#ss@host/x', /^Invalid database URL/],
     ['mysql://ada:100%@host/x', /invalid percent-encoded character/],
     ['mysql://ada@host/x?sslmode=REQUIRED', /Unknown parameter "sslmode" .* Supported are ssl-mode/],

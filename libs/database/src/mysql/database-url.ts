@@ -60,8 +60,10 @@ export function readDatabaseUrl(url: string): DatabaseUrl {
 export function readServerUrl(url: string): DatabaseUrl {
   allowSlowNetworks();
   const parsed = URL.canParse(url) ? new URL(url) : null;
-  if (parsed === null || !/^(mysql|mariadb):$/.test(parsed.protocol) || parsed.hostname === '') {
-    throw new Error(`Invalid database URL. Expected ${EXAMPLE}, with %40 for @ and %23 for # in the password`);
+  // After an unencoded slash in the password, a part of the password counts as the host, which other messages would show.
+  const hasHost = parsed !== null && parsed.hostname !== '' && !parsed.pathname.includes('@');
+  if (!hasHost || !/^(mysql|mariadb):$/.test(parsed.protocol)) {
+    throw new Error(`Invalid database URL. Expected ${EXAMPLE}, with %40 for @, %2F for /, %3F for ? and %23 for # in the password`);
   }
   const database = decoded(parsed.pathname.slice(1));
   const ssl = sslOf(parsed.searchParams);
