@@ -246,6 +246,19 @@ describe('an operator action at a node that does not drive the transaction', () 
     expect(told(world).map(([, action, , outcome]) => [action, outcome])).toEqual([['pause', 'done']]);
   });
 
+  it('is answered as recorded only once its row is stored, even if it is resent', async () => {
+    const { world, a, b, registering } = await drivenByB();
+    void registering.catch(() => undefined);
+    world.crash(b);
+    const action = anAction(world, { kind: 'pause' });
+    const flush = jest.spyOn(a.store, 'flush').mockResolvedValue({ kind: 'unknown', message: 'no standby' });
+    await expect(world.clock.settled(a.engine.runAction('g', action))).rejects.toMatchObject({ code: 'outcome_unknown' });
+    flush.mockRestore();
+    await world.clock.until('its row is stored', () => world.database.commands.size === 1);
+    const resent = await world.clock.settled(a.engine.runAction('g', action));
+    expect(resent.kind).toBe('recorded');
+  });
+
   it('is refused at once according to the durable image', async () => {
     const { world, a, registering } = await drivenByB();
     const asking = a.engine.runAction('g', anAction(world, { kind: 'edit-payload', branch: 'nobody', payload: '{}' }));

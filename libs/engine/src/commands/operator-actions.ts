@@ -40,7 +40,7 @@ import { rowOfAction } from './recorder.js';
 /** `loading` is shared with `Commands`, which loads the same transactions. */
 interface OperatorActionPorts extends Pick<CommandPorts, 'driver' | 'loader' | 'policies' | 'time' | 'recorder' | 'loading'> {
   readonly writer: Pick<Writer, 'enqueue'>;
-  readonly store: Pick<TransactionStore, 'read' | 'findAudit' | 'rowBytes'>;
+  readonly store: Pick<TransactionStore, 'read' | 'findAudit' | 'readRemainingCommands' | 'rowBytes'>;
 }
 
 export interface ActionResult {
@@ -177,14 +177,22 @@ export class OperatorActions {
   /** Records the action for the node that drives the transaction, and waits for its audit row. */
   private async recordForOwner(gid: string, action: OperatorAction, storedView: TransactionView): Promise<ActionResult> {
     const { recorder, store } = this.ports;
+    let isStored = false;
+    let failure = outcomeUnknown(gid);
     try {
-      await recorder.record(rowOfAction(gid, action, this.ports.time.nowMs()), WAIT_FOR_OTHER_NODE_MS);
+      await recorder.record(rowOfAction(gid, action, this.ports.time.nowMs()), WAIT_FOR_OTHER_NODE_MS, () => {
+        isStored = true;
+      });
     } catch (error) {
-      if (error instanceof EngineError && error.code === 'outcome_unknown') return { kind: 'recorded', view: storedView };
-      throw error;
+      // `recorded` promises that the owner will run the action. The row of a resent action is unstorable because it exists.
+      const isRejected = error instanceof EngineError && error.code === 'unstorable';
+      if (isRejected) isStored = (await knownOrUnknown(gid, store.readRemainingCommands([action.id]))).length > 0;
+      if (isStored) return { kind: 'recorded', view: storedView };
+      if (!isRejected) throw error;
+      failure = error;
     }
     const audited = (await knownOrUnknown(gid, readActionAudit(store, [action.id]))).get(action.id);
-    if (audited === undefined) throw outcomeUnknown(gid);
+    if (audited === undefined) throw failure;
     return this.answerFromAudit(audited);
   }
 
