@@ -28,6 +28,9 @@ const changes: Readonly<Record<ControlOrder['kind'], string>> = {
   wake: 'wakes = wakes + 1, woken_at = ?',
 };
 
+/** Counts the commands of this process, to keep the audit ids from the same millisecond in order. */
+let written = 0;
+
 export class SqlParticipantControlStore implements ParticipantControlStore {
   constructor(private readonly dataSource: DataSource) {}
 
@@ -39,13 +42,18 @@ export class SqlParticipantControlStore implements ParticipantControlStore {
   }
 
   order(order: ControlOrder): Promise<ParticipantControl> {
-    return attempt(() => inTransaction(this.dataSource, (manager) => applyChange(manager, order)));
+    // Audit ids are UUIDv7, because the log is read in id order. `atMs` comes from the database's clock, which all nodes share.
+    written += 1;
+    const auditId = order.auditId ?? uuidv7({ msecs: Math.round(order.atMs), seq: written });
+    return attempt(() => inTransaction(this.dataSource, (manager) => applyChange(manager, order, auditId)));
   }
 }
 
-async function applyChange(manager: EntityManager, order: ControlOrder): Promise<ParticipantControl> {
+async function applyChange(manager: EntityManager, order: ControlOrder, auditId: string): Promise<ParticipantControl> {
   const { participant: name } = order;
   const table = manager.getRepository(ParticipantControlEntity);
+  // A retry after a commit with an unknown outcome finds its own audit row.
+  if (await manager.existsBy(AuditLogEntity, { id: auditId })) return controlOf(await table.findOneByOrFail({ name }));
   if (!(await table.existsBy({ name }))) {
     const blank = { pausedBy: null, pauseReason: null, pausedAtMs: null };
     await table.insert({ name, version: 0, ...blank, resets: 0, wakes: 0, wokenAtMs: 0 });
@@ -54,7 +62,7 @@ async function applyChange(manager: EntityManager, order: ControlOrder): Promise
     ...parametersOf(order),
     name,
   ]);
-  await writeAudit(manager, order);
+  await writeAudit(manager, order, auditId);
   return controlOf(await table.findOneByOrFail({ name }));
 }
 
@@ -63,16 +71,8 @@ function parametersOf({ kind, by, reason, atMs }: ControlOrder): readonly (strin
   return kind === 'wake' ? [Math.round(atMs)] : [];
 }
 
-/** Counts the audit rows that this process has written here, to keep the ids from the same millisecond in order. */
-let written = 0;
-
 /** Writes the audit row for a command. Its gid is empty, because the command does not concern a transaction. */
-async function writeAudit(manager: EntityManager, { kind, participant, by, reason, atMs, auditId }: ControlOrder): Promise<void> {
-  // Audit ids are UUIDv7, because the log is read in id order. `atMs` comes from the database's clock, which all nodes share.
-  written += 1;
-  const id = auditId ?? uuidv7({ msecs: Math.round(atMs), seq: written });
-  // A retry after a lost COMMIT finds its own row.
-  if (await manager.existsBy(AuditLogEntity, { id })) return;
+async function writeAudit(manager: EntityManager, { kind, participant, by, reason, atMs }: ControlOrder, id: string): Promise<void> {
   const detail = JSON.stringify({ participant });
   const row = [id, '', Math.round(atMs), by, `participant_${kind}`, cutText(reason, columnLimits.reason), detail];
   await manager.query('INSERT INTO audit_log (id, gid, at, principal, action, reason, detail) VALUES (?, ?, ?, ?, ?, ?, ?)', row);

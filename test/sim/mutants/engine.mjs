@@ -49,8 +49,14 @@ export const engineMutants = [
   {
     name: 'drops the rows of a flush that did not commit',
     file: `${engine}/writer/writer.ts`,
-    original: '        this.flushes = verdict.flushes;\n        this.putBack(batch);',
-    mutated: '        this.flushes = verdict.flushes;',
+    original: '        this.flushes = verdict.flushes;\n        return this.retry(batch, failure);',
+    mutated: '        this.flushes = verdict.flushes;\n        return null;',
+  },
+  {
+    name: 'takes an error for proof that a flush did not commit',
+    file: `${engine}/writer/writer.ts`,
+    original: 'result.isUnsent === true ? this.retry(batch, result) : this.resolveFailed(batch, result);',
+    mutated: 'this.retry(batch, result);',
   },
   {
     name: 'lets a paced flush wait for rows without a time limit',

@@ -1,6 +1,6 @@
 /**
- * Finds out whether a flush (group commit) committed, when its acknowledgement was lost or its fence failed (`Batch.withFence`;
- * docs/design.md#unknown-commits). Until then the writer sends nothing else, and nothing of the batch counts as stored.
+ * Finds out whether a flush (group commit) committed, when it has failed or its acknowledgement was lost
+ * (docs/design.md#unknown-commits). Until then the writer sends nothing else, and nothing of the batch counts as stored.
  */
 import type { Backoff } from '../time.js';
 import { type CommitStatus, type Incarnation, StoreUnavailableError, type TransactionStore } from '../transaction-store.js';
@@ -31,7 +31,7 @@ export async function resolveUnknownCommit(
   incarnation: Incarnation,
   flushes: number,
   batch: Batch,
-  backoff: Backoff,
+  backoff: Pick<Backoff, 'pause'>,
   isStopped: () => boolean,
 ): Promise<ResolvedCommit | null> {
   const commitStatus = await untilAvailable(() => store.resolveCommit(incarnation, flushes), backoff, isStopped);
@@ -41,6 +41,8 @@ export async function resolveUnknownCommit(
       // The lost response would have listed the conflicting rows. They can also be found as the rows that lack the id of this flush.
       const written = await untilAvailable(() => writtenBy(store, batch), backoff, isStopped);
       if (written === null) return null;
+      const missing = batch.begins.find(({ gid }) => !written.has(gid));
+      if (missing !== undefined) return inconsistent(`the fence has counted a group commit whose transaction ${missing.gid} is missing`);
       return { kind: 'committed', nowMs: commitStatus.nowMs, conflicts: conflictsIn(batch, written) };
     }
     case 'not_committed':
@@ -54,24 +56,28 @@ export async function resolveUnknownCommit(
 async function ended(store: TransactionStore, commitStatus: CommitStatus, batch: Batch, flushes: number): Promise<ResolvedCommit> {
   if (commitStatus.kind !== 'dead') {
     const found = commitStatus.kind === 'inconsistent' ? String(commitStatus.flushes) : commitStatus.kind;
-    const detail = `the fence is ${found} instead of ${flushes}: the database has lost commits, or two processes share this incarnation`;
-    return { kind: 'ended', cause: 'inconsistent', detail, proven: new Set(), isRefuted: false };
+    return inconsistent(`the fence is ${found} instead of ${flushes}`);
   }
   const detail = 'another node declared this node dead';
   if (!commitStatus.committed) return { kind: 'ended', cause: 'dead', detail, proven: new Set(), isRefuted: true };
-  // The flush committed, so all its inserts did. Updates are checked by one read; if it fails, their requests get `outcome_unknown`.
-  const proven = new Set(batch.begins.map((row) => row.gid));
-  const written = await writtenBy(store, batch).catch(() => new Set<string>());
-  for (const gid of written) proven.add(gid);
+  // The rows are checked by one read; if it fails, their requests get `outcome_unknown`.
+  const proven = await writtenBy(store, batch).catch(() => new Set<string>());
   return { kind: 'ended', cause: 'dead', detail, proven, isRefuted: false };
 }
 
-/** The gids of the updates that the flush has written. */
+function inconsistent(finding: string): ResolvedCommit {
+  const detail = `${finding}: the database has lost commits, or two processes share this incarnation`;
+  return { kind: 'ended', cause: 'inconsistent', detail, proven: new Set(), isRefuted: false };
+}
+
+/** The gids that the flush has written. A new transaction that another node has updated since is recognized by its content. */
 async function writtenBy(store: TransactionStore, batch: Batch): Promise<Set<string>> {
   const written = new Set<string>();
-  for (let from = 0; from < batch.updates.length; from += READ_CHUNK) {
-    const gids = batch.updates.slice(from, from + READ_CHUNK).map((update) => update.gid);
-    for (const row of await store.readMany(gids)) if (row.flush === batch.flush) written.add(row.gid);
+  const begun = new Map(batch.begins.map(({ gid, contentHash }) => [gid, contentHash]));
+  const gids = [...begun.keys(), ...batch.updates.map(({ gid }) => gid)];
+  for (let from = 0; from < gids.length; from += READ_CHUNK) {
+    for (const row of await store.readMany(gids.slice(from, from + READ_CHUNK)))
+      if (row.flush === batch.flush || row.contentHash === begun.get(row.gid)) written.add(row.gid);
   }
   return written;
 }
@@ -83,7 +89,7 @@ function conflictsIn(batch: Batch, written: ReadonlySet<string>): Set<string> {
 }
 
 /** Retries a request while the store is unavailable. Returns `null` once `isStopped` returns true. */
-async function untilAvailable<T>(ask: () => Promise<T>, backoff: Backoff, isStopped: () => boolean): Promise<T | null> {
+async function untilAvailable<T>(ask: () => Promise<T>, backoff: Pick<Backoff, 'pause'>, isStopped: () => boolean): Promise<T | null> {
   while (!isStopped()) {
     try {
       return await ask();

@@ -10,6 +10,13 @@ export interface SettingProblem {
 /** Thrown if a long transaction, such as a backup, blocks a migration. The caller should wait half a minute before it retries. */
 export class MigrationBlockedError extends StoreUnavailableError {}
 
+/** Thrown if a COMMIT has failed with an error that does not prove a rollback. The write may have taken effect, or may still do so. */
+export class UnknownCommitError extends StoreUnavailableError {
+  constructor(cause: unknown) {
+    super(`It is unknown whether the database has stored the change: ${reasonOf(cause)}`, { cause });
+  }
+}
+
 /** Thrown if the server is reachable, but its settings are unsupported. The message says what to change. */
 export class UnusableServerError extends Error {
   override readonly name = 'UnusableServerError';

@@ -35,6 +35,18 @@ const SILENCE_MS = [800, 2_500] as const;
 /** MySQL's MEDIUMTEXT. */
 const ROW_BYTES = 16_777_215;
 
+const BROKEN: FlushResult = { kind: 'unknown', message: 'the connection broke' };
+const NO_CONNECTION: FlushResult = { kind: 'retryable', message: 'no connection', isUnsent: true };
+/** Everything that an adapter makes of an error number. */
+const ERRORS: readonly FlushResult[] = [
+  { kind: 'retryable', message: 'read-only' },
+  { kind: 'retryable', message: 'conflict', isConflict: true },
+  { kind: 'locked', message: 'lock wait timeout' },
+  { kind: 'data_error', message: 'too long' },
+  { kind: 'fenced', message: 'the counter cannot be null' },
+  { kind: 'unknown', message: 'error in a replication hook' },
+];
+
 /** Points at which a process may be killed or stopped. */
 export type StorePoint = 'flush sent' | 'flush committed';
 
@@ -115,6 +127,7 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
     if (process.isGone) return forever();
     this.context.cut(batch);
     if (faults.strikes('deadlock')) return this.answerOnly({ kind: 'retryable', message: 'deadlock' });
+    if (faults.strikes('false-error')) return this.flushWithFalseError(batch);
     const fault = faults.strikes('flush-lost')
       ? 'lost'
       : faults.strikes('ack-lost')
@@ -124,8 +137,8 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
           : 'none';
     const sent = this.deliver<FlushResult>({
       run: () => this.carryOutFlush(batch, fault),
-      broken: ({ resolve }) => resolve({ kind: 'unknown', message: 'the connection broke' }),
-      refused: ({ resolve }) => resolve({ kind: 'retryable', message: 'no connection' }),
+      broken: ({ resolve }) => resolve(BROKEN),
+      refused: ({ resolve }) => resolve(NO_CONNECTION),
       fault,
     });
     reached('flush sent');
@@ -202,6 +215,22 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
 
   async close(): Promise<void> {
     this.breakConnections();
+  }
+
+  private flushWithFalseError(batch: FlushBatch): Promise<FlushResult> {
+    const random = this.context.faults.streamOf('false-error');
+    const error = random.pick(ERRORS);
+    // A data error for a batch that then does not commit would be a true one, after which the engine gives up on the row.
+    const fault = error.kind !== 'data_error' && random.chance(0.3) ? 'late' : 'none';
+    return this.deliver<FlushResult>({
+      run: async () => {
+        const result = await this.carryOutFlush(batch, fault);
+        return result.kind === 'committed' ? error : result;
+      },
+      broken: ({ resolve }) => resolve(fault === 'late' ? error : BROKEN),
+      refused: ({ resolve }) => resolve(NO_CONNECTION),
+      fault,
+    });
   }
 
   private async carryOutFlush(batch: FlushBatch, fault: Delivery<FlushResult>['fault']): Promise<FlushResult> {

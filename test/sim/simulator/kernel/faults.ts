@@ -11,6 +11,7 @@ export const faultClasses = {
   deadlock: { does: 'the database rejects a commit (1213, 1205, full disk)', chance: 0.04 },
   'flush-lost': { does: 'a commit does not reach the database, and its connection breaks', chance: 0.02 },
   'ack-lost': { does: 'the acknowledgement of a commit is lost', chance: 0.04 },
+  'false-error': { does: 'the database answers a commit with an error, and applies it at once or later', chance: 0.03 },
   'late-packet': { does: 'a connection breaks, but its packet arrives later', chance: 0.03 },
   'slow-store': { does: 'a database operation takes up to three seconds', chance: 0.01 },
   'read-error': { does: 'a read, a boot or a verdict fails, before or after its effect', chance: 0.03 },
