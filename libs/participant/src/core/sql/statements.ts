@@ -101,14 +101,19 @@ export async function findDatabaseRisks({ name: database, outside }: Dialect): P
   ];
 }
 
-const POSTGRES_SETTINGS = "SELECT current_setting('synchronous_commit') AS commits, current_setting('server_encoding') AS encoding";
+const POSTGRES_SETTINGS = `SELECT current_setting('synchronous_commit') AS commits, current_setting('server_encoding') AS encoding,
+current_setting('synchronous_standby_names') AS standbys`;
 
 async function findPostgresRisks(outside: Statements): Promise<string[]> {
-  const [{ commits, encoding }] = await outside.query<[{ commits: string; encoding: string }]>(POSTGRES_SETTINGS);
+  const [{ commits, encoding, standbys }] = await outside.query<[Record<'commits' | 'encoding' | 'standbys', string>]>(POSTGRES_SETTINGS);
   const risks: string[] = [];
   if (commits === 'off')
     risks.push(
       'synchronous_commit is off: if the database crashes, branches that were answered can be lost. Set it to on for this account.',
+    );
+  if (commits === 'local' && standbys !== '')
+    risks.push(
+      'synchronous_commit is local: if the standby is promoted, branches that were answered can be lost. Set it to on for this account.',
     );
   // SQL_ASCII stores any bytes without converting them.
   if (encoding !== 'UTF8' && encoding !== 'SQL_ASCII')

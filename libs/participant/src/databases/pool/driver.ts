@@ -1,5 +1,6 @@
 /** The common interface for `pg`, `mysql2` and `mariadb`, and helpers for its implementations. None of these packages is imported. */
 import type { LocalTransactionLimits } from '../../core/local/index.js';
+import type { PostgresStandby } from '../servers/index.js';
 
 export type Method = (...parameters: unknown[]) => unknown;
 export type Methods = Record<string, Method | undefined>;
@@ -13,6 +14,8 @@ export interface Result {
 export interface Connection {
   /** The driver's own connection object. */
   readonly raw: object;
+  /** On PostgreSQL, the standby of the one transaction that runs during this checkout. */
+  readonly standby?: PostgresStandby;
   /** Sends the library's own SQL, with `?` placeholders. Errors have a `driverError` property. */
   query(sql: string, parameters?: unknown[]): Promise<Result>;
   /** Called before a client sends a statement through a method of `raw`. */

@@ -1,5 +1,14 @@
 /** The `Driver` for a `pg` pool, or for any object whose `connect` method hands out `pg` connections from another pool. */
-import { numbered, type PostgresClient, type PostgresPool, PostgresPools, silenceMsOf } from '../servers/index.js';
+import {
+  isEnding,
+  numbered,
+  type PostgresClient,
+  type PostgresPool,
+  PostgresPools,
+  PostgresStandby,
+  SHOW_STANDBYS,
+  silenceMsOf,
+} from '../servers/index.js';
 import { type Connection, type Driver, endingOnce, renewable, throwAsDriverError } from './driver.js';
 
 interface PooledClient extends PostgresClient {
@@ -47,12 +56,17 @@ export function pgDriver(pool: PgPool): Driver {
 function connectionOn(client: PooledClient): Connection {
   const { release } = client;
   client.on('error', ignore);
+  const standby = new PostgresStandby();
+  const send = (sql: string, parameters?: unknown[]) => {
+    if (isEnding(sql)) return standby.end(client, sql, (text) => client.query(text, parameters));
+    const sent = client.query(numbered(sql, parameters), parameters);
+    return sql.endsWith(SHOW_STANDBYS) ? sent.then(standby.noteStart) : sent;
+  };
   return {
     raw: client,
+    standby,
     query: (sql, parameters) =>
-      client
-        .query(numbered(sql, parameters), parameters)
-        .then(({ rows, rowCount }) => ({ rows, changedRows: rowCount ?? 0 }), throwAsDriverError),
+      send(sql, parameters).then(({ rows, rowCount }) => ({ rows, changedRows: rowCount ?? 0 }), throwAsDriverError),
     end: endingOnce((how) => {
       if (how === 'release') client.off('error', ignore);
       release.call(client, how === 'destroy');
@@ -63,15 +77,10 @@ function connectionOn(client: PooledClient): Connection {
 /** Delays closing a connection while its COMMIT waits for a standby, because the server's session would stay open anyway. */
 function keptWhileReplicating(connection: Connection, pools: PostgresPools): Connection {
   const client = connection.raw as PostgresClient;
-  let lastSql = '';
   return {
-    raw: client,
-    query(sql, parameters) {
-      lastSql = sql;
-      return connection.query(sql, parameters);
-    },
+    ...connection,
     end: endingOnce((how) => {
-      const isCommitting = how === 'destroy' && lastSql === 'COMMIT' && client.readyForQuery === false;
+      const isCommitting = how === 'destroy' && connection.standby?.mayBeWaiting === true && client.readyForQuery === false;
       if (isCommitting) void pools.replicated(client).then(() => connection.end(how));
       else connection.end(how);
     }),

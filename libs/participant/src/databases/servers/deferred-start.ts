@@ -6,14 +6,20 @@
 import { Socket } from 'node:net';
 import { type LocalTransactionLimits, NoAnswerError } from '../../core/local/index.js';
 import { START_FAILED } from './postgres.js';
+import type { PostgresStandby } from './postgres-standby.js';
 
 interface Connection {
   readonly stream: Socket;
 }
 
+interface DataRow {
+  readonly fields: readonly unknown[];
+}
+
 /** The members of the driver's class `Query` through which its client sends a statement and delivers the responses. */
 interface DriverQuery {
   submit(connection: Connection): unknown;
+  handleDataRow(row: DataRow): void;
   handleCommandComplete(message: unknown, connection: Connection): void;
 }
 
@@ -38,7 +44,7 @@ export class DeferredStart {
   /** The last `query` method that was found to be the driver's own. */
   private plainQuery: unknown;
 
-  /** `sql` has the statements that begin a transaction, separated by "; ". They must return no rows. */
+  /** `sql` has the statements that begin a transaction, separated by "; ". Only `SHOW_STANDBYS` may return a row. */
   constructor(
     readonly sql: string,
     private readonly limits: LocalTransactionLimits,
@@ -54,14 +60,14 @@ export class DeferredStart {
   }
 
   /** Makes a `pg` client begin the transaction with its next statement. Returns false, and does nothing, if that would not be safe. */
-  attachTo(raw: object): boolean {
+  attachTo(raw: object, standby?: PostgresStandby): boolean {
     const client = raw as Client;
     const { lockWaitMs, answerMs, workMs } = this.limits;
     // Silence shows that the connection is dead only if it outlasts a lock wait, and the work must not time out first.
     if (lockWaitMs >= answerMs || answerMs >= workMs || !this.isPlain(client)) return false;
     client.query = (text, values) => {
       Reflect.deleteProperty(client, 'query');
-      return this.send(client, text as string, values);
+      return this.send(client, text as string, values, standby);
     };
     return true;
   }
@@ -74,7 +80,7 @@ export class DeferredStart {
     return connection?.stream instanceof Socket && readyForQuery === true && pipeline !== true && 'Query' in client.constructor;
   }
 
-  private send(client: Client, text: string, values: unknown): Promise<unknown> {
+  private send(client: Client, text: string, values: unknown, standby: PostgresStandby | undefined): Promise<unknown> {
     const { answerMs } = this.limits;
     return new Promise((resolve, reject) => {
       let unanswered = this.preamble.count;
@@ -98,6 +104,10 @@ export class DeferredStart {
           const error = driver.submit.call(statement, connection);
           connection.stream.uncork();
           return error;
+        },
+        handleDataRow(row: DataRow) {
+          if (unanswered > 0) standby?.noteNames(row.fields[0]);
+          else driver.handleDataRow.call(statement, row);
         },
         handleCommandComplete(completion: unknown, connection: Connection) {
           if (unanswered > 0) unanswered -= 1;
