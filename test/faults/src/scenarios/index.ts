@@ -1,4 +1,5 @@
 /** All scenarios, in the order in which they run. */
+import { absentStandbyScenarios } from './absent-standby.js';
 import { branchesInDoubt } from './branches-in-doubt.js';
 import { brokerScenarios } from './brokers.js';
 import { coordinatorKilledAtFailpoints, coordinatorKilledAtRandom, takeoverKilled } from './coordinator-killed.js';
@@ -47,6 +48,7 @@ export const scenarios: readonly Scenario[] = [
   ...orderLifeScenarios,
   threeDatabases,
   threeClients,
+  ...absentStandbyScenarios,
   prismaRestarts,
   ...embeddedScenarios,
   ...travelScenarios,

@@ -44,7 +44,7 @@ function victimsOf(warehouses: Warehouses): readonly Victim[] {
   return [
     ['coordinator killed', () => killAndStart(coordinator)],
     ...warehouseNames.map((name): Victim => [`service on ${name} killed`, () => killAndStart(services[name])]),
-    ['PostgreSQL killed', () => warehouses.killAndStartPostgres()],
+    ['PostgreSQL killed', () => warehouses.postgres.restartPrimary()],
     ['MariaDB killed', () => mariadb.killHard().then(() => mariadb.restart())],
   ];
 }
@@ -72,7 +72,15 @@ export async function wrongStock(warehouses: Warehouses, name: WarehouseName, co
   });
 }
 
-async function orderAndAudit(warehouses: Warehouses, count: number): Promise<Findings> {
+interface Faults {
+  prepare?(warehouses: Warehouses): Promise<void>;
+  /** Injects faults while `isBusy`, and returns their numbers by kind. */
+  inject(warehouses: Warehouses, isBusy: () => boolean): Promise<Record<string, number>>;
+}
+
+type Clients = Parameters<typeof Warehouses.start>[2];
+
+async function orderAndAudit(warehouses: Warehouses, count: number, faults: Faults): Promise<Findings> {
   const orders = Array.from({ length: count }, (_, index) => orderOf(index));
   const client = new RepeatingClient();
   const startedAtMs = performance.now();
@@ -80,7 +88,7 @@ async function orderAndAudit(warehouses: Warehouses, count: number): Promise<Fin
   const placing = place(client, warehouses, orders).finally(() => {
     isPlacing = false;
   });
-  const [harms, answers] = await Promise.all([killAtRandom(victimsOf(warehouses), () => isPlacing), placing]);
+  const [harms, answers] = await Promise.all([faults.inject(warehouses, () => isPlacing), placing]);
   const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
   const { repeats, refusals } = client;
 
@@ -103,20 +111,26 @@ async function orderAndAudit(warehouses: Warehouses, count: number): Promise<Fin
   };
 }
 
-function scenarioWith(clients: Parameters<typeof Warehouses.start>[2], name: string, services: string): Scenario {
+export function warehouseScenario(name: string, title: string, clients: Clients, faults: Faults): Scenario {
   return {
     name,
-    title: `5,000 orders over services ${services}, all processes and database servers are killed at random`,
+    title,
     unable: () => whyNoServer() ?? (postgresIsInstalled() ? null : 'it needs a PostgreSQL server'),
     async run(scale) {
       const warehouses = await Warehouses.start(stockOf, campaignShop.coordinatorEnv, clients);
       try {
-        return await orderAndAudit(warehouses, Math.round(5_000 * scale));
+        await faults.prepare?.(warehouses);
+        return await orderAndAudit(warehouses, Math.round(5_000 * scale), faults);
       } finally {
         await warehouses.stop();
       }
     },
   };
+}
+
+function scenarioWith(clients: Clients, name: string, services: string): Scenario {
+  const title = `5,000 orders over services ${services}, all processes and database servers are killed at random`;
+  return warehouseScenario(name, title, clients, { inject: (warehouses, isBusy) => killAtRandom(victimsOf(warehouses), isBusy) });
 }
 
 export const threeDatabases = scenarioWith('typeorm', 'three-databases', 'on PostgreSQL, MariaDB and SQLite');

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import mysql from 'mysql2/promise';
 import { freePort } from '../../../support/ports.js';
-import { type PostgresServer, startPostgres } from '../../../support/postgres.js';
+import { PostgresCluster } from '../../../support/postgres-cluster.js';
 import { answerOf } from './answer-of.js';
 import { Mariadb } from './mariadb.js';
 import { ServiceProcess } from './service-process.js';
@@ -39,7 +39,7 @@ export class Warehouses {
 
   private constructor(
     private readonly home: string,
-    private postgres: PostgresServer,
+    readonly postgres: PostgresCluster,
     readonly mariadb: Mariadb,
     readonly coordinator: ServiceProcess,
     readonly services: Readonly<Record<WarehouseName, ServiceProcess>>,
@@ -53,11 +53,15 @@ export class Warehouses {
     clients: Clients,
   ): Promise<Warehouses> {
     const home = mkdtempSync(join(tmpdir(), 'assent-warehouses-'));
-    const [postgres, mariadb] = await Promise.all([startPostgres(), Mariadb.start()]);
+    const [postgres, mariadb] = await Promise.all([new PostgresCluster().start(), Mariadb.start()]);
     const connection = await mysql.createConnection({ uri: mariadb.url });
     for (const name of ['assent', 'warehouse']) await connection.query(`CREATE DATABASE ${name} CHARACTER SET utf8mb4`);
     await connection.end();
-    const databases = { postgres: postgres.url, mariadb: `${mariadb.url}/warehouse`, sqlite: `sqlite:${join(home, 'warehouse.sqlite')}` };
+    const databases = {
+      postgres: postgres.primary.url,
+      mariadb: `${mariadb.url}/warehouse`,
+      sqlite: `sqlite:${join(home, 'warehouse.sqlite')}`,
+    };
     const service = async (name: WarehouseName) => {
       const port = await freePort();
       const env = {
@@ -92,12 +96,6 @@ export class Warehouses {
       throw error;
     }
     return warehouses;
-  }
-
-  async killAndStartPostgres(): Promise<void> {
-    const { port, folder } = this.postgres;
-    await this.postgres.kill();
-    this.postgres = await startPostgres({ port, folder });
   }
 
   async stockOf(name: WarehouseName): Promise<readonly Article[]> {
