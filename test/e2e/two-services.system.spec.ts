@@ -42,12 +42,12 @@ function commandsOf(markdown: string): Command[] {
   }));
 }
 
-/** Writes the files of the page into a project next to a link to the clone, and returns the project's folder. */
+/** Writes the files of the page into a project whose package `assent` is a link to the clone, and returns the project's folder. */
 function writeProject(parent: string, markdown: string): string {
   const project = join(parent, 'tea');
-  mkdirSync(project);
-  symlinkSync(resolve('.'), join(parent, 'assent'));
-  symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
+  mkdirSync(join(project, 'node_modules'), { recursive: true });
+  symlinkSync(resolve('.'), join(project, 'node_modules/assent'));
+  symlinkSync(resolve('node_modules'), join(parent, 'node_modules'));
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
   for (const [, path = '', text = ''] of markdown.matchAll(/^```(?:ts|yaml)\n(?:\/\/|#) (\S+)\n([\s\S]*?)^```$/gm))
     writeFileSync(join(project, basename(path)), text);
@@ -163,10 +163,11 @@ describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
     terminals = new Terminals(await server.start(), await freePortsInARow(PORTS_OF_PAGE.length));
   });
   afterAll(() => terminals.close());
+  const commandWith = (part: string) => terminals.commands.find(({ text }) => text.includes(part))!;
+  const asAdmin = (path: string) => `curl -s localhost:${terminals.portFor('4100')}${path} -H "x-api-key: $(cat admin.key)"`;
 
   it('commits, cancels, parks a confirm, and repairs it after the coordinator was killed', async () => {
     const { commands } = terminals;
-    const commandWith = (part: string) => commands.find(({ text }) => text.includes(part))!;
     const repair = commands.indexOf(commandWith('misplaced TO'));
     for (const command of commands.slice(0, repair)) await terminals.follow(command);
     await terminals.follow({
@@ -177,6 +178,13 @@ describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
     // By default, Debian's Prometheus writes to a system folder, which a reader may not change.
     expect(existsSync(join(terminals.project, 'data'))).toBe(prometheus !== null);
 
+    const [, rules = 'none'] = /rule_files: \[(.+)\]/.exec(page) ?? [];
+    expect(existsSync(join(terminals.project, rules))).toBe(true);
+    await terminals.follow({ text: asAdmin('/v1/transactions/a3/timeline'), expected: ["receipt' doesn't exist"] });
+
+    // The payment service must not create its table again, or the repair would fail.
+    await terminals.kill('3001');
+    await terminals.follow(commandWith('dist/payment'));
     await terminals.kill('4100');
     await terminals.follow(commandWith('assent start'));
     for (const command of commands.slice(repair)) await terminals.follow(command);
@@ -185,4 +193,15 @@ describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
     expect(await terminals.run(commandWith('"id": "a1"').text)).toBe('{"status":"committed"}');
     expect(await terminals.run(commandWith('SELECT available').text)).toBe('7 0');
   }, 600_000);
+
+  it('then counts an order as an error while the payment service is down, but not an invalid request', async () => {
+    const order = (id: string, quantity: number) =>
+      terminals.run(commandWith('"id": "a1"').text.replace('a1', id).replace(': 2', `: ${quantity}`));
+    await terminals.kill('3001');
+    expect(await order('b1', -1)).toContain('"statusCode":400');
+    expect(await order('b2', 1)).toContain('"statusCode":500');
+    expect(await order('b2', 1)).toContain('"statusCode":409');
+    await terminals.follow({ text: asAdmin('/metrics'), expected: ['assent_flow_aborts_total{flow="checkout",cause="error"} 1\n'] });
+    await terminals.follow({ text: asAdmin('/v1/transactions/b2/timeline'), expected: ['fetch failed'] });
+  });
 });
