@@ -9,7 +9,8 @@ import type { TransactionResult } from './transaction-result.js';
 const MAX_REASON_LENGTH = 200;
 const MAX_NAME_LENGTH = 64;
 const MAX_MESSAGE_LENGTH = 500;
-const WITHHELD = 'the service has thrown an error';
+const THREW = 'the service has thrown an error';
+const WITHHELD = `${THREW}; see its log, or set errorDetails: 'sent'`;
 
 /** The 4xx statuses that report a fault instead of an answer: a lack of credentials, a timeout and a rate limit. */
 const FAULT_STATUSES: ReadonlySet<number> = new Set([401, 408, 429]);
@@ -25,9 +26,10 @@ export function abortAfter(
   const isSentByDefault = isOlder ? joinToken === undefined : mode === 'development';
   const isSent = errorDetails === undefined ? isSentByDefault : errorDetails === 'sent';
   const text = lineWithin(MAX_REASON_LENGTH, typeof error === 'string' ? error : errorOf(error).message) || 'aborted by its initiator';
-  if (isOlder) return [isSent || isRefusal(error) ? text : publicReasonOf(error)];
+  if (isOlder) return [isSent || isRefusal(error) ? text : (publicReasonOf(error) ?? WITHHELD)];
   if (isRefusal(error)) return [text, { kind: 'rejection' }];
-  return [publicReasonOf(error), { kind: 'error', ...(isSent && { error: errorOf(error) }) }];
+  if (isSent) return [publicReasonOf(error) ?? THREW, { kind: 'error', error: errorOf(error) }];
+  return [publicReasonOf(error) ?? WITHHELD, { kind: 'error' }];
 }
 
 /** Converts an error to the member `thrown` of an abort request. */
@@ -50,12 +52,12 @@ function isRefusingResponse(error: unknown): boolean {
   return isResponse && typeof status === 'number' && status >= 400 && status < 500 && !FAULT_STATUSES.has(status);
 }
 
-/** Describes a failure without any text of the application, so that everyone may read it. */
-function publicReasonOf(error: unknown): string {
+/** Describes one of the client's own errors without any text of the application, so that everyone may read it. */
+function publicReasonOf(error: unknown): string | null {
   if (error instanceof BranchUndecidedError) return lineWithin(MAX_REASON_LENGTH, error.message);
   if (error instanceof AssentRequestError || error instanceof AssentUnavailableError)
     return lineWithin(MAX_REASON_LENGTH, `a request to the coordinator has failed with ${error.code}`);
-  return WITHHELD;
+  return null;
 }
 
 /** Returns a text that the coordinator accepts: a single line without control characters or lone surrogates. */

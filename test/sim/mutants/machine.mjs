@@ -136,6 +136,13 @@ export const machineMutants = [
     suite: 'libs/engine/src/commands/other-node.spec.ts',
   },
   {
+    name: 'forgets at another node why the initiator aborts',
+    file: 'libs/engine/src/commands/recorder.ts',
+    original: 'return { kind, code, message, cause, ',
+    mutated: 'return { kind, code, message, ',
+    suite: 'libs/engine/src/commands/other-node.spec.ts',
+  },
+  {
     name: 'accepts a registration after the decision',
     file: `${protocol}/step/transitions.ts`,
     original: '  registered: (tx: Transaction): StepResult =>\n',

@@ -62,6 +62,12 @@ describe('a command for a transaction of another node', () => {
     expect(view.status).toBe('aborted');
   });
 
+  it('passes on the cause of an abort', async () => {
+    const { world, a } = await drivenByB();
+    const { view } = await world.clock.settled(a.engine.abort('g', { ...noThanks, cause: { kind: 'error' } }), 2_000);
+    expect(view.decision?.reason?.kind).toBe('error');
+  });
+
   it('submits there', async () => {
     const { world, a, b, registering } = await drivenByB();
     const submitted = a.engine.submit('g', { branches: ['debit'], by: 'local' });

@@ -1,6 +1,6 @@
 /** Registrations, submits and aborts, including the options and the deadlines of dtm's clients. */
 import { branch, type Driven, FAILURE, FUNCTION, message, PENDING, REJECTION, START_MS, standard, transaction } from '../../test/driven.js';
-import { type BranchDefinition, type Definition, withCommitTime } from '../index.js';
+import { type BranchDefinition, type Definition, eventOf, withCommitTime } from '../index.js';
 
 const own = (id: string, more: Partial<BranchDefinition> = {}) => branch(id, { run: 'self', ...more });
 const tcc = (more: Partial<Definition> = {}) => transaction({ pattern: 'tcc', driver: 'initiator', branches: [own('a')], ...more });
@@ -126,5 +126,21 @@ describe('the deadline of a dtm workflow', () => {
   it('does not bring forward a check-back that must wait longer', () => {
     const driven = message(dialect('workflow')).wait(30_000).call(FUNCTION, { kind: 'pending', retryAfterMs: 50_000 });
     expect(afterRegistration(driven)).toBe(80_000);
+  });
+});
+
+describe('the cause that an abort states', () => {
+  const cause = { kind: 'error', error: { code: 'internal', thrown: { name: 'TypeError', message: 'secret' } } } as const;
+
+  it('is stored, and published without the error', () => {
+    const { tx } = tcc().abort({ cause }).reload();
+    expect(tx.decision?.reason).toMatchObject(cause);
+    const event = eventOf(null, tx, { version: 2, atMs: START_MS, participantOf: () => '' });
+    expect(event?.decision?.reason).toEqual({ code: 'asked', message: 'asked for', kind: 'error' });
+  });
+
+  it('outlasts a restart during the check-back of a message', () => {
+    const { tx } = message().abort({ cause }).reload().call(FUNCTION, REJECTION);
+    expect(tx.decision?.reason).toMatchObject({ code: 'NO', kind: 'error' });
   });
 });
