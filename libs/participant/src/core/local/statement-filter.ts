@@ -95,6 +95,15 @@ export function effectOfStatement(sql: string, database?: DatabaseKind, paramete
   return FORBIDDEN.test(text) ? 'forbidden' : 'unseen';
 }
 
+/** The `unseen` statements that neither commit nor run other statements on MySQL. `FORBIDDEN` leaves only CREATE and DROP TEMPORARY. */
+const SINGLE = /^(?:SET\s+@|(?:SET\s+SESSION|SHOW|DESC|DESCRIBE|EXPLAIN|TABLE|DO|GET|SIGNAL|CREATE|DROP)\b)/i;
+
+/** True if an `unseen` statement may consist of several, as a procedure call does. */
+export function isProgram(sql: string, database: DatabaseKind): boolean {
+  const text = sql.replace(LEAD, '');
+  return !SINGLE.test(text) || occursInCode(SECOND_STATEMENT, text, database);
+}
+
 /** Returns the first words of a statement, without its values, for use in error messages. */
 export function nameOfStatement(sql: string): string {
   if (/^(?!\s*SET\b)[\s\S]*\bset_config\b/i.test(sql)) return 'set_config() whose last argument is not true';

@@ -1,5 +1,6 @@
 /** The common interface for `pg`, `mysql2` and `mariadb`, and helpers for its implementations. None of these packages is imported. */
-import type { LocalTransactionLimits } from '../../core/local/index.js';
+
+import type { LocalTransactionLimits, MysqlLink } from '../../core/local/index.js';
 import type { PostgresStandby } from '../servers/index.js';
 
 export type Method = (...parameters: unknown[]) => unknown;
@@ -16,10 +17,13 @@ export interface Connection {
   readonly raw: object;
   /** On PostgreSQL, the standby of the one transaction that runs during this checkout. */
   readonly standby?: PostgresStandby;
+  readonly mysql?: MysqlLink;
   /** Sends the library's own SQL, with `?` placeholders. Errors have a `driverError` property. */
   query(sql: string, parameters?: unknown[]): Promise<Result>;
   /** Called before a client sends a statement through a method of `raw`. */
   beforeStatement?(sql: string, method: string): void;
+  /** Called with the arguments of `raw.execute`. If it returns a promise, the statement has to wait for it. */
+  beforeExecute?(call: readonly unknown[]): Promise<void> | undefined;
   /** Returns the connection to the pool, or closes it. Only the first call has an effect. */
   end(how: 'release' | 'destroy'): void;
 }

@@ -1,8 +1,8 @@
 /** The `Driver`s for pools of `mysql2` and of `mariadb`, which Prisma uses for both MySQL and MariaDB. */
 import { ALLOW_WRITES, interruptSession, PLAIN_MODE, READ_UP_TO_DATE, setUpSession, UNKNOWN_VARIABLE } from '@assent/database/mysql';
 import type { Pool, PoolConnection, QueryOptions } from 'mysql2';
-import { effectOfStatement } from '../../core/local/index.js';
-import { lockWaitVariables, prepareMysqlPools, sessionVariables } from '../servers/index.js';
+import { effectOfStatement, type MysqlLink } from '../../core/local/index.js';
+import { lockWaitVariables, MariadbLink, Mysql2Link, prepareMysqlPools, sessionVariables } from '../servers/index.js';
 import {
   type Connection,
   type Connections,
@@ -32,11 +32,12 @@ interface Releasable {
  * Wraps a connection so that it is closed if a statement may have changed its session. `reportingMethod` is exempt, because the driver
  * reports session changes for it.
  */
-function connectionOn(raw: Releasable, query: Connection['query'], reportingMethod?: string): Connection {
+function connectionOn(raw: Releasable, query: Connection['query'], mysql: MysqlLink, reportingMethod?: string): Connection {
   let isReusable = true;
   return {
     raw,
     query,
+    mysql,
     beforeStatement(sql, method) {
       isReusable &&= method === reportingMethod || effectOfStatement(sql, 'mysql') !== 'unseen';
     },
@@ -99,7 +100,7 @@ export function mysql2Driver(pool: Pool): Driver {
         ([rows]) => resultOf(rows),
         throwAsDriverError,
       );
-    return connectionOn(raw, query, 'query');
+    return connectionOn(raw, query, new Mysql2Link(raw), 'query');
   };
   return {
     database: 'mysql',
@@ -126,7 +127,10 @@ export function mysql2Driver(pool: Pool): Driver {
 interface MariadbConnection extends Releasable {
   readonly threadId: number;
   /** Identifies the connection, because it is the same object on every checkout. */
-  readonly info: object;
+  readonly info: { readonly status: number };
+  /** It is `null` with `prepareCacheLength=0`. */
+  readonly prepareCache?: object | null;
+  prepare(statement: unknown): Promise<{ close(): void }>;
   query(options: object, parameters?: unknown[]): Promise<unknown>;
 }
 
@@ -169,7 +173,22 @@ interface MariadbSession {
 
 async function takeMariadb(pool: MariadbPool): Promise<Connection> {
   const raw = await pool.getConnection();
-  return connectionOn(raw, (sql, parameters) => raw.query({ sql, ...MARIADB_OPTIONS }, parameters).then(resultOf, throwAsDriverError));
+  const query: Connection['query'] = (sql, parameters) =>
+    raw.query({ sql, ...MARIADB_OPTIONS }, parameters).then(resultOf, throwAsDriverError);
+  const link = new MariadbLink(raw.info, query);
+  const connection = connectionOn(raw, query, link);
+  connection.beforeExecute = ([statement]) => (link.server?.isGalera === true ? cacheStatement(raw, statement) : undefined);
+  return connection;
+}
+
+/**
+ * For a statement that is not in its cache, the driver sends PREPARE together with "execute the last prepared statement". If Galera fails
+ * the first with a conflict, the second runs an earlier statement, which may even be one that commits. Without a cache, none is left.
+ */
+async function cacheStatement(raw: MariadbConnection, statement: unknown): Promise<void> {
+  if (raw.prepareCache === null) return;
+  const prepared = await raw.prepare(statement).catch(throwAsDriverError);
+  prepared.close();
 }
 
 /** Queues the restoration ahead of the release without waiting for it. It can fail only on a broken connection, which the pool drops. */

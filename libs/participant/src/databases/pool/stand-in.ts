@@ -80,12 +80,16 @@ export function standIn(
 
 export function senderOn(driver: Driver, connection: Connection, gate: Gate): Sender {
   const raw = connection.raw as Methods;
-  return (method, { sql, values, call }) =>
-    gate(judgedText(driver, sql, values), values, async () => {
+  return (method, { sql, values, call }) => {
+    const send = async () => {
       connection.beforeStatement?.(sql, method);
+      const preparing = method === 'execute' ? connection.beforeExecute?.(call) : undefined;
+      if (preparing !== undefined) await preparing;
       const response = driver.style === 'callbacks' ? viaCallback((done) => raw[method]?.(...call, done)) : raw[method]?.(...call);
       return (response as Promise<unknown>).catch(throwAsDriverError);
-    });
+    };
+    return gate(judgedText(driver, sql, values), values, send, method === 'batch' ? 'batch' : undefined);
+  };
 }
 
 /** The SQL in the arguments of a query method. */
