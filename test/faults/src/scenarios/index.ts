@@ -10,6 +10,7 @@ import { duplicateDeliveries } from './deliveries.js';
 import { diskFull } from './disk-full.js';
 import { editedBooks } from './edited-books.js';
 import { embeddedScenarios } from './embedded.js';
+import { galeraServiceScenarios } from './galera-services.js';
 import { greedyCallers } from './greedy-callers.js';
 import { hotRows } from './hot-rows.js';
 import { isolatedNode } from './isolated-node.js';
@@ -53,6 +54,7 @@ export const scenarios: readonly Scenario[] = [
   ...embeddedScenarios,
   ...travelScenarios,
   ...lockScenarios,
+  ...galeraServiceScenarios,
   subscription,
   ...brokerScenarios,
   databaseCluster,

@@ -3,6 +3,7 @@ export { answerOf } from './answer-of.js';
 export { Backups } from './backups.js';
 export type { BranchProxy, BranchTraffic } from './branch-proxy.js';
 export { type BankServer, EmbeddedBanks } from './embedded-banks.js';
+export { Ledgers } from './ledgers.js';
 export { Mariadb } from './mariadb.js';
 export { NetworkNamespace } from './network-namespace.js';
 export { PreviousBuild } from './previous-build.js';
