@@ -15,7 +15,7 @@ import {
   view,
   type WaitedView,
 } from '@assent/protocol';
-import { EngineError, type WaitRequest } from './api.js';
+import { type CommandResult, EngineError, type WaitRequest } from './api.js';
 import type { EnginePorts } from './ports.js';
 import { type PolicyCache, transactionOf, viewOfRow } from './rows.js';
 import type { StoredTransaction } from './transaction-store.js';
@@ -99,6 +99,12 @@ export class Follower {
       to = await this.successorOf(to, { timeoutMs: HAND_OVER_MS });
     }
     throw handingOver(gid);
+  }
+
+  /** Like `forwarded`, and on to the rerun of an aborted saga, because the caller does not know that an operator has started it again. */
+  async throughReruns(gid: string, command: (gid: string) => Promise<CommandResult>): Promise<CommandResult> {
+    const result = await this.forwarded(gid, command);
+    return result.view.rerunAs === undefined ? result : this.throughReruns(result.view.rerunAs, command);
   }
 
   /** Resolves when the transaction, or the last saga of its chain, has reached the milestone, or after the timeout. */

@@ -45,9 +45,26 @@ export function risksAbort(spec: ActionSpec & { kind: 'change-policy' }, members
   });
 }
 
-/** The outcome of a rerun, for a saga without a key. */
-export function outcomeOfRerun({ status, definition, branches }: Transaction): string {
+/** The outcome of a rerun, for a saga without a key. `everyone` includes its ancestors. */
+export function outcomeOfRerun({ status, definition, branches }: Transaction, everyone: readonly Transaction[] = []): string {
   if (definition.rerunAs !== undefined) return 'repeated';
   const isMixed = branches.some(({ end }) => end.state.kind === 'failed');
-  return status === 'aborted' && definition.code?.parent === undefined && !isMixed ? 'done' : 'not_rerunnable';
+  const ancestors = everyone.filter(({ gid }) => gid === definition.code?.parent?.gid);
+  for (const one of ancestors) ancestors.push(...everyone.filter(({ gid }) => gid === one.definition.code?.parent?.gid));
+  const isLeftAlone = ancestors[0]?.status === 'committed' && ancestors.every(({ decision }) => decision?.kind !== 'abort');
+  const parent = definition.code?.parent;
+  const isIndependent = parent === undefined || (parent.isDetached === true && isLeftAlone);
+  return status === 'aborted' && isIndependent && !isMixed ? 'done' : 'not_rerunnable';
+}
+
+/** The doubts that a rerun must have for its steps without a compensation. `members` starts with the saga, and lists parents first. */
+export function lastingStepsOf(members: readonly Transaction[]): readonly string[] {
+  const attached = new Set<string | undefined>();
+  return members.flatMap(({ gid, name, definition, branches }, place) => {
+    const parent = definition.code?.parent;
+    if (place > 0 && (parent?.isDetached || !attached.has(parent?.gid))) return [];
+    attached.add(gid);
+    const lasting = definition.branches.filter((one, at) => one.compensate === 'none' && branches[at]!.forward.state.kind === 'succeeded');
+    return lasting.map(({ id }) => (place === 0 ? `step:${id}` : `step:${name}/${id}`));
+  });
 }

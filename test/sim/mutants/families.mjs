@@ -1,6 +1,7 @@
 /** Mutants of operator actions on a saga with children. */
 const commands = 'libs/engine/src/commands';
 const actions = `${commands}/family-actions.spec.ts`;
+const doubts = `${commands}/rerun-doubts.spec.ts`;
 const reruns = `${commands}/reruns.spec.ts`;
 const previews = 'apps/coordinator/src/admin/actions/family-consequences.spec.ts';
 
@@ -69,16 +70,44 @@ export const familyMutants = [
   },
   {
     name: 'lets concurrent reruns of two sagas with one key both start',
-    file: `${commands}/reruns.ts`,
-    original: 'rerunGidAfter(found[0] ?? own)',
+    file: `${commands}/rerun-rivals.ts`,
+    original: 'rerunGidAfter(newest ?? own)',
     mutated: 'rerunGidAfter(own)',
     suite: reruns,
   },
   {
     name: 'starts a second rerun after a crash before the link',
-    file: `${commands}/reruns.ts`,
-    original: 'row !== null && rerunSourceOf(row) === gid',
+    file: `${commands}/rerun-rivals.ts`,
+    original: 'definition.rerunOf === own.gid',
     mutated: 'false',
     suite: reruns,
+  },
+  {
+    name: 'takes another order with the same key for a repetition',
+    file: `${commands}/rerun-rivals.ts`,
+    original: 'rivals.find(isEqual)',
+    mutated: 'rivals[0]',
+    suite: doubts,
+  },
+  {
+    name: 'gives a rerun a new place in the order of its lock',
+    file: `${commands}/rerun-rivals.ts`,
+    original: 'later.has(source)',
+    mutated: 'true',
+    suite: doubts,
+  },
+  {
+    name: 'overlooks the steps that a child has left in effect',
+    file: `${commands}/rerun-doubts.ts`,
+    original: 'stored.definition.code?.parent?.isDetached',
+    mutated: 'stored.definition.code?.parent',
+    suite: doubts,
+  },
+  {
+    name: 'reruns a detached child that its parent can still start again',
+    file: `${commands}/reruns.ts`,
+    original: '(await this.refusalByAncestors(own)) ?? ',
+    mutated: '',
+    suite: doubts,
   },
 ];

@@ -65,6 +65,12 @@ export interface ActionDescription {
   readonly safety: (typeof SAFETIES)[number];
 }
 
+export const doubtsSchema = {
+  type: 'array',
+  description: 'Only in the preview of a `rerun`: why it might repeat or overwrite an effect. `name` is the word for `accept`.',
+  items: partialObject([], { name: text, detail: text }),
+} as const;
+
 const target = { type: 'object', required: ['branch'], properties: { branch: text, op: text } } as const;
 
 /**
@@ -74,7 +80,7 @@ const target = { type: 'object', required: ['branch'], properties: { branch: tex
 export const choiceSchema = (title: string, names: readonly string[]) =>
   ({
     title,
-    ...partialObject(['why', 'targets', 'forceTargets', 'withChildren', 'general'], {
+    ...partialObject(['why', 'targets', 'forceTargets', 'withChildren', 'doubts', 'general'], {
       name: { type: 'string', enum: names },
       title: text,
       legal: flag,
@@ -90,6 +96,7 @@ export const choiceSchema = (title: string, names: readonly string[]) =>
         description: 'Operations that are not parked, and that `resolve` accepts only with `force`.',
       },
       withChildren: { ...text, description: 'Set if the action is possible only with `children`: what it would then do.' },
+      doubts: doubtsSchema,
       consequence: text,
       undo: text,
       safety: safetySchema,

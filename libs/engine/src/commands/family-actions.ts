@@ -44,7 +44,7 @@ export class FamilyActions {
   private readonly reruns: Reruns;
 
   constructor(private readonly ports: FamilyPorts) {
-    this.reruns = new Reruns(ports);
+    this.reruns = new Reruns(ports, (gids) => this.read(gids));
   }
 
   async preview(gid: string, action: OperatorAction): Promise<ActionPreview> {

@@ -12,6 +12,7 @@ export { FamilyActions } from './family-actions.js';
 export {
   type ActionRefusal,
   type ActionSpec,
+  type JobMembers,
   type OperatorAction,
   type RefusedByCaller,
   readActionAudit,
@@ -21,4 +22,6 @@ export { type ActionResult, type BranchContent, OperatorActions, type PayloadRea
 export type { ActionPreview, Choice, Choices } from './previews.js';
 export { CommandRecorder } from './recorder.js';
 export { RefusalWindow } from './refusal-window.js';
+export { isAccepted } from './rerun-doubts.js';
+export { type Arrival, arrivalOf, byArrival, followLinks, type Outline, outlineOf, readOutline } from './rerun-origins.js';
 export { type SealOutcome, type SealReport, seal, verdictOf } from './seal-branch.js';

@@ -18,6 +18,7 @@ import { stepWithinRowSize } from '../driver/index.js';
 import type { TransactionStore } from '../transaction-store.js';
 import { type ActionEffect, effectOf } from './action-effect.js';
 import { type ActionRefusal, type ActionSpec, actionEvent, type OperatorAction, refusalOf, versionRefusal } from './operator-action.js';
+import type { Doubt } from './rerun-doubts.js';
 
 export interface CurrentState {
   /** The state in memory, which may be ahead of the stored one. It decides whether an action is allowed. */
@@ -41,6 +42,8 @@ export interface ActionPreview {
   readonly aborts: boolean;
   /** Maps each branch id to the payload that its calls will have after the action, as JSON text. */
   readonly payloads: ReadonlyMap<string, string>;
+  /** Only for `rerun`: all doubts, whether or not they prevent it. */
+  readonly doubts?: readonly Doubt[] | undefined;
 }
 
 export function previewOf(
@@ -75,11 +78,12 @@ export function previewOf(
 /** Explains why the state machine treats the action as a duplicate that changes nothing. */
 function whyUnchanged({ gid, status, definition }: Transaction, { kind }: ActionSpec): string {
   const isAsking = 'is already asking its initiator, whose response decides it';
+  const rerun = definition.rerunAs === undefined ? '' : `. This does not abort its rerun ${definition.rerunAs}`;
   const reasons: Readonly<Record<ActionSpec['kind'], string>> = {
     retry: isAsking,
     pause: 'is already paused',
     resume: 'is not paused',
-    abort: status === 'active' ? isAsking : `is already ${status}`,
+    abort: status === 'active' ? isAsking : `is already ${status}${rerun}`,
     'change-policy': 'already has this policy',
     resolve: 'already has this outcome',
     settle: 'is already settled',
@@ -128,6 +132,8 @@ export interface Choice {
   readonly forceTargets?: Choice['targets'];
   /** Only for an action that is allowed only with `children`: what it would then do. */
   readonly forChildren?: ActionEffect;
+  /** Only for `rerun`: all doubts, whether or not they prevent it. */
+  readonly doubts?: readonly Doubt[] | undefined;
   /** What the action would do. `null` if it is not allowed, or if the effect depends on its parameters. */
   readonly effect: ActionEffect | null;
 }

@@ -1,7 +1,7 @@
 /** Runs random actions on generated families of sagas, and compares each preview and approval check with what then happens. */
 import type { ActionPreview, ActionSpec, Engine, EngineError } from '@assent/engine';
 import { attentionOf, isFinal, type Policy, sleepsAfter, type Transaction } from '@assent/protocol';
-import { expectLeftAlone, outcomeOfRerun, risksAbort } from '../../../../../libs/engine/test/action-rules.js';
+import { expectLeftAlone, lastingStepsOf, outcomeOfRerun, risksAbort } from '../../../../../libs/engine/test/action-rules.js';
 import { Family, type Plan } from '../../../../../libs/engine/test/family.js';
 import { byHand, step } from '../../../../../libs/engine/test/sagas.js';
 import { SeededRandom } from '../../../../../libs/engine/test/seeded-random.js';
@@ -138,7 +138,9 @@ async function runAndCompare(family: Family, engine: Engine, spec: ActionSpec, p
   await family.settle();
   expect(end).toBe(preview.refusal?.code ?? (preview.unchanged === null ? 'done' : 'repeated'));
   expectLimits(family, spec, states, everyone);
-  if (spec.kind === 'rerun') expect(end).toBe(outcomeOfRerun(states[0]!));
+  if (spec.kind === 'rerun') expect(end).toBe(outcomeOfRerun(states[0]!, everyone));
+  if (spec.kind === 'rerun' && end === 'done')
+    expect(preview.doubts?.map(({ name }) => name)).toEqual(expect.arrayContaining([...lastingStepsOf(states)]));
   const changed =
     preview.effect?.family?.flatMap(({ descendants }) => descendants).filter(({ treatment }) => treatment === 'changed') ?? [];
   const reached = new Set(family.applied().flatMap((row) => (audited.includes(row) ? [] : row.gid)));

@@ -1,5 +1,5 @@
 /** Request and response schemas of `/v1/jobs`. A job runs one operator action on all transactions that match a query. */
-import type { SearchFilter } from '@assent/engine';
+import type { SearchFilter, SearchRequest } from '@assent/engine';
 import type { Credential, Role } from '../../rest/access/index.js';
 import { transactionSchema } from '../../rest/api/response-schemas.js';
 import { isoTime } from '../../rest/api/responses.js';
@@ -9,6 +9,7 @@ import type { ActionParameters } from '../actions/catalogue.js';
 import { actionNames, shownParameters } from '../actions/catalogue.js';
 import { filterOf, listQuery } from '../search/list-query.js';
 import type { Job, JobItem } from './job-table.js';
+import { tallySchema } from './tally.js';
 
 /** The filters of `GET /v1/transactions`, without the search by `find` and the parameters for order and pages. */
 const { find: _find, order: _order, counts: _counts, limit: _limit, cursor: _cursor, ...filterSchemas } = listQuery;
@@ -44,7 +45,8 @@ export const jobSchema = requestOf(['action', 'query', 'reason'], {
   perSecond: { type: 'integer', minimum: 1, maximum: 1_000, description: `Transactions per second. Default: ${DEFAULT_PER_SECOND}.` },
   dryRun: {
     type: 'boolean',
-    description: 'Return the number of matching transactions and a preview for five of them, without running the action.',
+    description:
+      'Return the number of matching transactions, their expected results and a preview for five of them, without running the action.',
   },
 });
 
@@ -72,7 +74,7 @@ export const itemState = {
 
 export const jobResponse = {
   title: 'Job',
-  ...partialObject(['cause'], {
+  ...partialObject(['cause', 'doubts', 'warning'], {
     id: text,
     action: text,
     reason: text,
@@ -84,6 +86,8 @@ export const jobResponse = {
     perSecond: count,
     total: count,
     counts: { type: 'object', properties: { pending: count, done: count, repeated: count, recorded: count, failed: count } },
+    doubts: tallySchema('Only for a `rerun` without `accept`: the sagas that were started despite a doubt, by doubt.'),
+    warning: { ...text, description: 'Set when a `rerun` without `accept` is created, if its sagas may have doubts.' },
     createdAt: time,
     finishedAt: { ...orNull(time), description: 'When the job finished or stopped.' },
     links: { type: 'object', properties: { self: text, items: text, failures: text } },
@@ -119,6 +123,13 @@ export const previewResponse = {
     scope: { type: 'string', enum: ['all', 'newest'], description: '`newest`: only the latest `looked` transactions were counted.' },
     looked: count,
     selection: { ...text, description: 'Pass this value when you start the job, so that it runs on exactly these transactions.' },
+    examined: { ...count, description: 'How many of the matching transactions `expected`, `refusals` and `doubts` cover.' },
+    expected: {
+      ...partialObject([], { done: count, repeated: count, failed: count }),
+      description: 'The results if the action ran on each of them now.',
+    },
+    refusals: tallySchema('The transactions for which the action would fail, by error code.'),
+    doubts: tallySchema('The sagas that have a doubt, by doubt. Empty unless the action is `rerun`.'),
     sample: {
       type: 'array',
       description: 'The dry run of the action for the first transactions. `legal` is `false` where it would be rejected.',
@@ -179,6 +190,10 @@ export interface StoredJob {
   readonly parameters: ActionParameters;
   /** Transactions that started after this time are not part of the job, because its dry run did not count them. */
   readonly begunBeforeMs?: number;
+  /** Absent in the jobs of older versions, which go from new to old without regard to locks. */
+  readonly order?: SearchRequest['order'];
+  /** When the job was last retried, which began a new canary. */
+  readonly retriedAtMs?: number;
   /** The credential that created or last retried the job; absent if access control was off. */
   readonly credential?: Credential;
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { bareId, countFrom, REASON, restCommand, restGroup, type Terminal } from '../command.js';
 import type { RestOptions } from '../rest/api.js';
 import type { BeginJobOptions } from '../rest/jobs.js';
-import { withFilters } from './transactions.js';
+import { ACCEPT, withFilters } from './transactions.js';
 
 const ID = '0199c2a0-7c1e-7a0b-9c55-0242ac120009';
 const load = () => import('../rest/jobs.js');
@@ -28,8 +28,9 @@ export function jobsCommand(terminal: Terminal): Command {
       )
         .requiredOption(...REASON)
         .option('--parameters <json>', 'parameters of the action')
+        .option(...ACCEPT)
         .option('--per-second <count>', 'maximum number of transactions to process per second', countFrom(1, 1_000))
-        .option('--dry-run', 'show how many transactions match, and the effect on the first five')
+        .option('--dry-run', 'show how many transactions match, their expected results, and the effect on the first five')
         .option('--selection <id>', 'id from a dry run; the job runs on exactly the transactions that the dry run counted')
         .action(async (action: string, options: BeginJobOptions) => (await load()).beginJob(terminal, action, options)),
       restCommand(terminal, 'jobs show', [`assent jobs show ${ID}`])

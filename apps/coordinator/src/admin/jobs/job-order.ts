@@ -1,0 +1,67 @@
+/** The order in which a job takes its transactions, and which of them must not be changed at the same time (docs/design.md#jobs). */
+import { setImmediate } from 'node:timers/promises';
+import { type Arrival, byArrival, followLinks, type JobMembers, outlineOf, readOutline, type SearchRequest } from '@assent/engine';
+import { lockIdOf } from '@assent/protocol';
+import type { OpenedStore } from '@assent/store';
+import type { Outcome } from './item-outcomes.js';
+import type { JobItem } from './job-table.js';
+
+/** Maximum number of rows per database read. */
+export const PAGE = 200;
+
+/** The actions that decide which waiter gets a lock next. Any other concerns only the holder. */
+export const MOVES_WAITERS: readonly string[] = ['pause', 'resume', 'abort', 'change-policy'];
+
+/**
+ * Reads pages until it has `limit` transactions or the time is up, and sorts them by their start, because a search by gids or attention
+ * sorts by gid. `next` is `null` if no more transactions match.
+ */
+export async function findInOrder({ search }: OpenedStore, request: SearchRequest, withinMs: number) {
+  const endMs = performance.now() + withinMs;
+  const found: Arrival[] = [];
+  let next = request.after;
+  let asOfMs: number | undefined;
+  do {
+    // SQLite runs in this process, and must not block its other work.
+    await setImmediate();
+    const page = await search.page({ ...request, after: next, limit: PAGE });
+    found.push(...page.items.map(({ gid, createdAtMs }) => ({ gid, createdAtMs })));
+    asOfMs ??= page.asOfMs;
+    next = page.next;
+  } while (next !== null && found.length < request.limit && performance.now() < endMs);
+  const gids = found.sort(byArrival).map(({ gid }) => gid);
+  return { gids: request.order === 'oldest' ? gids : gids.toReversed(), next, asOfMs };
+}
+
+/** The ids of the locks of these items, by gid. */
+export async function locksOf({ store }: OpenedStore, items: readonly JobItem[]): Promise<ReadonlyMap<string, string>> {
+  const rows = await store.readMany(items.map(({ gid }) => gid));
+  const sagas = rows.filter(({ definition }) => definition.includes('"lock":')).map(outlineOf);
+  return new Map(sagas.flatMap((saga) => (saga.definition.lock === undefined ? [] : [[saga.gid, lockIdOf(saga)]])));
+}
+
+/** Runs the items concurrently, but those of one lock in order. After an unknown result (`null`), the rest of that lock waits too. */
+export function runByLock(
+  items: readonly JobItem[],
+  locks: ReadonlyMap<string, string>,
+  run: (item: JobItem) => Promise<Outcome | null>,
+): Promise<readonly (Outcome | null)[]> {
+  const latest = new Map<string, Promise<Outcome | null>>();
+  const running = items.map((item) => {
+    const lock = locks.get(item.gid);
+    if (lock === undefined) return run(item);
+    const outcome = latest.get(lock)?.then((before) => before && run(item)) ?? run(item);
+    latest.set(lock, outcome);
+    return outcome;
+  });
+  return Promise.all(running);
+}
+
+/** For a job that wakes children too: leaves a child to its ancestor in the job, because a second wake would end its next sleep. */
+export async function leftToAncestor({ store }: OpenedStore, gid: string, inJob: JobMembers): Promise<Outcome | null> {
+  const saga = await readOutline(store, gid);
+  const [, ...ancestors] = saga === null ? [] : await followLinks(store, saga, ({ code }) => code?.parent?.gid);
+  const [ancestor] = await inJob(ancestors.map((one) => one.gid));
+  if (ancestor === undefined) return null;
+  return { state: 'repeated', code: 'with_parent', detail: `It is woken together with ${ancestor}, which is in this job too.` };
+}
