@@ -2,7 +2,7 @@
  * The metrics, logs and traces of a coordinator. `EngineMonitor` produces all three from the engine's events, and writes them to the
  * outputs that `createLogger`, `EngineMetrics` and `openTracing` create. Other services use `ServiceMetrics`.
  */
-export { type CallWatch, EngineMonitor, type MonitorParts } from './engine-monitor.js';
+export { type CallWatch, EngineMonitor, type FlowWatch, type MonitorParts } from './engine-monitor.js';
 export { createLogger, type LoggerOptions, NestLogger } from './logger.js';
 export {
   EventMetrics,
