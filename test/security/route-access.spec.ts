@@ -37,6 +37,7 @@ const table: Readonly<Record<string, 'public' | readonly string[]>> = {
   'POST /v1/transactions/:gid/payloads': operators,
   'GET /v1/transactions': everybody,
   'GET /v1/now': readers,
+  'GET /v1/flows': readers,
   'GET /v1/transactions/:gid/timeline': everybody,
   'GET /v1/me': everybody,
   'POST /v1/keys': ['admin'],

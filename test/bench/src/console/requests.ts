@@ -40,6 +40,14 @@ export async function nowP95Ms(pool: Pool, times: number): Promise<number> {
   });
 }
 
+/** The same for the screen Flows, of which every second request is for the whole day. */
+export async function flowsP95Ms(pool: Pool, times: number): Promise<number> {
+  return p95(times, async (index) => {
+    await pause(NOW_EVERY_MS);
+    return took(pool, `/v1/flows?period=${index % 2 === 0 ? 'recent' : 'day'}`);
+  });
+}
+
 /** The first two pages of a view, in milliseconds at p95. */
 export async function listP95Ms(pool: Pool, view: string, times: number): Promise<number> {
   const path = `/v1/transactions?${views[view]!()}&limit=100&counts=no`;

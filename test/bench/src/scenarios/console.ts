@@ -1,7 +1,7 @@
 /** The budget of the operator console: what its requests take on a full store, what open consoles cost, and how fast a browser draws. */
 import { isPostgres } from '../../../support/chosen-server.js';
 import { measureInBrowser } from '../console/browser.js';
-import { listP95Ms, nowP95Ms, shareOfCore, views } from '../console/requests.js';
+import { flowsP95Ms, listP95Ms, nowP95Ms, shareOfCore, views } from '../console/requests.js';
 import { fill, waitedFor } from '../console/seed.js';
 import { type Store, serverStore, sqliteStore } from '../console/stores.js';
 import { withPool } from '../load/index.js';
@@ -29,6 +29,7 @@ async function measure(bench: Bench, store: Store): Promise<void> {
   await withPool(coordinator.baseUrl, CONSOLES, async (pool) => {
     say(`${store.name}: measuring the requests`);
     figures.add(`console.${store.name}.now_p95_ms`, 'ms', await nowP95Ms(pool, TIMES[size]));
+    figures.add(`console.${store.name}.flows_p95_ms`, 'ms', await flowsP95Ms(pool, TIMES[size]));
     const lists: number[] = [];
     for (const view of Object.keys(views)) {
       const p95Ms = await listP95Ms(pool, view, TIMES[size]);

@@ -6,7 +6,7 @@ import { isoTime } from '../../rest/api/responses.js';
 import { count, orNull, text, timeOrNull } from '../../rest/api/schemas.js';
 import { StoreHandle, systemClock } from '../../rest/handles.js';
 import type { ParticipantStatus } from '../participants/participant.service.js';
-import { countStates, type DeadLetterReport, DeadLetterWatch } from './dead-letter-watch.js';
+import { countStates, type DeadLetterReport, DeadLetterWatch, type Probe } from './dead-letter-watch.js';
 import type { Problem } from './situation.js';
 
 export const deadLettersSchema = {
@@ -48,6 +48,14 @@ export class DeadLetterOverview {
     const asked = statuses.filter(({ name }) => participants.some((one) => one.name === name) && !reconciliation.except.includes(name));
     const reports = await this.watch.read(asked.map(({ name, pause }) => ({ name, isPaused: pause !== null })));
     return { body: reports.map((report) => this.bodyOf(report)), problems: reports.flatMap(problemsIn) };
+  }
+
+  /** What the latest `read` has shown about the participant itself. A paused one is not asked. */
+  probeOf({ name, pause, baseUrl }: ParticipantStatus): Probe {
+    if (pause !== null) return 'unclear';
+    const probe = this.watch.probeOf(name);
+    const hasNoInstance = baseUrl === 'registry:' && this.addressesOf(name).every((address) => address === baseUrl);
+    return probe === 'failed' && hasNoInstance ? 'unanswered' : probe;
   }
 
   private bodyOf({ participant, state, counts }: DeadLetterReport): object {

@@ -1,16 +1,18 @@
-/** Writes a report about this node to the table `minute`, every few seconds if it has changed. All nodes read it for `GET /v1/now`. */
+/** Writes a report about this node to the table `minute`, every few seconds if it has changed. All nodes read it for the console. */
 import type { Engine } from '@assent/engine';
 import { type Activity, type ActivityTotals, activityBetween } from '@assent/observability';
 import { Injectable } from '@nestjs/common';
 import { EngineHandle, Log, Observers, StoreHandle } from '../../rest/handles.js';
 import { RefusedWaits } from '../../rest/http/problems.js';
 import { PeriodicService } from '../../rest/periodic-task.js';
-import { MINUTE_MS, Minutes, type NodeReport, type ParticipantReport } from '../participants/node-reports.js';
+import { FlowCounter } from '../flows/flow-counter.js';
+import type { FlowRow } from '../flows/flow-history.js';
+import { MINUTE_MS, Minutes, type ParticipantReport } from '../participants/node-reports.js';
 import { ParticipantService } from '../participants/participant.service.js';
 
 /** Interval between reports, in milliseconds. Other nodes see this node's state with up to this delay. */
 const EVERY_MS = 3_000;
-/** Limits a row to about 100 kB. */
+/** Limits their part of a row to about 100 kB. */
 const MAX_PARTICIPANTS = 100;
 const MAX_ABORT_CODES = 20;
 
@@ -30,8 +32,15 @@ export class MinuteRecorder extends PeriodicService {
     private readonly observers: Observers,
     log: Log,
     private readonly waits: RefusedWaits,
+    private readonly flows?: FlowCounter,
   ) {
     super({ everyMs: EVERY_MS, log, failureMessage: 'Recording the activity failed' });
+  }
+
+  /** The first report includes what happened between the start and its round. */
+  override onApplicationBootstrap(): void {
+    this.reported = this.observers.metrics.totals();
+    super.onApplicationBootstrap();
   }
 
   /** Writes a report now. What happens between the end of a minute and the next report is still counted in that minute. */
@@ -42,19 +51,24 @@ export class MinuteRecorder extends PeriodicService {
     const atMs = Math.floor(engine.participants().nowMs / MINUTE_MS) * MINUTE_MS;
     const totals = this.observers.metrics.totals();
     // A new incarnation has rows of its own, which continue where those of the previous one ended.
-    if (this.minute?.node !== incarnation) this.minute = { node: incarnation, atMs, totals: this.reported ?? totals };
+    if (this.minute?.node !== incarnation) {
+      this.minute = { node: incarnation, atMs, totals: this.reported ?? totals };
+      this.flows?.beginRow();
+    }
     await this.write(engine, incarnation, this.minute.atMs, activityBetween(this.minute.totals, totals));
     this.reported = totals;
     if (this.minute.atMs === atMs) return;
     // The first row of a new minute has no activity yet, but it carries this node's current state.
     this.minute = { node: incarnation, atMs, totals };
+    this.flows?.beginRow();
     await this.write(engine, incarnation, atMs, activityBetween(totals, totals));
   }
 
   private async write(engine: Engine, node: string, atMs: number, activity: Activity): Promise<void> {
     const { oldestAtMs } = await this.store.get().outbox.backlog(node);
-    const report: NodeReport = {
+    const report: FlowRow['report'] = {
       ...activity,
+      ...this.flows?.report(),
       aborted: largest(activity.aborted, MAX_ABORT_CODES, (count) => count),
       calls: largest(activity.calls, MAX_PARTICIPANTS, ({ answered, refused, failed }) => answered + refused + failed),
       callsInFlight: engine.state().callsInAir,

@@ -7,9 +7,11 @@ import type { FastifyReply } from 'fastify';
 import { openTo } from '../../rest/access/index.js';
 import { causeSchema, waitingSchema } from '../../rest/api/response-schemas.js';
 import { type Feature, Route } from '../../rest/api/route.js';
-import { count, orNull, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
+import { count, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { NodeReports } from '../participants/node-reports.js';
 import { DeadLetterOverview, deadLettersSchema } from './dead-letters.js';
+import { lastMinuteSchema, responsesSchema } from './evidence.js';
+import { recentFlowsSchema } from './flow-problems.js';
 import { MinuteRecorder } from './minute-recorder.js';
 import { OverviewService } from './overview.js';
 import { RecentAborts, recentAbortsSchema } from './recent-aborts.js';
@@ -24,8 +26,7 @@ const alertSchema = {
 
 const problemSchema = {
   title: 'PresentProblem',
-  type: 'object',
-  properties: {
+  ...partialObject(['gid'], {
     kind: { type: 'string', enum: problemKinds },
     severity: { type: 'string', enum: ['critical', 'warning'] },
     participant: { ...textOrNull, description: 'The participant that causes the problem.' },
@@ -37,7 +38,8 @@ const problemSchema = {
     firstDeadlineAt: timeOrNull,
     alert: { ...orNull(alertSchema), description: 'The unresolved alert about the problem.' },
     query: { ...textOrNull, description: 'Parameters of `GET /v1/transactions` that find the affected transactions.' },
-  },
+    gid: { ...text, description: 'For `flow_failing`: the latest of these transactions, which shows the error.' },
+  }),
 } as const;
 
 const nodeSchema = {
@@ -99,6 +101,9 @@ const nowSchema = {
     causes: { ...listOf(causeSchema), description: 'Why transactions need attention, at most 50 causes, the most frequent first.' },
     deadLetters: { ...listOf(deadLettersSchema), description: 'The events that wait for an operator, for each configured participant.' },
     aborts: recentAbortsSchema,
+    flows: recentFlowsSchema,
+    responses: responsesSchema,
+    lastMinute: lastMinuteSchema,
     nodes: listOf(nodeSchema),
     inProgress: { ...count, description: 'Unfinished transactions.' },
     refusedLastMinute: { ...count, description: 'New transactions rejected with 429 in the last 60 seconds.' },

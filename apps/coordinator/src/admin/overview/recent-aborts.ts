@@ -24,7 +24,16 @@ export const recentAbortsSchema = {
     flows: {
       type: 'array',
       description: `By the name of the transactions: at most ${MAX_FLOWS} names, the most frequent first.`,
-      items: { type: 'object', properties: { name: text, error: count, deadline: count, lastAt: time } },
+      items: {
+        type: 'object',
+        properties: {
+          name: text,
+          error: count,
+          deadline: count,
+          sagas: { ...count, description: 'How many of them are sagas.' },
+          lastAt: time,
+        },
+      },
     },
   },
 } as const;
@@ -32,6 +41,7 @@ export const recentAbortsSchema = {
 interface Flow {
   error: number;
   deadline: number;
+  sagas: number;
   lastMs: number;
 }
 
@@ -73,11 +83,12 @@ export class RecentAborts {
   private async addPage(flows: Map<string, Flow>, filter: SearchFilter, after: SearchPosition | null): Promise<SearchPosition | null> {
     const { items, next } = await this.store.get().search.page({ filter, order: 'newest', after, limit: PAGE_SIZE });
     const summaries = items.length === 0 ? [] : await this.engine.get().summarize(items);
-    for (const [index, { name, finishedAtMs }] of items.entries()) {
+    for (const [index, { name, pattern, finishedAtMs }] of items.entries()) {
       const { decision, rerunAs } = summaries[index]!;
       if (rerunAs !== undefined) continue;
-      const flow = flows.get(name) ?? { error: 0, deadline: 0, lastMs: 0 };
+      const flow = flows.get(name) ?? { error: 0, deadline: 0, sagas: 0, lastMs: 0 };
       flow[decision?.abortKind === 'deadline' ? 'deadline' : 'error'] += 1;
+      if (pattern === 'saga') flow.sagas += 1;
       flow.lastMs = Math.max(flow.lastMs, finishedAtMs ?? 0);
       flows.set(name, flow);
     }

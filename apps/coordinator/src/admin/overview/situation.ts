@@ -45,6 +45,7 @@ export const problemKinds = [
   'lock_blocked',
   'mixed',
   'failing',
+  'flow_failing',
   'dead_letters',
   'paused',
   'unserved',
@@ -67,6 +68,8 @@ export interface Problem {
   readonly firstDeadlineMs: number | null;
   /** The query for `GET /v1/transactions` that finds the affected transactions, or `null` if there is no such query. */
   readonly query: string | null;
+  /** A transaction that shows the error. */
+  readonly gid?: string | undefined;
 }
 
 /** What the problems are derived from. */

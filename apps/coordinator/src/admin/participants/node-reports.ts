@@ -7,7 +7,7 @@ import type { Activity } from '@assent/observability';
 import { CachedRead } from '@assent/runtime/tasks';
 import { dialectOf, MinuteEntity, nodesIn, presentNodes, serializedWrite } from '@assent/store';
 import { Injectable } from '@nestjs/common';
-import { type DataSource, LessThan, LessThanOrEqual, MoreThanOrEqual } from 'typeorm';
+import { Between, type DataSource, LessThan, LessThanOrEqual, MoreThanOrEqual } from 'typeorm';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 
 export const MINUTE_MS = 60_000;
@@ -100,6 +100,13 @@ export class Minutes {
     return this.dataSource
       .getRepository(MinuteEntity)
       .find({ where: { atMs: MoreThanOrEqual(atMs) }, order: { atMs: 'ASC' }, take: MAX_READ });
+  }
+
+  /** Like `since`, but only the rows before `beforeMs`. */
+  between(atMs: number, beforeMs: number): Promise<readonly StoredMinute[]> {
+    return this.dataSource
+      .getRepository(MinuteEntity)
+      .find({ where: { atMs: Between(atMs, beforeMs - 1) }, order: { atMs: 'ASC' }, take: MAX_READ });
   }
 
   /** The newest row of each other living node since `sinceMs`, which must be recent: only the 1,000 oldest rows since then are read. */

@@ -1,0 +1,111 @@
+/** Judges each flow by its counts of the last minutes (docs/design.md#health-of-flows). */
+import {
+  abortsOf,
+  addAborts,
+  type FlowCounts,
+  faultsOf,
+  INVALID_PAYLOAD,
+  outcomesOf,
+  SEVERAL_FAULTS,
+  type StepCounts,
+  sumByName,
+  sumOf,
+} from './flow-counts.js';
+import type { Period } from './flow-history.js';
+
+/** The most severe comes first. */
+export const flowStates = ['failing', 'degraded', 'stalled', 'unknown', 'healthy', 'running', 'idle'] as const;
+export type FlowState = (typeof flowStates)[number];
+
+/** The threshold of the alert `AssentFlowAborting`. */
+const TOLERATED_SHARE = 0.05;
+/** Customers can cause a few invalid payloads, so the alert tolerates this many too. More suggest a broken contract. */
+const TOLERATED_PAYLOADS = 9;
+
+export interface Flow {
+  readonly total: FlowCounts;
+  /** Its counts in each interval of the period. */
+  readonly series: readonly FlowCounts[];
+}
+
+export interface JudgedFlow extends Flow {
+  readonly state: FlowState;
+}
+
+export function flowsIn({ intervals }: Period): readonly Flow[] {
+  const totals = sumByName(intervals.flatMap(({ flows }) => flows));
+  const listed = new Set(totals.map(({ name }) => name));
+  return totals.map((total) => {
+    const isOwn = ({ name }: FlowCounts) => name === total.name || (total.name === null && !listed.has(name));
+    return { total, series: intervals.map(({ flows }) => sumOf(total.name, flows.filter(isOwn))) };
+  });
+}
+
+/** Returns the flows of the recent period, the most severe first. */
+export function judge(recent: Period): readonly JudgedFlow[] {
+  return flowsIn(recent)
+    .map((flow) => ({ ...flow, state: stateOf(withoutTolerated(flow)) }))
+    .sort(bySeverity);
+}
+
+/** Flows in the same state are sorted by name, so that the rows of a live page stay in their places. */
+export function bySeverity(a: JudgedFlow, b: JudgedFlow): number {
+  const [one, other] = [a.total.name, b.total.name];
+  const byName = one === null || other === null ? Number(one === null) - Number(other === null) : one.localeCompare(other, 'en');
+  return flowStates.indexOf(a.state) - flowStates.indexOf(b.state) || byName;
+}
+
+/** Counts the invalid payloads as rejections, if there are few. */
+function withoutTolerated({ total, series }: Flow): Flow {
+  if (total.invalidPayloads === 0 || total.invalidPayloads > TOLERATED_PAYLOADS) return { total, series };
+  const excused = (counts: FlowCounts) => {
+    const copy = sumOf(counts.name, [counts]);
+    addAborts(copy, 'error', -counts.invalidPayloads, 0);
+    addAborts(copy, 'rejection', counts.invalidPayloads, 0);
+    return { ...copy, faults: copy.faults.filter(({ code }) => code !== INVALID_PAYLOAD) };
+  };
+  return { total: excused(total), series: series.map(excused) };
+}
+
+function stateOf(flow: Flow): FlowState {
+  const { total, series } = flow;
+  if (isFailing(flow)) return 'failing';
+  if (hasTooManyFaults(total)) return 'degraded';
+  if (stalledStepOf(total) !== undefined) return 'stalled';
+  const latest = series.findLast((minute) => outcomesOf(minute) > 0);
+  if (latest === undefined) return total.started > 0 ? 'running' : 'idle';
+  // Earlier outcomes say nothing about the transactions of a later, complete minute, whose calls may all be held back.
+  if (series.slice(series.indexOf(latest) + 1, -1).some(({ started }) => started > 0)) return 'running';
+  // Clients of 0.4.0 and earlier request an abort for every exception, so such aborts are no evidence of health.
+  return abortsOf(latest, ['operator']) === outcomesOf(latest) ? 'unknown' : 'healthy';
+}
+
+/** The share in the whole period does not suffice, because earlier healthy traffic would hide a new failure for minutes. */
+function isFailing({ total, series }: Flow): boolean {
+  const inARow = faultsSinceCommit(total);
+  if (inARow >= SEVERAL_FAULTS || (inARow > 0 && hasTooManyFaults(total))) return true;
+  const lately = sumOf(null, series.slice(-2));
+  return faultsOf(lately) >= SEVERAL_FAULTS && hasTooManyFaults(lately);
+}
+
+/** Counts at most `SEVERAL_FAULTS`. */
+export function faultsSinceCommit({ faults, committedAtMs }: FlowCounts): number {
+  return faults.filter(({ atMs }) => atMs > committedAtMs).length;
+}
+
+function hasTooManyFaults(flow: FlowCounts): boolean {
+  return faultsOf(flow) > TOLERATED_SHARE * outcomesOf(flow);
+}
+
+/** Returns a step with a failed call after which neither a retry has succeeded nor a transaction has committed. */
+function stalledStepOf({ steps, committedAtMs }: FlowCounts): StepCounts | undefined {
+  return steps.find(({ failedCalls, latest, recoveredAtMs }) => {
+    return failedCalls > 0 && latest !== null && latest.atMs > Math.max(committedAtMs, recoveredAtMs);
+  });
+}
+
+/** Returns the gid of a transaction whose page shows why the flow is not healthy, if there is one. */
+export function exampleOf({ total, state }: JudgedFlow): string | null {
+  if (state === 'stalled') return stalledStepOf(total)?.latest?.gid ?? null;
+  return state === 'failing' || state === 'degraded' ? (total.faults[0]?.gid ?? null) : null;
+}

@@ -1,0 +1,101 @@
+/**
+ * Adds up the flows of all nodes for the last minutes and the last day (docs/design.md#health-of-flows). It reads only the table `minute`,
+ * so its cost does not depend on the number of transactions.
+ */
+import { setImmediate } from 'node:timers/promises';
+import { CachedRead } from '@assent/runtime/tasks';
+import { Injectable } from '@nestjs/common';
+import { EngineHandle, StoreHandle } from '../../rest/handles.js';
+import { MINUTE_MS, Minutes, type NodeReport, reportIn, type StoredReport } from '../participants/node-reports.js';
+import type { FlowReport } from './flow-counter.js';
+import { type FlowCounts, sumByName } from './flow-counts.js';
+
+/** The window of the alert `AssentFlowAborting`. The present minute comes on top, so that the console covers all that the alert does. */
+export const RECENT_MINUTES = 10;
+const HOUR_MS = 60 * MINUTE_MS;
+const HOURS = 24;
+/** The start of the day advances in steps of this size, and its first 23 hours are read once for each step. */
+const DAY_STEP_MS = 10 * MINUTE_MS;
+const RECENT_FRESH_FOR_MS = 1_000;
+const DAY_FRESH_FOR_MS = 3_000;
+
+export interface FlowRow extends StoredReport {
+  readonly report: NodeReport & Partial<FlowReport>;
+}
+
+/** The sums of one minute or hour. */
+interface Interval {
+  readonly flows: readonly FlowCounts[];
+  /** The transactions that finished on nodes which do not count flows. */
+  readonly unknown: number;
+  /** For how long any node has counted flows. */
+  readonly countedMs: number;
+}
+
+export interface Period {
+  readonly fromMs: number;
+  readonly nowMs: number;
+  readonly intervalMs: number;
+  /** The oldest comes first, and the last one is incomplete. */
+  readonly intervals: readonly Interval[];
+}
+
+export interface RecentPeriod extends Period {
+  readonly rows: readonly FlowRow[];
+}
+
+/** Its reads throw what the engine and the store throw. */
+@Injectable()
+export class FlowHistory {
+  readonly recent = new CachedRead(() => this.readRecent(), RECENT_FRESH_FOR_MS);
+  readonly day = new CachedRead(() => this.readDay(), DAY_FRESH_FOR_MS);
+  private previousDay: Period | null = null;
+
+  constructor(
+    private readonly store: StoreHandle,
+    private readonly engine: EngineHandle,
+  ) {}
+
+  private async readRecent(): Promise<RecentPeriod> {
+    const { nowMs } = this.engine.get().participants();
+    const fromMs = (Math.floor(nowMs / MINUTE_MS) - RECENT_MINUTES) * MINUTE_MS;
+    const rows = await this.read(fromMs, nowMs + 1);
+    const intervals = Array.from({ length: RECENT_MINUTES + 1 }, (_, minute) => {
+      const own = rows.filter(({ atMs }) => atMs === fromMs + minute * MINUTE_MS);
+      return intervalOf(own, nowMs);
+    });
+    return { fromMs, nowMs, intervalMs: MINUTE_MS, intervals, rows };
+  }
+
+  private async readDay(): Promise<Period> {
+    const { nowMs } = this.engine.get().participants();
+    const fromMs = (Math.floor(nowMs / DAY_STEP_MS) + 1) * DAY_STEP_MS - HOURS * HOUR_MS;
+    const intervals = this.previousDay?.fromMs === fromMs ? this.previousDay.intervals.slice(0, -1) : [];
+    while (intervals.length < HOURS) {
+      const startMs = fromMs + intervals.length * HOUR_MS;
+      intervals.push(intervalOf(await this.read(startMs, Math.min(startMs + HOUR_MS, nowMs + 1)), nowMs));
+      // SQLite runs in this process, and must not block its other work.
+      await setImmediate();
+    }
+    this.previousDay = { fromMs, nowMs, intervalMs: HOUR_MS, intervals };
+    return this.previousDay;
+  }
+
+  private async read(fromMs: number, beforeMs: number): Promise<readonly FlowRow[]> {
+    return (await this.store.table(Minutes).between(fromMs, beforeMs)).map(reportIn);
+  }
+}
+
+function intervalOf(rows: readonly FlowRow[], nowMs: number): Interval {
+  const older = rows.filter(({ report }) => report.flows === undefined);
+  const countedMinutes = new Set(rows.flatMap(({ atMs, report }) => (report.flows === undefined ? [] : atMs)));
+  return {
+    flows: sumByName(rows.flatMap(({ report }) => report.flows ?? [])),
+    unknown: older.flatMap(({ report }) => [report.committed, ...Object.values(report.aborted)]).reduce((sum, count) => sum + count, 0),
+    countedMs: [...countedMinutes].reduce((sum, atMs) => sum + Math.min(MINUTE_MS, nowMs - atMs), 0),
+  };
+}
+
+export function unknownIn({ intervals }: Period): number {
+  return intervals.reduce((sum, { unknown }) => sum + unknown, 0);
+}
