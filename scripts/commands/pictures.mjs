@@ -36,6 +36,7 @@ export async function run() {
 function screensWith(gid) {
   return {
     now: { path: '/', prepare: (page) => page.getByText('Needs attention').first().waitFor() },
+    flows: { path: '/flows', prepare: (page) => page.getByText('failing', { exact: true }).waitFor() },
     transactions: { path: '/transactions?attention=any', prepare: (page) => page.getByRole('row').nth(5).waitFor() },
     transaction: { path: `/transactions/${gid}`, prepare: (page) => page.locator('.lane').first().waitFor() },
     participants: { path: '/participants/shipping', prepare: (page) => page.getByText('loyalty').first().waitFor() },

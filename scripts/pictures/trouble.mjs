@@ -1,9 +1,10 @@
-/** The trouble in the pictures: `shipping` does not respond, `loyalty` is paused, and `payment` refuses refunds to a closed account. */
+/** The trouble in the pictures: `shipping` does not respond, `loyalty` is paused, and `payment` fails renewals and refuses some refunds. */
 import { untilTrue } from './installation.mjs';
 
 const refused = (code, message) => ({ status: 409, body: { status: 409, code, message } });
 
 export const answers = {
+  'payment.renew/action': { status: 500 },
   'payment.charge/compensate': refused('ACCOUNT_CLOSED', 'The account a-2041 was closed yesterday.'),
   'inventory.order/action': refused('OUT_OF_STOCK', 'Fewer than 2 pieces of tea are left.'),
   'payment.freeze/try': refused('INSUFFICIENT_FUNDS', 'The balance is 12.00.'),
@@ -33,6 +34,7 @@ const orders = [
     pattern: 'saga',
     branches: [stock, { ...charge, contract: 'payment.pay' }, { id: 'ship', contract: 'shipping.handOver' }],
   },
+  { count: 12, name: 'renewal', pattern: 'saga', deadlineMs: 3_000, branches: [{ id: 'renew', contract: 'payment.renew' }] },
   { count: 9, name: 'bonus', pattern: 'saga', branches: [{ id: 'points', contract: 'loyalty.addPoints' }] },
   { count: 7, name: 'checkout', pattern: 'saga', branches: [stock, charge, { id: 'supply', contract: 'inventory.order' }] },
 ];

@@ -81,5 +81,5 @@ async function fill(stage: Stage): Promise<readonly string[]> {
   const job = { action: 'edit-payload', parameters: { branch: 'unknown', payload: {} }, query: { attention: 'parked' }, reason: 'a test' };
   expect((await stage.post('/v1/jobs', job)).status).toBe(201);
   expect((await stage.post('/v1/participants/payment/pause', { reason: 'maintenance' })).status).toBe(200);
-  return ['', 'transactions?attention=any', `transactions/${gid}`, 'participants/payment', 'activity', 'settings?policy=brief'];
+  return ['', 'flows', 'transactions?attention=any', `transactions/${gid}`, 'participants/payment', 'activity', 'settings?policy=brief'];
 }

@@ -10,7 +10,6 @@ import { Shortcuts } from './frame/shortcuts.js';
 import { SignIn } from './frame/sign-in.js';
 import { TopBar } from './frame/top-bar.js';
 import { ConfirmDialogHost } from './parts/open-dialog.js';
-import { ActivityScreen } from './screens/activity/activity.js';
 import { NowScreen } from './screens/now/now.js';
 import { ParticipantsScreen } from './screens/participants/participants.js';
 import { TransactionScreen } from './screens/transaction/transaction.js';
@@ -19,9 +18,10 @@ import { TransactionsScreen } from './screens/transactions/transactions.js';
 /** The script can be missing because the coordinator is down, or has been upgraded since the page was loaded. */
 const NotLoaded = () => <p className="panel note">This screen could not be loaded. Reload the page.</p>;
 
-const onDemand = (name: 'SettingsScreen' | 'PlaygroundScreen') =>
+const onDemand = (name: 'ActivityScreen' | 'FlowsScreen' | 'SettingsScreen' | 'PlaygroundScreen') =>
   lazy<ComponentType<object>>(async () => ({ default: (await import('./on-demand.js').catch(() => null))?.[name] ?? NotLoaded }));
 
+const [ActivityScreen, FlowsScreen] = [onDemand('ActivityScreen'), onDemand('FlowsScreen')];
 const [SettingsScreen, PlaygroundScreen] = [onDemand('SettingsScreen'), onDemand('PlaygroundScreen')];
 
 export function App() {
@@ -49,6 +49,7 @@ function Screens() {
       <Suspense>
         <Switch>
           <Route path="/" component={NowScreen} />
+          <Route path="/flows" component={FlowsScreen} />
           <Route path="/transactions" component={TransactionsScreen} />
           <Route path="/transactions/:gid">{({ gid }) => <TransactionScreen key={gid} gid={gid} />}</Route>
           <Route path="/participants/:name?">{({ name }) => <ParticipantsScreen name={name} />}</Route>

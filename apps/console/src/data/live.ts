@@ -103,6 +103,8 @@ async function reportingSilence<Answer>(path: string, answer: Promise<Answer>): 
 /** Returns the delay before the next poll, or `false` to stop. Polling stops after a 4xx other than 429, which a retry would not fix. */
 function repeatAfterMs(error: Error | null, everyMs: number | null): number | false {
   if (error === null) return everyMs ?? false;
+  // During an upgrade, the next request may reach a newer node, which has the route.
+  if (error instanceof ServerProblem && error.code === 'route_not_found') return everyMs ?? false;
   const isRefused = error instanceof ServerProblem && error.status < 500 && error.status !== 429;
   return isRefused ? false : POLL_MS;
 }

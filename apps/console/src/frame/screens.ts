@@ -1,6 +1,7 @@
 /** The screens in the menu. Pressing `g` followed by a screen's `key` opens it. */
 export const SCREENS = [
   { path: '/', title: 'Now', key: 'n' },
+  { path: '/flows', title: 'Flows', key: 'f' },
   { path: '/transactions', title: 'Transactions', key: 't' },
   { path: '/participants', title: 'Participants', key: 'p' },
   { path: '/activity', title: 'Activity', key: 'a' },

@@ -1,4 +1,4 @@
-/** Sparklines of the last 60 minutes, with one value per minute, for the Now and Participants screens. */
+/** Small charts of recent activity, most of them with one value for each of the last 60 minutes. */
 import type { CallMinutes, Minutes } from '../data/types.js';
 import type { Tone } from './tones.js';
 
@@ -27,25 +27,33 @@ export function Spark({ label, values, tone, mark }: SparkProps) {
 
 /** Draws a stacked bar for each minute: calls that got a response (including rejections) at the bottom, and failed calls on top. */
 export function CallBars({ name, calls }: { readonly name: string; readonly calls: CallMinutes | undefined }) {
-  const minutes = (calls?.answered ?? []).map((value, minute) => {
-    const answered = (value ?? 0) + (calls?.refused[minute] ?? 0);
-    return { minute, answered, failed: calls?.failed[minute] ?? 0 };
+  const bars = (calls?.answered ?? []).map((answered, minute) => {
+    return { good: answered + (calls?.refused[minute] ?? 0), failed: calls?.failed[minute] ?? 0 };
   });
-  const high = Math.max(1, ...minutes.map(({ answered, failed }) => answered + failed));
-  const failures = minutes.reduce((sum, { failed }) => sum + failed, 0);
-  const label = `Calls to ${name} in the last hour: ${failures === 0 ? 'none' : failures} failed`;
+  const failures = bars.reduce((sum, { failed }) => sum + failed, 0);
+  return <Bars label={`Calls to ${name} in the last hour: ${failures === 0 ? 'none' : failures} failed`} bars={bars} />;
+}
+
+interface BarsProps {
+  readonly label: string;
+  readonly bars: readonly { readonly good: number; readonly failed: number }[];
+}
+
+export function Bars({ label, bars }: BarsProps) {
+  const high = Math.max(1, ...bars.map(({ good, failed }) => good + failed));
+  const width = Math.max(1, bars.length);
   return (
-    <svg className="bars" viewBox={`0 0 ${MINUTES} ${HEIGHT}`} preserveAspectRatio="none" role="img" aria-label={label}>
-      <rect className="ground" y={HEIGHT - 0.6} width={MINUTES} height="0.6" />
-      {minutes.map(({ minute, answered, failed }) => {
-        const below = ((HEIGHT - 1) * answered) / high;
-        // If more than 2 % failed, the red part has a minimum height, so that it is visible in minutes with few calls.
-        const above = failed === 0 ? 0 : Math.max(failed > answered / 50 ? 5 : 0.2, ((HEIGHT - 1) * failed) / high);
+    <svg className="bars" viewBox={`0 0 ${width} ${HEIGHT}`} preserveAspectRatio="none" role="img" aria-label={label}>
+      <rect className="ground" y={HEIGHT - 0.6} width={width} height="0.6" />
+      {[...bars.entries()].map(([x, { good, failed }]) => {
+        const below = ((HEIGHT - 1) * good) / high;
+        // If more than 2 % failed, the red part has a minimum height, so that it is visible in a short bar.
+        const above = failed === 0 ? 0 : Math.max(failed > good / 50 ? 5 : 0.2, ((HEIGHT - 1) * failed) / high);
         const top = Math.max(0, HEIGHT - below - above);
         return (
-          <g key={minute}>
-            {answered > 0 && <rect className="ok" x={minute} width="0.72" y={HEIGHT - below} height={below} />}
-            {failed > 0 && <rect className="failed" x={minute} width="0.72" y={top} height={above} />}
+          <g key={x}>
+            {good > 0 && <rect className="ok" x={x} width="0.72" y={HEIGHT - below} height={below} />}
+            {failed > 0 && <rect className="failed" x={x} width="0.72" y={top} height={above} />}
           </g>
         );
       })}

@@ -10,6 +10,7 @@ import { Answer, Empty, Panel } from '../../parts/panels.js';
 import { Aborts } from './aborts.js';
 import { Causes } from './causes.js';
 import { Figures } from './figures.js';
+import { FlowLines } from './flow-lines.js';
 import { Nodes, ParticipantLines } from './services.js';
 import { Verdict } from './verdict.js';
 
@@ -30,6 +31,7 @@ export function NowScreen() {
                 <RecentActions asOf={now.asOf} />
               </div>
               <div className="stack">
+                <FlowLines flows={now.flows} />
                 <ParticipantsPanel now={now} />
                 <Nodes nodes={now.nodes} asOf={now.asOf} />
               </div>
@@ -50,7 +52,7 @@ function ParticipantsPanel({ now }: { readonly now: Overview }) {
           items.length === 0 ? (
             <Empty title="No participant is known yet.">Services appear here once they are configured or have registered.</Empty>
           ) : (
-            <ParticipantLines participants={items} calls={now.perMinute.participants} />
+            <ParticipantLines participants={items} now={now} />
           )
         }
       </Answer>

@@ -4,17 +4,17 @@ import type { CoordinatorNode, Overview, Participant } from '../../data/types.js
 import { Icon } from '../../parts/icon.js';
 import { CallBars } from '../../parts/last-hour.js';
 import { Panel } from '../../parts/panels.js';
-import { bySeverity, participantSign } from '../../parts/participant-state.js';
+import { participantSign, sortedBySeverity } from '../../parts/participant-state.js';
 import { count, IsolatedText, Since } from '../../parts/text.js';
 
 interface ParticipantLinesProps {
   readonly participants: readonly Participant[];
-  readonly calls: Overview['perMinute']['participants'];
+  readonly now: Overview;
 }
 
-export function ParticipantLines({ participants, calls }: ParticipantLinesProps) {
-  return participants.toSorted(bySeverity).map((participant) => {
-    const { tone, shape, word } = participantSign(participant);
+export function ParticipantLines({ participants, now }: ParticipantLinesProps) {
+  return sortedBySeverity(participants, now).map((participant) => {
+    const { tone, shape, word } = participantSign(participant, now);
     const { name } = participant;
     return (
       <Link key={name} className="line" href={`/participants/${encodeURIComponent(name)}`}>
@@ -25,7 +25,7 @@ export function ParticipantLines({ participants, calls }: ParticipantLinesProps)
           <IsolatedText>{name}</IsolatedText>
         </b>
         <span className="soft">{word}</span>
-        <CallBars name={name} calls={calls[name]} />
+        <CallBars name={name} calls={now.perMinute.participants[name]} />
       </Link>
     );
   });

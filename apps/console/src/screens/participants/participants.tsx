@@ -5,7 +5,7 @@ import type { Overview, Participant, Participants } from '../../data/types.js';
 import { CallBars } from '../../parts/last-hour.js';
 import { openRow } from '../../parts/open-row.js';
 import { Answer, Empty, Panel, Pill } from '../../parts/panels.js';
-import { bySeverity, participantSign } from '../../parts/participant-state.js';
+import { participantSign, sortedBySeverity } from '../../parts/participant-state.js';
 import { Table } from '../../parts/table.js';
 import { count, IsolatedText, Moment } from '../../parts/text.js';
 import { attentionSigns } from '../../parts/tones.js';
@@ -16,10 +16,11 @@ import { Orphans } from './orphans.js';
 
 export function ParticipantsScreen({ name }: { readonly name: string | undefined }) {
   const participants = useLive<Participants>('v1/participants');
+  const now = useLive<Overview>('v1/now').data;
   return (
     <Answer query={participants}>
       {({ asOf, node, items }) => {
-        const sorted = items.toSorted(bySeverity);
+        const sorted = sortedBySeverity(items, now);
         // Select the first participant by default. Put it in the URL, so that the selection stays when the sort order changes.
         if (name === undefined && sorted[0] !== undefined)
           return <Redirect to={`/participants/${encodeURIComponent(sorted[0].name)}`} replace />;
@@ -39,7 +40,7 @@ export function ParticipantsScreen({ name }: { readonly name: string | undefined
             ) : (
               <div className="detail acting">
                 <div className="stack">
-                  <ParticipantTable items={sorted} chosen={chosen} />
+                  <ParticipantTable items={sorted} chosen={chosen} now={now} />
                   {chosen === undefined ? <Unknown name={name ?? ''} /> : <Chosen key={chosen.name} participant={chosen} asOf={asOf} />}
                 </div>
                 <aside className="stack">{chosen !== undefined && <Orders key={chosen.name} name={chosen.name} />}</aside>
@@ -82,10 +83,11 @@ const COLUMNS = {
 interface TableProps {
   readonly items: readonly Participant[];
   readonly chosen: Participant | undefined;
+  readonly now: Overview | undefined;
 }
 
-function ParticipantTable({ items, chosen }: TableProps) {
-  const calls = useLive<Overview>('v1/now').data?.perMinute.participants ?? {};
+function ParticipantTable({ items, chosen, now }: TableProps) {
+  const calls = now?.perMinute.participants ?? {};
   const [, go] = useLocation();
   return (
     <section className="panel">
@@ -103,7 +105,7 @@ function ParticipantTable({ items, chosen }: TableProps) {
                 </Link>
               </td>
               <td>
-                <Pill sign={participantSign(one)} />
+                <Pill sign={participantSign(one, now)} />
               </td>
               <td className="wide calls">
                 <CallBars name={one.name} calls={calls[one.name]} />

@@ -18,7 +18,7 @@ interface ActionsProps {
 }
 
 export function Actions({ tx, choices: listed, asOf = tx.createdAt }: ActionsProps) {
-  const choices = listed.map((choice) => offered(choice, tx));
+  const choices = listed.filter(({ name }) => name !== 'rerun' || tx.pattern === 'saga').map((choice) => offered(choice, tx));
   return (
     <Panel title="Actions">
       <Alerts tx={tx} asOf={asOf} />

@@ -8,7 +8,8 @@ export function LastErrorPanel({ tx, timeline: { lastError, summary, asOf } }: {
   if (lastError === undefined) return null;
   const { at, where, branch, message, error } = lastError;
   const frames = error?.thrown?.stack;
-  const isInSummary = summary.waits.some(({ kind }) => kind === 'parked' || kind === 'retrying');
+  // The summary shows why a call is failing now, which after an abort by the initiator is another error.
+  const isInSummary = lastError.op !== 'abort' && summary.waits.some(({ kind }) => kind === 'parked' || kind === 'retrying');
   if (isInSummary && frames === undefined) return null;
   const contract = tx.branches.find(({ id }) => id === branch)?.contract ?? tx.code?.contract;
   return (

@@ -62,7 +62,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
       <Searched text={query.get('find')} />
       <Changed changes={changes} show={show} />
       {chosen.size > 0 && <Chosen gids={[...chosen]} query={filtersIn(query)} clear={() => choose(new Set())} />}
-      {chosen.size === 0 && <RerunAll items={items} query={query} number={counts?.matching ?? items.length} />}
+      {chosen.size === 0 && <RerunAll items={items} query={query} />}
       {items.length > 0 && (
         <Table items={items} changes={changes} asOf={asOf} chosen={chosen} choose={choose} loadMore={() => void load()} />
       )}
@@ -140,22 +140,23 @@ function Chosen({ gids, query, clear }: ChosenProps) {
 
 interface RerunAllProps extends Pick<ListPanelProps, 'query'> {
   readonly items: readonly ListedTransaction[];
-  readonly number: number;
 }
 
 /** Offers one job for all aborted sagas that match, however many there are. A job cannot select by search text. */
-function RerunAll({ items, query, number }: RerunAllProps) {
+function RerunAll({ items, query }: RerunAllProps) {
   const sample = items.find(({ pattern, status, mixed, root }) => pattern === 'saga' && status === 'aborted' && !mixed && !root);
   if (sample === undefined || !query.has('abortedBy') || query.has('find')) return null;
+  return <RerunSagas sampleGid={sample.gid} filters={{ pattern: 'saga', status: 'aborted', ...filtersIn(query) }} />;
+}
+
+/** Counts on its own, because the list may also have transactions of other patterns, which cannot be rerun. */
+function RerunSagas({ sampleGid, filters }: { readonly sampleGid: string; readonly filters: Readonly<Record<string, string>> }) {
+  const number = useMatching(new URLSearchParams(filters))?.matching;
+  if (number === undefined) return null;
   return (
     <section className="chosen do" aria-label="All matching sagas">
       <span>Once the cause is fixed, the aborted sagas can run again.</span>
-      <JobActions
-        actions={['rerun']}
-        sampleGid={sample.gid}
-        query={{ pattern: 'saga', status: 'aborted', ...filtersIn(query) }}
-        number={number}
-      />
+      <JobActions actions={['rerun']} sampleGid={sampleGid} query={filters} number={number} />
     </section>
   );
 }

@@ -109,7 +109,8 @@ interface RowProps {
 function Row({ item, isGone, asOf, isChosen, toggle }: RowProps) {
   const { gid, name, createdAt } = item;
   const [, go] = useLocation();
-  const label = titleOf(item);
+  // The name has a column of its own, and would not tell the rows apart.
+  const label = item.key === null && !item.root?.key ? gid : titleOf(item);
   return (
     <tr className={isGone ? 'opens gone' : 'opens'} onClick={(event) => openRow(event, () => go(`/transactions/${gid}`))}>
       <td className="check">
@@ -169,6 +170,11 @@ function intendedWait({
   return { words: words[kind], until };
 }
 
+/** Every requested abort has the same code, whatever has made the initiator request it. */
+function reasonOf(code: string, kind = 'operator'): string {
+  return code === 'aborted_by_request' && kind !== 'operator' ? `${kind} in the initiator` : code;
+}
+
 /** Two cells: what the transaction waits for, and for how long. If it has ended: why it aborted, and how long it took. */
 function ReasonCells({ item, asOf }: { readonly item: ListedTransaction; readonly asOf: string }) {
   const { attention, decision, createdAt, finishedAt } = item;
@@ -186,7 +192,7 @@ function ReasonCells({ item, asOf }: { readonly item: ListedTransaction; readonl
   if (waits === undefined)
     return (
       <>
-        <td className="soft why">{decision?.code && <IsolatedText>{decision.code}</IsolatedText>}</td>
+        <td className="soft why">{decision?.code && <IsolatedText>{reasonOf(decision.code, decision.abortKind)}</IsolatedText>}</td>
         <td className="right">{finishedAt && duration(Date.parse(finishedAt) - Date.parse(createdAt))}</td>
       </>
     );
