@@ -160,8 +160,6 @@ it.each<[string, Code]>([
   ['a signal with a space in its name', (saga) => saga.signal('a b')],
   ['undoing something that is not a step', (saga) => saga.undo(step(saga, 'a').then(() => 1))],
   ['undoing a step without compensation', (saga) => saga.undo(step(saga, 'a', { compensate: 'none' }))],
-  ['too much progress', (saga) => saga.progress({ text: 'x'.repeat(5_000) })],
-  ['a reserved id', (saga) => saga.value('_patch.a', () => 1)],
 ])('rejects %s', async (_what, code) => {
   expect(await new Journal().run(code)).toMatchObject({ kind: 'rejected', code: 'handler_invalid' });
 });

@@ -181,14 +181,13 @@ describe('the function of a saga', () => {
     ['a cyclic payload', (saga) => saga.step('shop.op', nested)],
     ['a value that is not JSON', (saga) => saga.value('v', () => 1n)],
     ['a payload that could change prototypes', (saga) => saga.step('shop.op', JSON.parse('{"__proto__":{}}') as object)],
-    ['an id with a space', (saga) => saga.step('shop.op', {}, { id: 'a b' })],
+    ['an empty id', (saga) => saga.step('shop.op', {}, { id: '' })],
     ['two steps with one id', (saga) => Promise.all([saga.step('a.a', {}, { id: 'x' }), saga.value('x', () => 1)])],
     ['a sleep that is too long', (saga) => saga.sleep(8 * 86_400_000)],
     ['a sleep of no time', (saga) => saga.sleep(Number.NaN)],
     ['a payload that is no object', (saga) => saga.step('shop.op', ['tea'])],
     ['a payload that is nested too deep', (saga) => saga.step('shop.op', JSON.parse(`${'{"a":'.repeat(64)}1${'}'.repeat(64)}`) as object)],
     ['a contract without a name', (saga) => saga.step(undefined as unknown as string, {})],
-    ['the id of the function itself', (saga) => saga.step('shop.op', {}, { id: '_initiator' })],
     ['a pivot beside another step', (saga) => Promise.all([saga.step('a.a', {}), saga.step('b.b', {}, { pivot: true })])],
   ])('is refused for %s, even if it catches everything', async (_what, code) => {
     const catching: Code = async (saga) => {

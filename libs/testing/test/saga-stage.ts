@@ -71,6 +71,10 @@ export class SagaStage {
     return (await this.client.get(TARGET))!;
   }
 
+  async state() {
+    return (await this.client.get(TARGET))!;
+  }
+
   /** Repairs a saga that `strict` has stopped, as an operator would. */
   async repair(code: Code, options: Options = {}): Promise<void> {
     await this.deploy(code, { strict: true, ...options });

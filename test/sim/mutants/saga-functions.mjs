@@ -9,6 +9,13 @@ const turns = inFile('decide/turns.ts');
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const sagaFunctionMutants = [
   {
+    name: 'aborts for a mistake that only the coordinator finds, although the function parks',
+    file: 'libs/protocol/src/step/code.ts',
+    suite: 'test/sim/sagas/invariants/effects.system.spec.ts',
+    original: 'response.parksMistakes ?',
+    mutated: 'false ?',
+  },
+  {
     name: 'lets a race return before its refund',
     ...lostSteps,
     original: 'race.awaited.push(request.id);',

@@ -34,7 +34,7 @@ export interface Race {
   readonly options: RaceOptions;
   /** The ids of the losers' steps that it has abandoned. */
   readonly unfinished: string[];
-  /** True if the winner has thrown an error that is no rejection. */
+  /** True if the winner has thrown an error that does not abort the saga. */
   hasError: boolean;
   /** The ids of the losers' steps and compensations, which must end before the race does. */
   readonly awaited: string[];

@@ -1,6 +1,7 @@
 /** The faults that a test can inject (docs/testing.md#faults), and the rules for which calls they affect. */
 import { type ContractRef, contractNameOf } from '@assent/context';
 import { checkOptions, type Op, oneOf, required, textLike, wholeNumberFrom } from '@assent/protocol';
+import { storedId } from '@assent/saga';
 import type { FakeCall } from '../fake/fake-branch.js';
 
 /**
@@ -100,7 +101,8 @@ export function kindsFor(op: Op, handler: 'real' | 'fake'): readonly FaultKind[]
 }
 
 export function matches({ contract, op, step }: Omit<Fault, 'kind'>, call: FakeCall): boolean {
-  return contract === call.contract && (op ?? call.op) === call.op && (step ?? call.branch) === call.branch;
+  const isStep = step === undefined || step === call.branch || storedId(step) === call.branch;
+  return contract === call.contract && (op ?? call.op) === call.op && isStep;
 }
 
 const text = textLike(/./, 'a text');

@@ -77,7 +77,7 @@ describe('saga.race', () => {
     ['uses an outer saga context', (saga) => saga.race({ done: (scope) => scope.sleep(1).then(() => fulfil(saga)) })],
     ['a function for each arm', (saga) => saga.race({})],
     ['a function for each arm', (saga) => saga.race(Object({ done: fulfil(saga) }))],
-    ['not a valid key', (saga) => saga.race({ 'too late': done })],
+    ['not a valid key', (saga) => saga.race({ '': done })],
     ['"losers"', (saga) => saga.race({ done }, { losers: 'drop' as never })],
   ])('rejects a mistake with "%s" before any step', async (text, code) => {
     const { rejection, ids } = await play(code);

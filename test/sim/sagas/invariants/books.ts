@@ -10,7 +10,7 @@ export interface Work {
   readonly price?: number;
 }
 
-export type Invariant = 'outage' | 'error' | 'signals' | 'successor' | 'race' | 'release' | 'strict' | 'end';
+export type Invariant = 'outage' | 'error' | 'signals' | 'effects' | 'successor' | 'race' | 'release' | 'strict' | 'slip' | 'end';
 
 export interface Fault {
   readonly invariant: Invariant;

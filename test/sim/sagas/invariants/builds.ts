@@ -27,15 +27,15 @@ const ENTRY = `
   export { MemoryTransactionStore } from './libs/testing/src/memory/index.js';`;
 
 /** False in a shallow clone, or in a copy without its history. */
-export function hasRelease(): boolean {
-  return spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`]).status === 0;
+export function hasRelease(commit = RELEASE): boolean {
+  return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`]).status === 0;
 }
 
-export function releasedBuild(): Build {
+export function releasedBuild(commit = RELEASE): Build {
   const folder = mkdtempSync(join(tmpdir(), 'assent-release-'));
   try {
     const archive = join(folder, 'source.tar');
-    execFileSync('git', ['archive', `--output=${archive}`, RELEASE, 'libs', 'tsconfig.json']);
+    execFileSync('git', ['archive', `--output=${archive}`, commit, 'libs', 'tsconfig.json']);
     execFileSync('tar', ['-xf', archive, '-C', folder]);
     const { outputFiles } = buildSync({
       stdin: { contents: ENTRY, resolveDir: folder },
@@ -46,7 +46,7 @@ export function releasedBuild(): Build {
       write: false,
     });
     const module = { exports: {} as Build };
-    const load = compileFunction(outputFiles[0]!.text, ['module', 'require'], { filename: `assent-${RELEASE}.cjs` });
+    const load = compileFunction(outputFiles[0]!.text, ['module', 'require'], { filename: `assent-${commit}.cjs` });
     Reflect.apply(load, undefined, [module, createRequire(resolve('package.json'))]);
     return module.exports;
   } finally {

@@ -11,6 +11,7 @@ import {
   type Program,
   type Race,
   type Rebook,
+  type Serve,
   SPAN,
   type Step,
   TICK_MS,
@@ -36,7 +37,18 @@ export const schemas = {
 export interface Code {
   readonly version: number;
   readonly isRepaired: boolean;
+  /** The start of every id that the function chooses. If it is set, the function also chooses those of its steps and sleeps. */
+  readonly idPrefix?: string | undefined;
+  /** A mistake at the end of the function. */
+  readonly slip?: keyof typeof slips | undefined;
 }
+
+/** The library finds the first two, and the coordinator the last. */
+export const slips = {
+  'a repeated id': (saga: Context) => Promise.all([saga.sleep(1, { id: 'slip' }), saga.sleep(1, { id: 'slip' })]),
+  'a payload that is not JSON': (saga: Context) => saga.step('shop.work', { amount: Number.NaN }),
+  'a limit on a child that commits': (saga: Context) => saga.child('shop.child', {}, { id: 'slip', compensate: 'none', attempts: 1 }),
+};
 
 export type Context = SagaContext<Record<string, { payload: object; result: unknown }>, never, Record<string, { readonly n: number }>>;
 
@@ -71,6 +83,7 @@ export class Interpreter {
       await this.part(part, { saga, path: `r${state.round}.${index}`, seen: state.seen });
       state.day += SPAN;
     }
+    if (this.code.slip !== undefined) await slips[this.code.slip](saga);
     if (state.round === program.rounds) return state;
     const next = { ...state, round: state.round + 1 };
     books.handedOver(next);
@@ -88,6 +101,8 @@ export class Interpreter {
         return this.signal(part.name, part.ticks, scope);
       case 'collect':
         return this.collect(part, scope);
+      case 'serve':
+        return this.serve(part, scope);
       case 'race':
         return this.race(part, scope);
       case 'plainRace':
@@ -95,13 +110,13 @@ export class Interpreter {
       case 'rebook':
         return this.rebook(part, scope);
       case 'value': {
-        const value = scope.saga.value(scope.path, () => this.books.query());
+        const value = scope.saga.value(this.idOf(scope.path), () => this.books.query());
         return part.isLenient ? value.catch(() => this.state.log.push(`${scope.path} unknown`)) : value;
       }
       case 'listener':
         return void this.listen(part.name, part.step, scope);
       case 'patched':
-        return this.code.version > 1 && scope.saga.patched('audit') ? scope.saga.step('shop.audit', {}) : undefined;
+        return this.code.version > 1 && scope.saga.patched(this.idOf('audit')) ? scope.saga.step('shop.audit', {}) : undefined;
       case 'sequence':
         return this.inTurn(part.parts, scope);
       case 'twice':
@@ -111,6 +126,14 @@ export class Interpreter {
       case 'all':
         return Promise.all(part.parts.map(async (branch, index) => this.part(branch, inside(scope, index))));
     }
+  }
+
+  private idOf(name: string): string {
+    return `${this.code.idPrefix ?? ''}${name}`;
+  }
+
+  private idOption(path: string): { readonly id?: string } {
+    return this.code.idPrefix === undefined ? {} : { id: this.idOf(path) };
   }
 
   private async inTurn(parts: readonly Part[], scope: Scope): Promise<void> {
@@ -138,13 +161,13 @@ export class Interpreter {
     if (step.via === 'detached') return saga.child('shop.child', work, { detached: true, lock: 'account' });
     const isFinal = step.mode === 'irreversible';
     const limit = step.timeout === undefined ? {} : { timeoutMs: step.timeout * TICK_MS };
-    if (step.via === 'child') return saga.child('shop.child', work);
-    if (step.via === 'step') return saga.step('shop.work', work, isFinal ? { compensate: 'none' } : limit);
-    return saga.run(path, () => books.perform(work), { ...limit, undo: isFinal ? 'none' : () => books.compensate(work) });
+    if (step.via === 'child') return saga.child('shop.child', work, this.idOption(path));
+    if (step.via === 'step') return saga.step('shop.work', work, { ...this.idOption(path), ...(isFinal ? { compensate: 'none' } : limit) });
+    return saga.run(this.idOf(path), () => books.perform(work), { ...limit, undo: isFinal ? 'none' : () => books.compensate(work) });
   }
 
   private timer({ kind, ticks }: Timer, { saga, path }: Scope): Promise<void> {
-    if (kind === 'sleep') return saga.sleep(this.books.timer(path, ticks));
+    if (kind === 'sleep') return saga.sleep(this.books.timer(path, ticks), this.idOption(path));
     const at = this.state.day + ticks;
     this.books.date(path, at);
     return saga.sleep(new Date(EPOCH_MS + at * TICK_MS));
@@ -164,6 +187,25 @@ export class Interpreter {
       scope.seen.push(n);
       if (step !== undefined) await this.step(step, inside(scope, number));
     }
+  }
+
+  private async serve({ name, step, timer, place, options }: Serve, scope: Scope): Promise<void> {
+    const signal = (saga: Context) => saga.signal(name);
+    const closed = (saga: Context) => this.timer(timer, { ...scope, saga });
+    const act = (saga: Context, n: number) => this.step(step, inside({ ...scope, saga }, `for${n}`));
+    while (place === 'after the race') {
+      const first = await scope.saga.race({ signal, closed }, options);
+      if (first.key === 'closed') return;
+      await act(scope.saga, first.value.n);
+    }
+    const serving = async (saga: Context) => {
+      for (;;) {
+        const { n } = place === 'after an inner race' ? (await saga.race({ signal })).value : await signal(saga);
+        if (place === 'after a value') await saga.value('rate', () => this.books.query());
+        await act(saga, n);
+      }
+    };
+    await scope.saga.race({ serving, closed }, options);
   }
 
   private async listen(name: string, step: Step, scope: Scope): Promise<void> {
@@ -189,7 +231,9 @@ export class Interpreter {
       }
     });
     try {
-      const { key } = await scope.saga.race(Object.fromEntries(arms.map((arm, index) => [`k${index}`, arm])), { ...options, ...advice });
+      const byKey = Object.fromEntries(arms.map((arm, index) => [this.idOf(`k${index}`), arm]));
+      const won = await scope.saga.race(byKey, { ...options, ...advice });
+      const key = `k${Object.keys(byKey).indexOf(won.key)}`;
       if (mustCompensate) this.books.raceReturned(scope.path, key);
       this.state.log.push(`${scope.path} ${key}`);
     } finally {

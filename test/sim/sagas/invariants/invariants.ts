@@ -7,6 +7,7 @@ import { SimRandom } from '../../simulator/kernel/index.js';
 import type { Fault, Invariant } from './books.js';
 import type { Build } from './builds.js';
 import { programOf } from './generator.js';
+import { slips } from './interpreter.js';
 import { allOf, type Program, SPAN } from './programs.js';
 import { type Report, Run } from './run.js';
 import type { Conditions } from './service.js';
@@ -19,6 +20,24 @@ export interface Violation extends Fault {
 
 /** A warning can tell the user about these. It never excuses a race that returns early, or a saga that does not end. */
 const WARNABLE: ReadonlySet<Invariant> = new Set(['signals', 'successor', 'error']);
+
+const ID_PARTS = [
+  'Disney+',
+  'ada@example.com',
+  ' ',
+  '/',
+  '"',
+  '\\',
+  '\n',
+  '\0',
+  'é',
+  '茶',
+  '🍵',
+  '\ud800',
+  '_patch.',
+  '_failed.',
+  'x'.repeat(70),
+];
 
 export class Invariants {
   /** How often each verdict was reached. */
@@ -36,6 +55,10 @@ export class Invariants {
     await new Trial(this, seed).check().catch((error: unknown) => {
       this.violations.push({ seed, invariant: 'end', detail: String(error), story: inspect(error) });
     });
+  }
+
+  async checkSlip(seed: number): Promise<void> {
+    await new Trial(this, seed).checkSlip();
   }
 
   count(verdict: string): void {
@@ -64,6 +87,17 @@ class Trial {
     if (released !== undefined) await this.checkRelease(calm, released);
   }
 
+  /** With `mistakes: 'park'`, a mistake and its correction change no result. A released coordinator parks only those that the library finds. */
+  async checkSlip(): Promise<void> {
+    const { build, released = build } = this.totals;
+    const slip = this.random.pick(Object.keys(slips) as (keyof typeof slips)[]);
+    const coordinators = [slip === 'a limit on a child that commits' ? build : this.random.pick([build, released])];
+    const calm = await this.run('undisturbed', { coordinators });
+    const slipped = await this.run('with a slip', { coordinators, slip });
+    if (slipped.faultsWhenParked !== undefined) this.totals.count(`slip: parked for ${slip}`);
+    if (!hasLostRetry(calm)) this.compare('slip', calm, slipped, this.excuseOfDelay(slipped));
+  }
+
   /** Returns an undisturbed run. That is the one with `strict` unless it was parked, because `strict` changes nothing else. */
   private async checkStrict(): Promise<Report> {
     const deployment = this.random.pick(['off', 'repair'] as const);
@@ -87,7 +121,7 @@ class Trial {
     const outage = { from, to: from + random.int(1, 2 * SPAN) };
     const strict = calm.endedStrict && random.chance(0.3) && ({ strict: 'off' } as const);
     if (!program.isDated && random.chance(0.1)) this.judge(await this.run('with an outage', { outage }));
-    const troubled = await this.run('with trouble', { error, ...strict, ...(program.isDated && { outage }) });
+    const troubled = await this.run('with trouble', { error, idPrefix: this.idPrefix(), ...strict, ...(program.isDated && { outage }) });
     // A function that catches every error of a value takes its fallback, and the warning says so.
     const isCaught = place === 'query' && allOf(program.parts).some((part) => part.kind === 'value' && part.isLenient);
     const isRecorded = isCaught && troubled.warnings.some((warning) => !calm.warnings.includes(warning));
@@ -95,6 +129,13 @@ class Trial {
     const excuse =
       isRecorded || isWarned(calm) || isWarned(troubled) ? 'a warning' : program.isDated ? excuseOfOutage(troubled) : undefined;
     this.compare(program.isDated ? 'outage' : 'error', calm, troubled, excuse);
+  }
+
+  /** The characters of its ids must not change what a program does. The released builds refuse most of them. */
+  private idPrefix(): string | undefined {
+    if (this.totals.build === this.totals.released) return undefined;
+    const random = new SimRandom(this.seed).fork('ids');
+    return Array.from({ length: random.int(1, 3) }, () => random.pick(ID_PARTS)).join('');
   }
 
   private async checkRelease(calm: Report, released: Build): Promise<void> {

@@ -58,7 +58,18 @@ export interface Rebook {
   readonly awaitsUndo: boolean;
 }
 
+/** Runs `step` for each signal until a date. `place` says where that step stands in relation to the race with the date. */
+export interface Serve {
+  readonly kind: 'serve';
+  readonly name: string;
+  readonly step: Step;
+  readonly timer: Timer;
+  readonly place: 'in the arm' | 'after a value' | 'after an inner race' | 'after the race';
+  readonly options: Race['options'];
+}
+
 export type Part =
+  | Serve
   | Step
   | Timer
   | Collect

@@ -29,6 +29,8 @@ export interface Report {
   readonly books: Books;
   readonly warnings: readonly string[];
   readonly calls: number;
+  /** The signals that the saga has accepted, and does not list as unread. */
+  readonly read: readonly number[];
   /** What was already wrong when `strict` first parked the saga, or `undefined` if it never did. */
   readonly faultsWhenParked: readonly Fault[] | undefined;
   readonly endedStrict: boolean;
@@ -70,9 +72,11 @@ export class Run {
     }
     await this.begin(GID, 'shop.saga', firstState, { ...lock, ...(deadline && { deadlineMs: deadline * TICK_MS }) });
     for (await this.settle(); this.isGoingOn && this.jump(); await this.settle()) await this.sendRequests();
-    const outcome = this.outcomeOf(await coordinator.engine.getCurrent(GID));
+    const view = await coordinator.engine.getCurrent(GID);
+    const outcome = this.outcomeOf(view);
+    const read = this.accepted.filter((n) => !view.unreadSignals?.some(({ id }) => id === String(n)));
     const { books, warnings, calls, trace, isStrict } = service;
-    return { outcome, books, warnings, calls, trace, faultsWhenParked: this.faultsWhenParked, endedStrict: isStrict };
+    return { outcome, books, warnings, calls, read, trace, faultsWhenParked: this.faultsWhenParked, endedStrict: isStrict };
   }
 
   private get isGoingOn(): boolean {
@@ -174,7 +178,7 @@ export class Run {
     if (gid === undefined) return false;
     this.faultsWhenParked ??= [...service.books.faults];
     const isRepaired = this.conditions.strict === 'repair';
-    Object.assign(service, { isRepaired, isStrict: isRepaired && !service.isRepaired, isRefusing: false });
+    Object.assign(service, { isRepaired, isStrict: isRepaired && !service.isRepaired, isRefusing: false, slip: undefined });
     service.trace.push(`${service.tick} ${gid} is parked, and gets ${service.isStrict ? 'a repair' : 'strict: false'}`);
     const action = { id: `retry-${service.calls}`, by: 'operator', reason: 'deployed', ifVersion: null, metadata: {} };
     return this.request(coordinator.engine.runAction(gid, { ...action, spec: { kind: 'retry', branch: null } }));

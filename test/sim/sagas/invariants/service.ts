@@ -5,7 +5,7 @@ import { CONTINUATION_STATUS } from '@assent/protocol';
 import type { SagaFunction } from '@assent/saga';
 import { Books, type InjectedError, type Served, type Work } from './books.js';
 import type { Build } from './builds.js';
-import { type Context, Interpreter, type State, schemas } from './interpreter.js';
+import { type Code, type Context, Interpreter, type State, schemas } from './interpreter.js';
 import { EPOCH_MS, type Program, TICK_MS } from './programs.js';
 
 /** What differs between the runs of one program. Each list has an item for each call to the service, and its last item stays in force. */
@@ -19,6 +19,9 @@ export interface Conditions {
   readonly strict?: 'off' | 'repair';
   /** Lets the function respond between the signals of a burst. */
   readonly isPaced?: true;
+  readonly idPrefix?: string | undefined;
+  /** The function has `mistakes: 'park'`, and makes this mistake until its saga is parked. */
+  readonly slip?: Code['slip'];
 }
 
 /** The programs do no I/O, so the library never needs this time. */
@@ -34,6 +37,7 @@ export class Service {
   calls = 0;
   isStrict: boolean;
   isRepaired = false;
+  slip: Code['slip'];
   /** True while the latest response of the function is a refusal by `strict`. */
   isRefusing = false;
 
@@ -43,6 +47,7 @@ export class Service {
     private readonly nowMs: () => number,
   ) {
     this.books = new Books(program, () => this.tick, conditions.error);
+    this.slip = conditions.slip;
     this.isStrict = conditions.strict !== undefined;
   }
 
@@ -70,8 +75,10 @@ export class Service {
   }
 
   /** Each run has a function of its own, because the library warns once per function. */
-  private readonly code = (state: State, saga: Context) =>
-    new Interpreter(this.program, { version: this.version, isRepaired: this.isRepaired }, this.books, state).run(saga);
+  private readonly code = (state: State, saga: Context) => {
+    const code = { version: this.version, isRepaired: this.isRepaired, idPrefix: this.conditions.idPrefix, slip: this.slip };
+    return new Interpreter(this.program, code, this.books, state).run(saga);
+  };
 
   private get version(): number {
     return this.current(this.conditions.versions ?? [1]);
@@ -88,7 +95,7 @@ export class Service {
       const seconds = Math.ceil((EPOCH_MS + served.pendingUntil * TICK_MS - this.nowMs()) / 1_000);
       return { status: 202, headers: { 'retry-after': String(seconds) }, body: '' };
     }
-    if (op === 'next' && contract === 'shop.saga') this.isRefusing = response.status === 500 && response.body.includes('strict: ');
+    if (op === 'next' && contract === 'shop.saga') this.isRefusing = /strict: |"slip":/.test(response.body);
     return { status: response.status, headers: {}, body: response.body };
   }
 
@@ -121,6 +128,7 @@ export class Service {
     const schema = schemas[this.program.schema];
     const own = contract === 'shop.saga' && { version: this.version, ...(schema && { schema }) };
     const warn = (message: string) => void this.warnings.push(message);
-    return { gid, branch, op, begunAtMs, remainingMs: REMAINING_MS, strict: this.isStrict, warn, ...own };
+    const mistakes = this.conditions.slip && ('park' as const);
+    return { gid, branch, op, begunAtMs, remainingMs: REMAINING_MS, strict: this.isStrict, mistakes, warn, ...own };
   }
 }

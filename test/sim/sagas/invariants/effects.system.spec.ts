@@ -1,0 +1,48 @@
+/** Generated programs that act on each signal or make a mistake, and the programs of the other invariants beside version 0.4.0. */
+import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
+import { checkEffects } from './effects.js';
+import { Invariants } from './invariants.js';
+
+const RELEASE = '30150dad';
+const seeds = Array.from({ length: 40 }, (_, index) => index + 1);
+const describeWithRelease = hasRelease(RELEASE) ? describe : describe.skip;
+
+let released: Build | undefined;
+
+beforeAll(() => {
+  released = hasRelease(RELEASE) ? releasedBuild(RELEASE) : undefined;
+});
+
+async function effectsOn(build: Build): Promise<Invariants> {
+  const totals = new Invariants(build, undefined);
+  for (const seed of seeds) await checkEffects(totals, seed);
+  return totals;
+}
+
+it('gives every signal its effect, unless the simplest test of the program has warned', async () => {
+  const { violations, counts } = await effectsOn(currentBuild);
+  expect(violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
+  expect(counts['effects: wrong, with a warning']).toBeGreaterThan(5);
+  expect(counts['effects: right, without a warning']).toBeGreaterThan(5);
+});
+
+it('gives the same result after a mistake has parked the saga and has been corrected', async () => {
+  const totals = new Invariants(currentBuild, released);
+  for (const seed of seeds) await totals.checkSlip(seed);
+  expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
+  expect(Object.keys(totals.counts).filter((verdict) => verdict.startsWith('slip: parked'))).toHaveLength(3);
+});
+
+describeWithRelease('version 0.4.0', () => {
+  it('loses the effect of a signal without a warning', async () => {
+    const { counts } = await effectsOn(released!);
+    expect(counts['effects: wrong, without a warning']).toBeGreaterThan(5);
+  });
+
+  it('gives the same results in any mixture with the current coordinators and services', async () => {
+    const totals = new Invariants(currentBuild, released);
+    for (const seed of seeds) await totals.check(seed + 200);
+    expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
+    expect(totals.counts['release: the same result']).toBeGreaterThan(15);
+  });
+});
