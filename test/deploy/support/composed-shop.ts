@@ -59,7 +59,7 @@ export class ComposedShop {
 
   /** The contents of deploy/.env. */
   get secrets(): NodeJS.Dict<string> {
-    return parseEnv(readFileSync(join(this.folder.path, 'deploy/.env'), 'utf8')) as NodeJS.Dict<string>;
+    return parseEnv(readFileSync(join(this.folder.path, 'deploy/.env'), 'utf8'));
   }
 
   /** Runs commands as a user would in the repository, and returns their output. */

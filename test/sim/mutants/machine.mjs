@@ -275,9 +275,9 @@ export const machineMutants = [
   {
     name: 'takes a message that is still being written for one that was rolled back',
     file: `${protocol}/step/calls.ts`,
-    original: "if (verdict.kind === 'rejected') return withChanges(decideAbort",
+    original: "if (verdict.kind === 'rejected') {\n    const reason = { ...verdict.refusal",
     mutated:
-      "if (verdict.kind === 'pending') return decideAbort(tx, { code: 'pending', message: '' }, atMs);\n  if (verdict.kind === 'rejected') return withChanges(decideAbort",
+      "if (verdict.kind === 'pending') return decideAbort(tx, { code: 'pending', message: '' }, atMs);\n  if (verdict.kind === 'rejected') {\n    const reason = { ...verdict.refusal",
     suite: 'test/golden/golden.spec.ts',
   },
   {
