@@ -26,12 +26,12 @@ describe('the calls of one turn', () => {
   it('travel in one signed request, each with its own details', async () => {
     const trace = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
     const first = rig.call('a', { op: 'action', undoneBy: 'compensate', trace, timeoutMs: 700, payload: ' {"n": 1.0}' });
-    expect(await Promise.all([first, rig.call('b', { payload: '' })])).toEqual([succeeded('a'), succeeded('b')]);
+    expect(await Promise.all([first, rig.call('b', { payload: '', timeoutMs: 700 })])).toEqual([succeeded('a'), succeeded('b')]);
     const [request, ...others] = rig.server.calls;
     const common = { branch: 'stock', contract: 'inventory.reserve', attempt: 1, begunAtMs: 1_700_000_000_000, maxBytes: 65_536 };
     expect(new Webhook(key).verify(request!.body, request!.headers as Record<string, string>)).toEqual([
       { ...common, gid: 'a', op: 'action', undoneBy: 'compensate', traceparent: trace, timeoutMs: 700, body: ' {"n": 1.0}' },
-      { ...common, gid: 'b', op: 'try', timeoutMs: 60_000, body: '{}' },
+      { ...common, gid: 'b', op: 'try', timeoutMs: 700, body: '{}' },
     ]);
     expect(others).toEqual([]);
   });
@@ -132,7 +132,9 @@ describe('a call travels alone', () => {
 describe('one call of a batch', () => {
   it('may be slow or time out without delaying the others', async () => {
     const batch = held();
-    const [slow, fast, patient] = [rig.call('a', { timeoutMs: 100 }), rig.call('b'), rig.call('c')];
+    const slow = rig.call('a');
+    rig.clock.pass(59_900);
+    const [fast, patient] = [rig.call('b'), rig.call('c')];
     const response = await batch;
     response.write(lineOf({ call: 1, status: 200, body: '"b"' }));
     expect(await fast).toEqual(succeeded('b'));

@@ -1,0 +1,57 @@
+/** What the coordinator does about a proxy that holds back the lines of a batch (docs/design.md#batched-calls). */
+import type { ServerResponse } from 'node:http';
+import { BatchingServer, lineOf } from '../../test/batching-server.js';
+
+const HOUR_MS = 3_600_000;
+
+let rig: BatchingServer;
+let buffered: string[];
+beforeEach(async () => {
+  buffered = [];
+  rig = await BatchingServer.start({ onBuffered: (participant) => buffered.push(participant) });
+});
+afterEach(() => rig.stop());
+
+/** Answers one batch line by line. Each line reports `tookMs`, and arrives `afterMs` after the previous one. */
+async function answer(...lines: readonly (readonly [tookMs: number, afterMs: number])[]): Promise<void> {
+  const usual = rig.onBatch;
+  const arrived = new Promise<ServerResponse>((resolve) => (rig.onBatch = resolve));
+  const outcomes = lines.map(() => rig.call('x', { op: 'run' }));
+  const response = await arrived;
+  for (const [call, [tookMs, afterMs]] of lines.entries()) {
+    rig.clock.pass(afterMs);
+    response.write(lineOf({ call, status: 204, tookMs }));
+    expect(await outcomes[call]).toMatchObject({ kind: 'succeeded' });
+  }
+  response.end();
+  rig.onBatch = usual;
+}
+
+it('puts only calls with the same timeout into one batch', async () => {
+  const timeouts = { a: 3_000, b: 20_000, c: 3_000, d: 20_000, e: 800 };
+  await Promise.all(Object.entries(timeouts).map(([gid, timeoutMs]) => rig.call(gid, { timeoutMs })));
+  expect(rig.batches.map((gids) => gids.join('')).sort()).toEqual(['ac', 'bd']);
+  expect(rig.singles).toEqual([expect.stringMatching(/^e\//)]);
+});
+
+it('sends calls singly for an hour, with one warning, after a quick line has waited for slow calls', async () => {
+  await answer([2, 1_600], [1_500, 0], [1_590, 0]);
+  rig.clock.pass(HOUR_MS - 1);
+  await rig.calls('ab');
+  rig.clock.pass(1);
+  await rig.calls('cd');
+  expect(rig.batches.slice(1)).toEqual([['c', 'd']]);
+  expect(buffered).toEqual(['inventory']);
+});
+
+it.each([
+  ['a slow call delays no other', [2, 5], [1_500, 1_500]],
+  ['all calls are slow', [1_400, 1_600], [1_500, 0]],
+  ['the request was delayed', [2, 2_000], [1_500, 1_500]],
+  ['the quick line came before the slow call had ended', [2, 1_200], [1_500, 300]],
+] as const)('keeps batches if %s', async (_case, first, second) => {
+  await answer(first, second);
+  await rig.calls('ab');
+  expect(rig.batches.at(-1)).toEqual(['a', 'b']);
+  expect(buffered).toEqual([]);
+});
