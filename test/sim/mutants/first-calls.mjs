@@ -7,8 +7,22 @@ export const firstCallMutants = [
   {
     name: 'stores a saga for the first time when its first call has already decided it',
     file,
+    suite,
     original: 'if (onlyAddsEntries(active.current, reply)) return false;',
     mutated: 'if (reply !== null) return false;',
+  },
+  {
+    name: 'keeps a value that a first call has read before the write',
+    file: 'libs/engine/src/driver/plain-functions.ts',
+    original: "content === 'value' || content === 'end' ?",
+    mutated: "content === 'end' ?",
+  },
+  {
+    name: 'sends an early first call to a function that it has never seen',
+    file: 'libs/engine/src/driver/plain-functions.ts',
+    suite: 'libs/engine/src/driver/plain-functions.spec.ts',
+    original: "(functionOf(tx)) === 'plain'",
+    mutated: "(functionOf(tx)) !== 'reads'",
   },
   {
     name: 'loses the reply to a first call that had to wait for the write',

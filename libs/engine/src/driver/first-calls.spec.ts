@@ -10,6 +10,15 @@ const requestOf = (differing: Partial<BeginRequest> = {}): BeginRequest => ({ ..
 const begin = ({ world, engine }: Sagas, differing?: Partial<BeginRequest>) => world.clock.settled(engine.begin(requestOf(differing)));
 const isStored = ({ world }: Sagas) => world.database.transactions.has('g');
 
+/** Returns a node that has already seen the function request its first step without a value. */
+async function knownAsPlain(code: Code): Promise<Sagas> {
+  const earlier: Code = ({ steps }) => responds('greet' in steps ? { end: {} } : { steps: { greet: step('payment') } });
+  const sagas = await Sagas.with((history) => (history.payload.isEarlier ? earlier : code)(history));
+  await sagas.run({ gid: 'earlier', payload: { isEarlier: true } });
+  sagas.asked.length = 0;
+  return sagas;
+}
+
 /** Starts a saga whose function is slow, and returns while its first write is postponed. */
 async function whileAsking(sagas: Sagas, differing?: Partial<BeginRequest>) {
   const begun = sagas.engine.begin(requestOf(differing));
@@ -20,7 +29,7 @@ async function whileAsking(sagas: Sagas, differing?: Partial<BeginRequest>) {
 }
 
 it('stores the saga together with its first step, and calls that step only afterwards', async () => {
-  const sagas = await Sagas.with(pays);
+  const sagas = await knownAsPlain(pays);
   const { view } = await begin(sagas);
   expect([view.version, view.branches.map(({ id }) => id)]).toEqual([1, ['pay']]);
   expect(await sagas.ended()).toMatchObject({ status: 'committed', version: 2 });
@@ -32,7 +41,7 @@ it.each<[string, Partial<BeginRequest>]>([
   ['has a lock', { definition: { ...codeSaga('g', '{}').definition, lock: { name: 'ada', ifHeld: 'wait' } } }],
 ])('stores a saga first if its start %s', async (_case, differing) => {
   const storedAtCall: boolean[] = [];
-  const sagas: Sagas = await Sagas.with((history) => {
+  const sagas: Sagas = await knownAsPlain((history) => {
     storedAtCall.push(isStored(sagas));
     return pays(history);
   });
@@ -46,7 +55,7 @@ it.each<[number, Partial<BeginRequest>]>([
   [50, { waitMs: 50 }],
   [80, { definition: { ...codeSaga('g', '{}').definition, deadlineMs: 80 } }],
 ])('writes anyway after %i ms', async (afterMs, differing) => {
-  const sagas = await Sagas.with(slowly);
+  const sagas = await knownAsPlain(slowly);
   await whileAsking(sagas, differing);
   await sagas.world.clock.advance(afterMs - 20);
   expect(isStored(sagas)).toBe(false);
@@ -62,7 +71,7 @@ it.each<[string, (sagas: Sagas) => Promise<unknown>]>([
   ['a wait', ({ engine }) => engine.wait('g', { until: 'final', timeoutMs: 0 })],
   ['a search for its key', ({ engine }) => engine.storeStarted('ada')],
 ])('writes at once for %s', async (_request, send) => {
-  const sagas = await Sagas.with(slowly);
+  const sagas = await knownAsPlain(slowly);
   await whileAsking(sagas, { businessKey: 'ada' });
   const sentAtMs = sagas.world.clock.monotonicMs();
   await sagas.world.clock.settled(send(sagas));
@@ -71,24 +80,29 @@ it.each<[string, (sagas: Sagas) => Promise<unknown>]>([
   expect(sagas.asked.filter(({ journal }) => journal.length === 0)).toHaveLength(1);
 });
 
-it.each<[string, string, Code]>([
-  ['returns', 'committed', () => responds({ end: {} })],
-  ['rejects', 'aborted', () => responds({ end: { rejected: { code: 'NO', message: '' } } })],
-  ['sleeps past the deadline', 'aborted', () => responds({ steps: { nap: { sleepMs: 60_000 } } })],
-])('first stores the saga as active if the function %s at once', async (_case, status, code) => {
-  const sagas = await Sagas.with(code);
+it.each<[string, string, number, Code]>([
+  ['returns', 'committed', 2, () => responds({ end: {} })],
+  ['rejects', 'aborted', 2, () => responds({ end: { rejected: { code: 'NO', message: '' } } })],
+  ['sleeps past the deadline', 'aborted', 1, () => responds({ steps: { nap: { sleepMs: 60_000 } } })],
+])('first stores the saga as active if the function %s at once', async (_case, status, calls, code) => {
+  const sagas = await knownAsPlain(code);
   expect((await begin(sagas)).view).toMatchObject({ status: 'active', version: 1 });
-  expect([(await sagas.ended()).status, sagas.world.row('g').finishedAtMs, sagas.asked.length]).toEqual([status, expect.any(Number), 1]);
+  expect([(await sagas.ended()).status, sagas.world.row('g').finishedAtMs, sagas.asked.length]).toEqual([
+    status,
+    expect.any(Number),
+    calls,
+  ]);
 });
 
 it('stores the saga after a failed call, and logs that attempt', async () => {
-  const sagas = await Sagas.with(pays, (world) => world.branches.script('_initiator', 'next', { kind: 'fails' }));
+  const sagas = await knownAsPlain(pays);
+  sagas.world.branches.script('_initiator', 'next', { kind: 'fails' });
   await begin(sagas);
   expect([(await sagas.ended()).status, sagas.failedCalls()]).toEqual(['committed', ['http_500']]);
 });
 
 it.each(['responds', 'fails'] as const)('drops the needless run of a repeated start if the function %s', async (kind) => {
-  const sagas = await Sagas.with(pays);
+  const sagas = await knownAsPlain(pays);
   await begin(sagas);
   const ended = await sagas.ended();
   if (kind === 'fails') sagas.world.branches.script('_initiator', 'next', { kind });
@@ -101,7 +115,7 @@ it.each(['responds', 'fails'] as const)('drops the needless run of a repeated st
 });
 
 it("does not let a start with another principal's gid pass for its creator", async () => {
-  const sagas = await Sagas.with(slowly);
+  const sagas = await knownAsPlain(slowly);
   await sagas.run();
   const { begun } = await whileAsking(sagas, { createdBy: 'mallory' });
   const { engine, world } = sagas;
@@ -112,7 +126,7 @@ it("does not let a start with another principal's gid pass for its creator", asy
 });
 
 it('stores a saga whose function is running when the node shuts down', async () => {
-  const sagas = await Sagas.with(slowly);
+  const sagas = await knownAsPlain(slowly);
   const { begun } = await whileAsking(sagas);
   await sagas.world.clock.settled(sagas.engine.drain(5_000));
   expect([(await begun).kind, sagas.world.row('g').owner]).toEqual(['accepted', null]);

@@ -205,6 +205,8 @@ export class Durable {
     this.keep(before, row);
     if (row.status !== 'active' && this.state(gid)?.definition.code !== undefined)
       this.findings.add('L', gid, `its saga was ${row.status} when it was first stored`);
+    if (this.state(gid)?.definition.code?.notes.some(({ value }) => value !== undefined))
+      this.findings.add('L', gid, 'its function has read a value before the saga was stored');
   }
 
   private updated(batch: FlushBatch, update: RowUpdate, isConflict: boolean, row: StoredTransaction | undefined): void {
