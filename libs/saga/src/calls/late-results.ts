@@ -3,6 +3,7 @@
  * (docs/design.md#late-results). Losing one is harmless, because the retry then runs the callback again.
  */
 import { clearTimeout, setTimeout } from 'node:timers';
+import { Overlaps } from './overlaps.js';
 
 /** A result as JSON text, or `null` if the callback has returned nothing. */
 export type ResultText = string | null;
@@ -17,6 +18,7 @@ interface Kept {
 }
 
 export class LateResults {
+  readonly overlaps = new Overlaps();
   /** Oldest first. */
   private readonly kept = new Map<string, Kept>();
   /** The running calls, which a late result would end. */
