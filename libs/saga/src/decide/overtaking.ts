@@ -1,4 +1,5 @@
 /** Warns where a function goes on after a step has gone wrong, although something that belongs to that step can still arrive. */
+import type { Promises } from '../promises/index.js';
 import { isStep } from '../read/entries.js';
 import type { Rules } from '../read/rules.js';
 import type { Entry, Ledger } from '../run/ledger.js';
@@ -7,6 +8,7 @@ import type { Warnings } from '../run/warnings.js';
 interface OvertakingParts {
   readonly rules: Rules;
   readonly ledger: Ledger;
+  readonly promises: Promises;
   readonly warnings: Warnings;
 }
 
@@ -50,11 +52,14 @@ export class Overtaking {
 
   /** The function has computed its reaction to the rejection without this step, which under the earlier rules it would have seen first. */
   private hintAtLateSibling(sibling: Entry): void {
-    const { ledger, warnings } = this.parts;
+    const { ledger, promises, warnings } = this.parts;
     const responseOf = ({ recordedAs }: Entry) => ledger.find(recordedAs)?.namedAfter;
     const isSibling = (one: Entry) => responseOf(one) === responseOf(sibling) && !one.arm.isClosed && !sibling.arm.isClosed;
     const first = this.rejected.find((one) => isSibling(one) && !one.arm.competesWith(sibling.arm) && this.hasReactedTo(one));
     if (first === undefined) return;
+    // In a pool of workers, each handles its own rejections, and the function still waits for all of them.
+    const isStillAwaited = this.returnedAfter === undefined && sibling.usage?.isAwaited === true && promises.awaitsAllInputs;
+    if (isStillAwaited) return;
     warnings.hint(
       'sibling',
       `"${sibling.request.id}" has succeeded after the function had already reacted to the rejection of "${first.request.id}". To see all outcomes first, use Promise.allSettled, or the option rules: 1`,
