@@ -73,7 +73,7 @@ export class DtmOperations {
     const view = await this.transactions.find(readTransaction(body), reply).catch((error: unknown) => {
       throw error instanceof DtmError ? new DtmError(500, 'no such transaction') : error;
     });
-    await this.transactions.callNow(view, reply);
+    await this.transactions.retry(view, reply);
     return null;
   }
 

@@ -177,38 +177,37 @@ export class DtmTransactions {
     }
   }
 
-  /** Immediately sends calls that are in backoff; clients also trigger this by resubmitting. Returns false if nothing was waiting. */
+  /**
+   * Like `retry`, for a resubmitted transaction or one of many. It first looks for a waiting call, so that the others leave no record in
+   * the audit log. Returns false if nothing was waiting.
+   */
   async callNow(view: TransactionView, reply: FastifyReply): Promise<boolean> {
-    if (view.status === 'active' && view.pattern === 'message') return this.askNow(view, reply);
-    if (hasReached(view.status, 'final') || !waitsForRetry(view)) return false;
-    const spec = { kind: 'retry', branch: null } as const;
-    const action = { id: newGid(), spec, by: principalOf(reply).name, reason: 'asked to try again', ifVersion: null, metadata: {} };
-    await this.engine
-      .get()
-      .runAction(view.gid, action)
-      .catch((error: unknown) => {
-        // Ignore these errors: the transaction has continued by itself.
-        if (!hasCode(error, 'not_parked', 'already_final')) throw error;
-      });
-    return !view.paused;
+    if (hasReached(view.status, 'final')) return false;
+    const isWaiting = waitsForRetry(view) || (await this.engine.get().previewAction(view.gid, retryAction(reply))).refusal === null;
+    return isWaiting && (await this.retry(view, reply)) && !view.paused;
   }
 
   /**
-   * Restarts a workflow, or retries a message's check-back now. The first check-back is never sent early, because the sender can no longer
-   * commit once it has responded.
+   * Immediately sends the calls that are in backoff, or restarts a workflow. The node that drives the transaction decides which calls
+   * these are, because `view` does not show the failures of the last second. Returns false if nothing was waiting.
    */
-  private async askNow({ gid, checkBack, paused }: TransactionView, reply: FastifyReply): Promise<boolean> {
-    const wasAsked = (checkBack?.call ?? null) !== null;
-    if (!wasAsked && (await this.definitionOf(gid))?.dialect?.type !== WORKFLOW) return false;
+  async retry(view: TransactionView, reply: FastifyReply): Promise<boolean> {
+    if (hasReached(view.status, 'final') || (await this.wouldAskEarly(view))) return false;
     try {
-      // For an undecided message, an abort only makes the check-back due. If that ends in an abort, the sender has chosen it.
-      const request: AbortRequest = { code: BY_REQUEST, message: '', cause: { kind: 'rejection' }, by: principalOf(reply).name };
-      const { kind } = await this.engine.get().abort(gid, request);
-      return kind === 'done' && !paused;
+      const { kind } = await this.engine.get().runAction(view.gid, retryAction(reply));
+      return kind !== 'repeated';
     } catch (error) {
-      if (hasCode(error, 'already_committing')) return false;
+      if (hasCode(error, 'not_parked', 'already_final')) return false;
       throw error;
     }
+  }
+
+  /** The first check-back of a message is never sent early, because the sender can no longer commit once it has responded. */
+  private async wouldAskEarly({ gid, status, pattern, checkBack, deadlineAtMs }: TransactionView): Promise<boolean> {
+    if (status !== 'active' || pattern !== 'message') return false;
+    const wasAsked = (checkBack?.call ?? null) !== null;
+    const isDue = (deadlineAtMs ?? Number.POSITIVE_INFINITY) <= this.store.clock.nowMs();
+    return !wasAsked && !isDue && (await this.definitionOf(gid))?.dialect?.type !== WORKFLOW;
   }
 
   /** Waits until the transaction has committed or aborted. Throws if that has not happened by `untilMs`, a `performance.now` time. */
@@ -244,6 +243,11 @@ function keyAdvice(error: unknown, reply: FastifyReply): string {
 
 function notAbortable(view: TransactionView): DtmError {
   return failure(`trans type: '${view.name}' current status '${statusOf(view)}', cannot abort.`);
+}
+
+function retryAction(reply: FastifyReply) {
+  const spec = { kind: 'retry', branch: null } as const;
+  return { id: newGid(), spec, by: principalOf(reply).name, reason: 'asked to try again', ifVersion: null, metadata: {} };
 }
 
 function waitsForRetry({ branches }: TransactionView): boolean {

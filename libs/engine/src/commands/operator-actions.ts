@@ -8,6 +8,7 @@ import {
   historyOf,
   initiatorBranch,
   type OpView,
+  planFor,
   type Signal,
   type Transaction,
   type TransactionView,
@@ -163,6 +164,9 @@ export class OperatorActions {
     const atMs = this.ports.time.nowMs();
     const { answer } = stepWithinRowSize(tx, actionEvent(action, atMs), this.ports.store);
     const refusal = versionRefusal(tx, action, version) ?? refusalOf(gid, answer);
+    // Failures are written lazily, so a call that is due in the stored state may already wait for its retry.
+    const mayHaveFailed = action.spec.kind === 'retry' && planFor(tx, tx, atMs).invokes.length > 0;
+    if (mayHaveFailed && (refusal === null || refusal.code === 'not_parked')) return this.recordForOwner(gid, action, storedView);
     if (refusal !== null) {
       await this.writeAudit(auditRowOf(gid, action, { outcome: 'refused', version, ...refusal }, atMs));
       throw refused(gid, refusal, storedView);
