@@ -43,8 +43,8 @@ export interface Answer {
   readonly text: string;
 }
 
-/** Starts it and fills shelves and wallets. `others`: further participants, with their URLs. */
-export async function openShop(ground: Ground, others: Readonly<Record<string, string>> = {}): Promise<Shop> {
+/** Starts it and fills shelves and wallets. `others`: further participants, with their URLs. `build`: another folder `dist` to run. */
+export async function openShop(ground: Ground, others: Readonly<Record<string, string>> = {}, build?: string): Promise<Shop> {
   const home = ground.folder();
   const ports = { coordinator: await freePort(), order: await freePort(), inventory: await freePort(), payment: await freePort() };
   const url = (name: keyof typeof ports) => `http://127.0.0.1:${ports[name]}`;
@@ -77,7 +77,7 @@ export async function openShop(ground: Ground, others: Readonly<Record<string, s
   for (const name of ['coordinator', 'inventory', 'payment', 'order'] as const) {
     const readyPath = name === 'coordinator' ? '/health/ready' : '/health';
     const env = { ...common, ...environments[name] };
-    processes.push(ground.started(await startApp({ name, env, port: ports[name], readyPath, home })));
+    processes.push(ground.started(await startApp({ name, env, port: ports[name], readyPath, home, build })));
   }
   const addProduct = async (sku: string, units: number) => {
     await put(`${url('order')}/products/${sku}`, { price: PRICE });

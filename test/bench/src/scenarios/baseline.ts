@@ -1,10 +1,12 @@
-/** This build against the checkout that `--baseline` names. Each side runs its own coordinator and its own library, without batches. */
+/** This build against the checkout that `--baseline` names. Each side runs its own coordinator and its own library. */
 import { cpSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { addResults, contest, ratiosOf, warmUp } from '../contest.js';
+import { addResults, contest, looping, ratiosOf, warmUp } from '../contest.js';
 import { dist } from '../processes.js';
 import { type Form, SLOW_LOAD, startSagaForms } from '../saga-forms.js';
 import { roundsAt } from '../settings.js';
+import { openShop } from '../shop.js';
+import { ordering } from './checkout.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const LOADS: readonly (readonly [Form, readonly number[]])[] = [
@@ -14,6 +16,7 @@ const LOADS: readonly (readonly [Form, readonly number[]])[] = [
   ['slow', [SLOW_LOAD]],
 ];
 
+/** Without batches. */
 export const baseline: Scenario = {
   name: 'baseline',
   title: 'throughput and latency against the checkout of --baseline, from one to 1,000 transactions in flight',
@@ -34,6 +37,28 @@ export const baseline: Scenario = {
         addResults(figures, prefix, results);
         for (const [name, part] of Object.entries({ ratio: 'perSecond', p50_ratio: 'p50Ms', p99_ratio: 'p99Ms' } as const))
           figures.add(`${prefix}.${name}`, 'ratio', ratiosOf(results.current, results.earlier, part));
+      }
+    }
+  },
+};
+
+export const baselineCheckout: Scenario = {
+  name: 'baseline-checkout',
+  title: "the shop's orders by saga and by TCC against the coordinator and the services of --baseline",
+  async run(bench) {
+    const { ground, settings, figures, say } = bench;
+    if (bench.baseline === null) return say('skipped: it requires --baseline DIR');
+    const earlier = ground.pool((await openShop(ground, {}, buildOfBaseline(bench))).orderUrl);
+    const current = ground.pool((await openShop(ground)).orderUrl);
+    for (const pattern of ['saga', 'tcc'] as const) {
+      const contenders = { current: looping(ordering(current, pattern)), earlier: looping(ordering(earlier, pattern)) };
+      await warmUp(contenders, FULL_LOAD, 10 * settings.warmUpMs);
+      for (const inFlight of [FULL_LOAD, 1]) {
+        say(`${pattern}, ${inFlight} in flight`);
+        const results = await contest(contenders, inFlight, settings);
+        const prefix = `baseline-checkout.${pattern}.${inFlight}`;
+        addResults(figures, prefix, results);
+        figures.add(`${prefix}.ratio`, 'ratio', ratiosOf(results.current, results.earlier));
       }
     }
   },

@@ -1,7 +1,7 @@
 /** All scenarios, in the order in which they run. */
 import type { Options } from '../options.js';
 import { atRest } from './at-rest.js';
-import { baseline } from './baseline.js';
+import { baseline, baselineCheckout } from './baseline.js';
 import { batches } from './batches.js';
 import { brokers } from './brokers.js';
 import { checkout } from './checkout.js';
@@ -44,6 +44,7 @@ export const scenarios: readonly Scenario[] = [
   embedded,
   batches,
   baseline,
+  baselineCheckout,
   saga,
   target,
   latency,
