@@ -18,7 +18,9 @@ export async function startMysql(options: SqlServerOptions = {}): Promise<SqlSer
   const found = findMysql();
   if (found === null) throw new Error('MySQL is not installed');
   const dataDir = options.dataDir ?? mkdtempSync(join(tmpdir(), 'assent-mysql-'));
-  if (!existsSync(join(dataDir, 'mysql'))) await cp(emptyData(found), dataDir, { recursive: true });
+  // `auto.cnf` has the UUID of the server, which the members of a group must not share.
+  const filter = (path: string) => basename(path) !== 'auto.cnf';
+  if (!existsSync(join(dataDir, 'mysql'))) await cp(emptyData(found), dataDir, { recursive: true, filter });
   const args = ['--mysqlx=OFF', '--secure-file-priv=NULL', ...(options.args ?? [])];
   return runSqlServer({ title: 'MySQL', program: found.program, args, port: options.port ?? (await freePort()), dataDir });
 }

@@ -19,6 +19,7 @@ import { lateCoordinator } from './late-coordinator.js';
 import { lockedRow } from './locked-row.js';
 import { lockScenarios } from './locks.js';
 import { lostAcknowledgementsScenario } from './lost-acknowledgements.js';
+import { mysqlGroup } from './mysql-group.js';
 import { orderLifeScenarios } from './order-life.js';
 import { orderServiceKilled } from './order-service-killed.js';
 import { ordersByPatternScenarios } from './orders-by-pattern.js';
@@ -87,6 +88,7 @@ export const scenarios: readonly Scenario[] = [
   previousBuild,
   primaryKilled,
   isolatedNode,
+  mysqlGroup,
   diskFull,
 ];
 export type { Scenario } from './scenario.js';

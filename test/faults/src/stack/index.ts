@@ -1,6 +1,7 @@
 /** The shop as real processes, and what stands between them. */
 export { answerOf } from './answer-of.js';
 export { Backups } from './backups.js';
+export { Balancer } from './balancer.js';
 export type { BranchProxy, BranchTraffic } from './branch-proxy.js';
 export { type BankServer, EmbeddedBanks } from './embedded-banks.js';
 export { Ledgers } from './ledgers.js';
