@@ -1,7 +1,6 @@
 /** The common interface for `pg`, `mysql2` and `mariadb`, and helpers for its implementations. None of these packages is imported. */
 
-import type { LocalTransactionLimits, MysqlLink } from '../../core/local/index.js';
-import type { PostgresStandby } from '../servers/index.js';
+import type { LocalTransactionLimits, MysqlLink, Standby } from '../../core/local/index.js';
 
 export type Method = (...parameters: unknown[]) => unknown;
 export type Methods = Record<string, Method | undefined>;
@@ -15,8 +14,11 @@ export interface Result {
 export interface Connection {
   /** The driver's own connection object. */
   readonly raw: object;
-  /** On PostgreSQL, the standby of the one transaction that runs during this checkout. */
-  readonly standby?: PostgresStandby;
+  /**
+   * On PostgreSQL, the standby of the one transaction that runs during this checkout. This type is published, so it cannot name
+   * `PostgresStandby`: the declarations in `servers` would make every user install mysql2.
+   */
+  readonly standby?: Standby & { readonly mayBeWaiting: boolean; noteNames(names: unknown): void };
   readonly mysql?: MysqlLink;
   /** Sends the library's own SQL, with `?` placeholders. Errors have a `driverError` property. */
   query(sql: string, parameters?: unknown[]): Promise<Result>;

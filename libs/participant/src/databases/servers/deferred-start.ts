@@ -60,7 +60,7 @@ export class DeferredStart {
   }
 
   /** Makes a `pg` client begin the transaction with its next statement. Returns false, and does nothing, if that would not be safe. */
-  attachTo(raw: object, standby?: PostgresStandby): boolean {
+  attachTo(raw: object, standby?: Pick<PostgresStandby, 'noteNames'>): boolean {
     const client = raw as Client;
     const { lockWaitMs, answerMs, workMs } = this.limits;
     // Silence shows that the connection is dead only if it outlasts a lock wait, and the work must not time out first.
@@ -80,7 +80,7 @@ export class DeferredStart {
     return connection?.stream instanceof Socket && readyForQuery === true && pipeline !== true && 'Query' in client.constructor;
   }
 
-  private send(client: Client, text: string, values: unknown, standby: PostgresStandby | undefined): Promise<unknown> {
+  private send(client: Client, text: string, values: unknown, standby: Pick<PostgresStandby, 'noteNames'> | undefined): Promise<unknown> {
     const { answerMs } = this.limits;
     return new Promise((resolve, reject) => {
       let unanswered = this.preamble.count;
