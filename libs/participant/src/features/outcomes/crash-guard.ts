@@ -1,13 +1,12 @@
 /**
  * Counts the attempts that never ended, so that an event which crashes the process becomes a dead letter (docs/design.md#other-brokers).
  * Counting costs two commits, so it is done only where such an event must turn up: among the first events that a process handles, and only
- * for those that are older than the process. A count is a row of `outcome_newest` that exists while the attempt runs.
+ * for those that are older than the process. A count is stored only while the attempt runs.
  */
 import { randomUUID } from 'node:crypto';
-import { queryOwn, type Transactions } from '../../core/local/index.js';
-import { isInserted } from '../../core/sql/index.js';
 import type { OutcomeHandler } from './handler.js';
-import { type AnyEvent, digestOf, idOf } from './read-event.js';
+import type { NewestRows } from './newest-rows.js';
+import type { AnyEvent } from './read-event.js';
 import { Slots } from './slots.js';
 
 /** How many events of each consumer are watched. Each crash leaves fewer events before the one that causes it, so any number would do. */
@@ -15,14 +14,6 @@ const WATCHED_EVENTS = 64;
 /** The first crash may have been caused by another event that ran at the same time. In the second, the event has run alone. */
 const LEAST_CRASHES = 2;
 const ALONE = { consumer: '', concurrency: 1 };
-
-const READ = 'SELECT version, source FROM outcome_newest WHERE consumer = ? AND gid = ?';
-const INSERT = {
-  sql: 'INSERT INTO outcome_newest (version, source, handled_at, consumer, gid) VALUES (?, ?, ?, ?, ?)',
-  key: 'consumer, gid',
-};
-const UPDATE = 'UPDATE outcome_newest SET version = ?, source = ?, handled_at = ? WHERE consumer = ? AND gid = ?';
-const DELETE = 'DELETE FROM outcome_newest WHERE consumer = ? AND gid = ?';
 
 /** Thrown instead of running a handler again. It ends the event's attempts. */
 export class EventCrashError extends Error {
@@ -40,9 +31,9 @@ export class CrashGuard {
   private readonly suspects = new Slots();
 
   constructor(
-    private readonly transactions: Transactions,
+    private readonly newest: NewestRows,
     private readonly isHandled: (consumer: string, event: AnyEvent) => Promise<boolean>,
-    private readonly now: () => number,
+    now: () => number,
   ) {
     this.startedAtMs = now();
   }
@@ -53,29 +44,22 @@ export class CrashGuard {
     // After a crash, the broker may first repeat any number of handled events.
     if (!isWatched || (await this.isHandled(consumer, event))) return attempt();
     this.watched.set(consumer, (this.watched.get(consumer) ?? 0) + 1);
-    const key = [consumer, digestOf('attempts', idOf(event))];
-    const crashes = await this.crashesOf(key);
+    const crashes = await this.crashesOf(consumer, event);
     if (crashes >= Math.max(LEAST_CRASHES, retry.attempts)) throw new EventCrashError(crashes);
-    const counted = () => this.counting(key, crashes + 1, attempt);
+    const counted = () => this.counting(consumer, event, crashes + 1, attempt);
     return crashes === 0 ? counted() : this.suspects.run(ALONE, counted);
   }
 
-  /** Index: primary. */
-  private async crashesOf(key: readonly string[]): Promise<number> {
-    type Row = { readonly version: number | string; readonly source: string };
-    const [row] = await queryOwn<Row[]>(this.transactions.dialect.outside, READ, [...key]);
-    // If this process has written the row, its last attempt was not a crash.
-    return row === undefined ? 0 : Number(row.version) - (row.source === this.process ? 1 : 0);
+  private async crashesOf(consumer: string, event: AnyEvent): Promise<number> {
+    const open = await this.newest.openAttempts(consumer, event);
+    // If this process has written the count, its last attempt was not a crash.
+    return open === null ? 0 : open.count - (open.process === this.process ? 1 : 0);
   }
 
-  private async counting<T>(key: readonly string[], count: number, attempt: () => Promise<T>): Promise<T> {
-    const { transactions } = this;
-    const values = [count, this.process, this.now(), ...key];
-    await transactions.execute(async (statements) => {
-      if (!(await isInserted(statements, transactions.dialect, INSERT, values))) await queryOwn(statements, UPDATE, values);
-    });
-    // A row that cannot be deleted is purged with the inbox.
-    const forget = () => transactions.execute((statements) => queryOwn(statements, DELETE, [...key])).catch(() => undefined);
+  private async counting<T>(consumer: string, event: AnyEvent, count: number, attempt: () => Promise<T>): Promise<T> {
+    await this.newest.saveOpenAttempts(consumer, event, { count, process: this.process });
+    // A count that cannot be deleted is purged with the inbox.
+    const forget = () => this.newest.deleteOpenAttempts(consumer, event).catch(() => undefined);
     const value = await attempt().catch(async (error: unknown) => {
       // An ordinary failure must not make up for earlier crashes.
       if (count === 1) await forget();
