@@ -159,27 +159,29 @@ export function describeHolding(open: OpenDatabase): void {
       expect([stage.handled, await letters()]).toMatchObject([['e3'], [keyOf(e1)]]);
     });
 
-    it('does not run a held event that a later skip has passed', async () => {
-      const { receive, pass, letters, deadLetters } = await stage.consumer();
-      const [, e2, , e4] = stage.events();
+    it('refuses a skip that would pass a held event, so that two losses are skipped in order', async () => {
+      const { receive, letters, deadLetters } = await stage.consumer();
+      const [, e2, , e4] = stage.events({ key: '100%_"\\!' });
       await receive(e2, e4);
-      for (const event of [e4, e2]) await deadLetters.skip(keyOf(event), 'lost');
-      await pass();
-      expect([stage.handled, await letters()]).toMatchObject([
-        ['e4'],
-        [{ ...keyOf(e2), cause: expect.stringContaining('passed it') as string }],
-      ]);
+      const refusal = await deadLetters.skip(keyOf(e4), 'lost');
+      expect(refusal).toMatchObject({ code: 'held', detail: expect.stringContaining(keyOf(e2).id) as string });
+      for (const event of [e2, e4]) await deadLetters.skip(keyOf(event), 'lost');
+      expect([stage.handled, await letters()]).toEqual([['e2', 'e4'], []]);
     });
 
-    it('does not retry a failed event that a later skip has passed', async () => {
+    it('refuses to skip or discard past a failed event, which then gets its next attempt', async () => {
       const { receive, pass, deadLetters } = await stage.consumer({ retry: { initialIntervalMs: 15_000 } });
       const [e1, , e3] = stage.events();
       stage.failOn('e1');
       await receive(e1, e3);
       stage.failOn();
-      await deadLetters.skip(keyOf(e3), 'lost');
+      const refusal = { code: 'held', detail: expect.stringContaining(keyOf(e1).id) as string };
+      expect(await deadLetters.skip(keyOf(e3), 'lost')).toMatchObject(refusal);
+      expect(await deadLetters.discard(keyOf(e3), 'lost')).toMatchObject(refusal);
+      expect(await deadLetters.skipBefore('placed', new Date(stage.nowMs))).toMatchObject(refusal);
       await pass(15_000);
-      expect([stage.handled, await deadLetters.counts()]).toMatchObject([['e3'], [{ failed: 1, held: 0 }]]);
+      await deadLetters.skip(keyOf(e3), 'lost');
+      expect(stage.handled).toEqual(['e1', 'e3']);
     });
 
     it('finds the events that an instance which does not hold has freed, over several pages and within its concurrency', async () => {

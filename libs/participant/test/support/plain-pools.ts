@@ -14,6 +14,7 @@ export interface Sql {
 }
 
 export interface PlainPool {
+  readonly url: string;
   readonly pool: Sql;
   readonly database: Database<Sql>;
   /** Sends a statement over other connections than the participant's. */
@@ -34,6 +35,7 @@ export async function openPlainPool(server: TestServer, statements: readonly str
   let ending: Promise<void> | undefined;
   const endPool = () => (ending ??= pool.end());
   return {
+    url,
     pool,
     endPool,
     database: poolDatabase<Sql>(pool),

@@ -5,7 +5,8 @@
 import { changedOwnRows, queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
 import { isInserted } from '../../core/sql/index.js';
 import { causeText, type DeadLetter, type DeadLetterKey, type NewLetter, storableText } from './letter-rows.js';
-import type { Obstacle } from './order-check.js';
+import { listOf } from './newest-rows.js';
+import { NOT_ARRIVED, type Obstacle } from './order-check.js';
 import { digestOf } from './read-event.js';
 
 /** A held event whose predecessor is not held too. Only these can become free without a release in this table. */
@@ -26,10 +27,11 @@ const AWAITING = 'SELECT consumer, id, state FROM dead_letter WHERE awaits_id = 
 const MAKE_DUE = "UPDATE dead_letter SET due_at = 0 WHERE state = 'waiting'";
 const AFTER = '(d.consumer > ? OR (d.consumer = ? AND d.id > ?)) ORDER BY d.consumer, d.id LIMIT ?';
 const DUE = `SELECT consumer, id FROM dead_letter d WHERE due_at <= ? AND state = 'waiting' AND ${AFTER}`;
-const FIRST_HELD = `SELECT consumer, id, awaits_consumer AS "awaitsConsumer", awaits_id AS "awaitsId" FROM dead_letter d
-  WHERE state = 'waiting' AND awaits_id IS NOT NULL AND NOT EXISTS (
-    SELECT 1 FROM dead_letter p WHERE p.consumer = d.awaits_consumer AND p.id = d.awaits_id AND p.state = 'waiting' AND p.awaits_id IS NOT NULL
-  ) AND ${AFTER}`;
+const HELD = `SELECT consumer, id, awaits_consumer AS "awaitsConsumer", awaits_id AS "awaitsId" FROM dead_letter d
+  WHERE state = 'waiting' AND awaits_id IS NOT NULL`;
+const AWAITED = "SELECT 1 FROM dead_letter p WHERE p.consumer = d.awaits_consumer AND p.id = d.awaits_id AND p.state = 'waiting'";
+const FIRST_HELD = `${HELD} AND NOT EXISTS (${AWAITED} AND p.awaits_id IS NOT NULL)`;
+const STALLED = `${HELD} AND due_at IS NULL AND failed_at <= ? AND NOT EXISTS (${AWAITED} AND (p.awaits_id IS NOT NULL OR p.due_at IS NOT NULL))`;
 
 export class HeldRows {
   constructor(private readonly transactions: Transactions) {}
@@ -73,10 +75,19 @@ export class HeldRows {
   }
 
   /** One page of the held events that are the first of their key. Indexes: (state, consumer, id), and primary. */
-  async firstHeld(after: DeadLetterKey, limit: number): Promise<FirstHeld[]> {
-    type Row = Readonly<Record<'consumer' | 'id' | 'awaitsConsumer' | 'awaitsId', string>>;
-    const rows = await queryOwn<Row[]>(this.transactions.dialect.outside, FIRST_HELD, [after.consumer, after.consumer, after.id, limit]);
-    return rows.map(({ consumer, id, awaitsConsumer, awaitsId }) => ({ consumer, id, awaits: { consumer: awaitsConsumer, id: awaitsId } }));
+  firstHeld(after: DeadLetterKey, limit: number): Promise<FirstHeld[]> {
+    return this.page(FIRST_HELD, [], after, limit);
+  }
+
+  /** One page of those that arrived before this time, and for which neither they nor their predecessor have a due time. */
+  stalled(beforeMs: number, after: DeadLetterKey, limit: number): Promise<FirstHeld[]> {
+    return this.page(STALLED, [beforeMs], after, limit);
+  }
+
+  /** One page of the held events whose cause calls a predecessor missing that is now a letter of one of these consumers. */
+  outdated(consumers: readonly string[], after: DeadLetterKey, limit: number): Promise<FirstHeld[]> {
+    const stored = `SELECT 1 FROM dead_letter p WHERE p.consumer IN ${listOf(consumers)} AND p.id = d.awaits_id AND p.state = 'waiting'`;
+    return this.page(`${HELD} AND cause LIKE ? AND EXISTS (${stored})`, [`%${NOT_ARRIVED}`, ...consumers], after, limit);
   }
 
   /** Returns those letters whose predecessor has an inbox row. Index: the inbox's primary. */
@@ -91,6 +102,13 @@ export class HeldRows {
     // The earliest releases did not store the publisher.
     const handled = new Set(rows.map(({ consumer, gid, eventId }) => `${consumer} ${eventId ?? String(gid)}`));
     return letters.filter(({ awaits }) => [awaits.id, ownIdIn(awaits.id)].some((id) => handled.has(`${awaits.consumer} ${id}`)));
+  }
+
+  private async page(sql: string, values: readonly unknown[], after: DeadLetterKey, limit: number): Promise<FirstHeld[]> {
+    type Row = Readonly<Record<'consumer' | 'id' | 'awaitsConsumer' | 'awaitsId', string>>;
+    const cursor = [after.consumer, after.consumer, after.id, limit];
+    const rows = await queryOwn<Row[]>(this.transactions.dialect.outside, `${sql} AND ${AFTER}`, [...values, ...cursor]);
+    return rows.map(({ consumer, id, awaitsConsumer, awaitsId }) => ({ consumer, id, awaits: { consumer: awaitsConsumer, id: awaitsId } }));
   }
 }
 

@@ -16,6 +16,7 @@ export class Slots {
       const next = slots.waiting.shift();
       if (next === undefined) slots.running -= 1;
       else next();
+      if (slots.running === 0) this.byConsumer.delete(consumer);
     }
   }
 }
