@@ -82,7 +82,7 @@ In a clone of this repository, use \`npm run assent --\` instead, for example \`
 
 - Commands with the option \`--url\` talk to a running coordinator over its [REST API](api.md).
   They take its address from \`--url\` or \`ASSENT_URL\`, and an API key or token from \`ASSENT_KEY\` or the file \`.assent/key\`.
-- \`dead-letters\` talks to the service at \`--service\`, with that service's \`operatorKey\` from \`ASSENT_OPERATOR_KEY\`.
+- \`dead-letters\` talks to the service at \`--service\`, with that service's \`operatorKey\` from \`ASSENT_OPERATOR_KEY\`. Its command \`republish\` also talks to \`--publisher\`, with \`ASSENT_PUBLISHER_KEY\`.
 - \`keys\`, \`rules\`, \`audit\`, \`migrate\` and \`restored\` work directly on the database in \`ASSENT_DATABASE_URL\`, without a coordinator.
   Stop the coordinator first if it uses SQLite.
 - Results go to standard output, and errors and hints go to standard error.

@@ -142,7 +142,8 @@ export function codeOf(error: unknown): string {
 
 /** Throws `ConfigurationError` if an environment variable looks like a misspelling of a known one. */
 export async function refuseUnknownVariables(environment: Terminal['environment']): Promise<void> {
-  const isOther = (name: string) => /assent/i.test(name) && !['ASSENT_URL', 'ASSENT_KEY', 'ASSENT_OPERATOR_KEY'].includes(name);
+  const isOther = (name: string) =>
+    /assent/i.test(name) && !['ASSENT_URL', 'ASSENT_KEY', 'ASSENT_OPERATOR_KEY', 'ASSENT_PUBLISHER_KEY'].includes(name);
   // Return early if possible, because the full list of variable names is slow to load.
   if (!Object.keys(environment).some(isOther)) return;
   const { ConfigurationError } = await import('@assent/runtime/configuration');

@@ -78,6 +78,12 @@ it.each(
     ['skip', 'packing', 'a'],
     ['skip', 'packing', 'a', '--reason', 'lost', '--before', '2026-01-31T02:00:00Z'],
     ['discard', 'packing', 'a'],
+    ['discard', '--all', '--reason', 'lost'],
+    ['discard', 'packing', '--reason', 'lost'],
+    ['discard', 'packing', 'a', '--all', '--late', '--reason', 'lost'],
+    ['replay', 'packing', 'a', '--late'],
+    ['republish'],
+    ['republish', '--publisher', 'order'],
   ].map((args) => [args]),
 )('sends nothing for %j', async (args) => {
   expect([(await run(...args)).code, requests]).toEqual([2, []]);
@@ -93,6 +99,7 @@ it.each([
 
 it.each([
   [404, ['skip', 'packing', 'a', '--reason', 'lost'], 'a service with an older library holds no events'],
+  [404, ['discard', '--all', '--late', '--reason', 'reset'], 'with an older library, discard them one by one'],
   [404, ['list'], 'include the prefix of its routes'],
   [200, ['list'], 'not as a service that consumes events does'],
   [200, ['discard', 'packing', 'a', '--reason', 'lost'], 'not as a service that consumes events does'],
