@@ -1,6 +1,8 @@
-/** Mutants of the outbox of participants. It has a simulation of its own, `event-worlds.spec.ts`. */
+/** Mutants of the outbox and the consumers of participants. They have their own simulations, `event-worlds.spec.ts` and `event-life.spec.ts`. */
 const outbox = 'libs/participant/src/features/outbox';
 const worlds = `${outbox}/event-worlds.spec.ts`;
+const outcomes = 'libs/participant/src/features/outcomes';
+const lives = `${outcomes}/event-life.spec.ts`;
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const outboxMutants = [
@@ -59,6 +61,20 @@ export const outboxMutants = [
     original: 'isAllSent ? next : []',
     mutated: 'next',
     suite: worlds,
+  },
+  {
+    name: "does not record a key's last handled event",
+    file: `${outcomes}/event-order.ts`,
+    original: 'if (isComparable) await',
+    mutated: 'if (isComparable && event.seq < 0) await',
+    suite: lives,
+  },
+  {
+    name: 'publishes under its new name once formerly is removed',
+    file: `${outbox}/publisher-claim.ts`,
+    original: 'isOwn || isOrdered ? stored.holder : original',
+    mutated: 'original',
+    suite: lives,
   },
   {
     name: 'appends messages outside the local transaction',
