@@ -1,6 +1,7 @@
 /**
  * The recipe for a consumer of Kafka in Nest 11.1 to 12.x, with KafkaJS 2.2 or a later 2.x. Add `KafkaEvents` to the controllers of a
  * module, and pass the result of `kafkaMicroservice` to `app.connectMicroservice`.
+ * Await `app.startAllMicroservices()` before `app.listen()` or `app.init()`.
  */
 import { Controller } from '@nestjs/common';
 import { type CustomStrategy, EventPattern, Payload, ServerKafka } from '@nestjs/microservices';

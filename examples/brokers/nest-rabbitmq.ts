@@ -1,6 +1,7 @@
 /**
  * The recipe for a consumer of RabbitMQ in Nest 11.1 to 12.x, with amqp-connection-manager 5 and amqplib 0.10 to 2.x. Add `RabbitMqEvents`
  * to the controllers of a module, and pass the result of `rabbitMqMicroservice` to `app.connectMicroservice`.
+ * Await `app.startAllMicroservices()` before `app.listen()` or `app.init()`, so that the queue is bound before the consumer's first start.
  */
 import { Controller } from '@nestjs/common';
 import { Ctx, EventPattern, RmqContext, type RmqOptions, Transport } from '@nestjs/microservices';

@@ -28,7 +28,12 @@ export async function openPublisher() {
   return publishToRabbitMq(await connect(), { exchange: 'events' });
 }
 
+/** Resolves when the queue is bound, however long RabbitMQ is down. */
 export async function consume(inbox, queue, topic) {
+  let markBound;
+  const bound = new Promise((resolve) => {
+    markBound = resolve;
+  });
   await connect(async (channel) => {
     await channel.assertQueue(queue, { durable: true, arguments: QUEUE_SETTINGS });
     await channel.bindQueue(queue, 'events', topic);
@@ -44,5 +49,7 @@ export async function consume(inbox, queue, topic) {
         // The channel has closed, so RabbitMQ delivers the message again.
         .catch(() => undefined);
     });
+    markBound();
   });
+  await bound;
 }

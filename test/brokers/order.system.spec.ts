@@ -103,7 +103,38 @@ interface Outage {
 
 type Counts = Readonly<Record<'received' | 'acknowledged' | 'returned' | 'ready', number>>;
 
+const ACCOUNTS = 50;
+/** The accounts whose lines are consecutive entries up to the latest. On RabbitMQ, they begin with the queue. */
+const UP_TO_DATE = `account JOIN (SELECT account, array_agg(entry ORDER BY line) AS seen, MIN(entry) AS first FROM statement_line GROUP BY account) s
+  ON s.account = id WHERE seen = ARRAY(SELECT generate_series(first, entries))`;
+
+function deployUnderTraffic(style: Style): Promise<void> {
+  return withBank(`joining.${style}`, undefined, async (scene) => {
+    const { bank, accounts } = scene;
+    const isKafka = broker.url.startsWith('kafka');
+    if (!isKafka) await runClient(broker, 'other-queue.mjs', bank.topic);
+    await scene.publish(ACCOUNTS, ACCOUNTS);
+    let isDeployed = false;
+    const traffic = async () => {
+      for (let n = 0; !isDeployed; n += 1) await accounts.request('/', { account: `a${n % ACCOUNTS}`, amount: 1 });
+    };
+    const deploying = bank.add('statements', style).finally(() => {
+      isDeployed = true;
+    });
+    const [statements] = await Promise.all([deploying, traffic()]);
+    await scene.publish(2 * ACCOUNTS, ACCOUNTS);
+    await bank.until('all accounts are up to date', async () => (await bank.count(UP_TO_DATE)) === ACCOUNTS);
+    expect(await bank.count('dead_letter')).toBe(0);
+    expect(statements.log).not.toContain('have been held');
+    if (isKafka) expect(await bank.wrongAccounts()).toEqual([]);
+  });
+}
+
 const onBoth = {
+  'leaves no key held in the consumers of the recipes that are first deployed under traffic': async () => {
+    await Promise.all([deployUnderTraffic('plain'), deployUnderTraffic('nest')]);
+  },
+
   'lets no event overtake one whose dependency is away for longer than receive waits': () =>
     withBank('dependency', undefined, async (scene) => {
       const { bank } = scene;
