@@ -32,10 +32,38 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     await page.getByRole('link', { name: 'Rerun of order-3' }).waitFor();
     await page.goto(`${stage.assent.url}/console/transactions?name=checkout&abortedBy=error,deadline`);
     await page.getByRole('button', { name: /^Rerun \d/ }).click();
+    await dialog.getByRole('checkbox', { name: /step:mail in 2 sagas/ }).check();
     await dialog.getByText('would happen again: mail').waitFor();
     await dialog.getByLabel(/reason/i).fill('fixed');
     await dialog.getByRole('button', { name: /^Rerun \d/ }).click();
     for (const gid of gids) await until('it was rerun', async () => 'rerunAs' in (await stage.shown(gid)));
+    expect(complaints).toEqual([]);
+  });
+
+  it('are skipped by a job if they share a key, and rerun once the operator accepts that doubt', async () => {
+    stage.payment.on('payment.charge', 'action', () => refusal('payload_invalid', 'amount must be a string'));
+    for (const gid of ['book', 'lamp']) {
+      const branches = [{ id: 'charge', contract: 'payment.charge', payload: { gid } }];
+      await stage.post('/v1/transactions', { gid, key: 'ada', name: 'shared', pattern: 'saga', policy: 'patient', branches });
+      await until('it has aborted', async () => (await stage.shown(gid)).status === 'aborted');
+    }
+    stage.payment.reset();
+    const { page, complaints } = await stage.signedIn(stage.keys.ada);
+    const dialog = page.getByRole('dialog');
+    await page.goto(`${stage.assent.url}/console/transactions?name=shared&abortedBy=error,deadline`);
+    await page.getByRole('button', { name: /^Rerun \d/ }).click();
+    await dialog.getByRole('row', { name: /^Skipped.*1$/ }).waitFor();
+    await dialog.getByLabel(/reason/i).fill('fixed');
+    await dialog.getByRole('button', { name: /^Rerun \d/ }).click();
+    await dialog.getByRole('link', { name: 'Activity' }).click();
+    await page.getByText('To rerun it anyway, accept: key.').waitFor();
+    await page.getByRole('link', { name: '1 started' }).waitFor();
+    await page.goto(`${stage.assent.url}/console/transactions/book`);
+    await page.getByRole('button', { name: /^Rerun…/ }).click();
+    await dialog.getByRole('checkbox').check();
+    await dialog.getByLabel(/reason/i).fill('another order');
+    await dialog.getByRole('button', { name: 'Rerun', exact: true }).click();
+    await dialog.getByRole('link', { name: 'Open it' }).waitFor();
     expect(complaints).toEqual([]);
   });
 });

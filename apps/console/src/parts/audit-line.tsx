@@ -73,6 +73,7 @@ export function AuditLine({ entry, asOf }: { readonly entry: AuditEntry; readonl
   const reason = entry.reason.replace(JOB_MARK, '');
   // A rejected action is logged under its own name. Other rejections have names ending in "refused", and `reason` already explains them.
   const refusal = /refused$/.test(action) ? null : refusalOf(entry);
+  const { outcome } = (entry.detail ?? {}) as { readonly outcome?: unknown };
   return (
     <li className="deed">
       <Moment at={at} asOf={asOf} to="minute" />
@@ -101,6 +102,7 @@ export function AuditLine({ entry, asOf }: { readonly entry: AuditEntry; readonl
             “<IsolatedText>{reason}</IsolatedText>”
           </small>
         )}
+        {outcome === 'repeated' && <small>This changed nothing.</small>}
         {refusal !== null && (
           <small className="toned" data-tone="bad">
             <IsolatedText>{refusal}</IsolatedText>

@@ -36,10 +36,10 @@ export interface Change {
   readonly send: (values: FormData, idempotencyKey: string) => Promise<ReactNode>;
 }
 
-/** The result of a dry run. `names` overrides the dialog's texts where they depend on the coordinator's response. */
+/** The result of a dry run. `names` overrides the dialog's texts and fields where they depend on the coordinator's response. */
 export interface Previewed {
   readonly effects: readonly Effect[];
-  readonly names?: Partial<Pick<Change, 'title' | 'verb' | 'consequence' | 'undo' | 'safety'>>;
+  readonly names?: Partial<Pick<Change, 'title' | 'verb' | 'consequence' | 'undo' | 'safety' | 'fields'>>;
 }
 
 export function ConfirmDialog({ change: asked, close }: { readonly change: Change; readonly close: () => void }) {

@@ -19,17 +19,25 @@ export const ITEM_STATES: Readonly<Record<JobItemState, Sign>> = {
   pending: { tone: 'none', shape: 'none', word: 'left' },
 };
 
+/** A rerun that is done has only started its saga, which may still abort. */
+const RERUN_WORDS: Readonly<Partial<Record<JobItemState, string>>> = { done: 'started', repeated: 'needed no rerun' };
+
+export function stateWord(action: string, state: JobItemState): string {
+  return (action === 'rerun' ? RERUN_WORDS[state] : undefined) ?? ITEM_STATES[state].word;
+}
+
 const SHOWN_AT_FIRST = 20;
 /** The largest page size that the REST API allows. */
 const MAX_SHOWN = 200;
 
 interface Props {
   readonly id: string;
+  readonly action: string;
   /** The state filter from the page URL, or `null` to list all transactions. */
   readonly state: string | null;
 }
 
-export function JobItems({ id, state }: Props) {
+export function JobItems({ id, action, state }: Props) {
   const [limit, setLimit] = useState(SHOWN_AT_FIRST);
   const filter = state !== null && state in ITEM_STATES ? `&state=${state}` : '';
   const items = useLive<{ readonly items: readonly JobItem[]; readonly next: number | null }>(
@@ -45,7 +53,7 @@ export function JobItems({ id, state }: Props) {
                 <Link href={`/transactions/${gid}`}>
                   <Id>{gid}</Id>
                 </Link>{' '}
-                {ITEM_STATES[own].word}
+                {stateWord(action, own)}
                 {code !== undefined && (
                   <>
                     {' '}

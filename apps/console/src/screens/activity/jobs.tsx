@@ -12,7 +12,7 @@ import { Answer, Empty, Panel, Pill } from '../../parts/panels.js';
 import { sendReason } from '../../parts/send-reason.js';
 import { count, IsolatedText, Since } from '../../parts/text.js';
 import type { Sign } from '../../parts/tones.js';
-import { ITEM_STATES, JobItems } from './job-items.js';
+import { ITEM_STATES, JobItems, stateWord } from './job-items.js';
 
 const JOB_SIGNS: Readonly<Record<Job['state'], Sign>> = {
   collecting: { tone: 'run', shape: 'run', word: 'collecting' },
@@ -82,6 +82,7 @@ function JobEntry({ job }: { readonly job: Job }) {
   const refusal = useRefusal('operator');
   const asOf = new Date(useServerTime()).toISOString();
   const isActive = state === 'collecting' || state === 'canary' || state === 'running';
+  const doubts = Object.entries(job.doubts ?? {}).map(([name, group]) => `${name} (${count(group.count)})`);
   const isOpen = address.get('job') === id;
   return (
     <article className="entry" aria-current={isOpen ? 'true' : undefined}>
@@ -91,6 +92,11 @@ function JobEntry({ job }: { readonly job: Job }) {
           <small>
             <IsolatedText>{principal}</IsolatedText>, <Since at={createdAt} asOf={asOf} /> ago: “<IsolatedText>{reason}</IsolatedText>”
           </small>
+          {doubts.length > 0 && (
+            <small>
+              Started despite doubts: <IsolatedText>{doubts.join(', ')}</IsolatedText>
+            </small>
+          )}
           {cause !== undefined && (
             <small className="toned" data-tone="bad">
               {stopReason(cause)}
@@ -105,13 +111,13 @@ function JobEntry({ job }: { readonly job: Job }) {
         </div>
       </div>
       <Progress job={job} />
-      {isOpen && <JobItems id={id} state={address.get('state')} />}
+      {isOpen && <JobItems id={id} action={action} state={address.get('state')} />}
     </article>
   );
 }
 
 /** A progress bar with one segment per transaction state, followed by links that list the job's transactions in each state. */
-function Progress({ job: { id, total, counts } }: { readonly job: Job }) {
+function Progress({ job: { id, action, total, counts } }: { readonly job: Job }) {
   const states = (Object.keys(ITEM_STATES) as JobItemState[]).filter((state) => (counts[state] ?? 0) > 0);
   const starts = states.map((_, place) => states.slice(0, place).reduce((sum, state) => sum + (counts[state] ?? 0), 0));
   return (
@@ -124,7 +130,7 @@ function Progress({ job: { id, total, counts } }: { readonly job: Job }) {
       <p>
         {states.map((state) => (
           <Link key={state} href={`/activity?job=${id}&state=${state}`}>
-            {count(counts[state] ?? 0)} {ITEM_STATES[state].word}
+            {count(counts[state] ?? 0)} {stateWord(action, state)}
           </Link>
         ))}
       </p>
@@ -134,12 +140,13 @@ function Progress({ job: { id, total, counts } }: { readonly job: Job }) {
 
 function changeOf({ id, action, counts }: Job, path: 'stop' | 'retry'): Change {
   const isStop = path === 'stop';
+  const hint = action === 'rerun' ? ' To accept further doubts, start a new job from the list of transactions instead.' : '';
   const left = count((counts.failed ?? 0) + (counts.pending ?? 0));
   return {
     title: isStop ? `Stop the job: ${action}` : `Retry what failed: ${action}`,
     consequence: isStop
       ? 'The job does not run its action on the remaining transactions.'
-      : `The job runs its action on the ${left} that failed or have not been processed yet.`,
+      : `The job runs its action on the ${left} that failed or have not been processed yet.${hint}`,
     undo: isStop ? 'Retry the job to process the rest.' : 'Stop the job. Completed actions are not reverted.',
     verb: isStop ? 'Stop' : 'Retry what failed',
     safety: 'reversible',

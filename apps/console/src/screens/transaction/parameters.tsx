@@ -2,7 +2,7 @@
 import { useLive } from '../../data/live.js';
 import { ServerProblem } from '../../data/server.js';
 import type { ActionChoice, Page, Policy, Wait } from '../../data/types.js';
-import { fieldText } from '../../parts/field-text.js';
+import { fieldList, fieldText } from '../../parts/field-text.js';
 import { roundedNumber } from '../../parts/json.js';
 
 /** The outcomes that an operator can set for an operation (action `resolve`), with their consequences. */
@@ -48,6 +48,7 @@ interface FieldProps {
 function Field({ name, schema, isRequired, targets = [], waits }: FieldProps) {
   const { type, description, pattern } = schema;
   if (schema.enum !== undefined) return <Choice name={name} values={schema.enum} isRequired={isRequired} />;
+  if (name === 'accept') return <KeyDoubtField />;
   if (name === 'policy') return <PolicyField />;
   if (name === 'branch') return <TargetField targets={targets} isRequired={isRequired} />;
   if (name === 'sleep') return <SleepField sleeps={waits.filter(({ kind }) => kind === 'sleep')} />;
@@ -80,6 +81,15 @@ function Field({ name, schema, isRequired, targets = [], waits }: FieldProps) {
       />
       {offered.length > 1 && <small>The saga waits for: {offered.join(', ')}</small>}
       <small>{description}</small>
+    </label>
+  );
+}
+
+function KeyDoubtField() {
+  return (
+    <label>
+      <input type="checkbox" name="accept" value="key" required /> The newer transaction with this key is separate work, not another
+      attempt.
     </label>
   );
 }
@@ -155,6 +165,7 @@ function PolicyField() {
 export function parametersOf(choice: ActionChoice, values: FormData): object {
   const { properties = {} }: ParametersSchema = choice.parameters;
   const given = Object.entries(properties).flatMap(([name, { type }]): readonly (readonly [string, unknown])[] => {
+    if (type === 'array') return [[name, fieldList(values, name)]];
     const text = fieldText(values, name);
     if (text === '') return [];
     if (name === 'branch') return targetOf(text, 'op' in properties && choice.targets !== undefined);

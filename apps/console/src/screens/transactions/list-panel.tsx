@@ -144,7 +144,9 @@ interface RerunAllProps extends Pick<ListPanelProps, 'query'> {
 
 /** Offers one job for all aborted sagas that match, however many there are. A job cannot select by search text. */
 function RerunAll({ items, query }: RerunAllProps) {
-  const sample = items.find(({ pattern, status, mixed, root }) => pattern === 'saga' && status === 'aborted' && !mixed && !root);
+  const aborted = items.filter(({ pattern, status, mixed }) => pattern === 'saga' && status === 'aborted' && !mixed);
+  // Of the child sagas, only detached ones can be rerun.
+  const sample = aborted.find(({ root }) => !root) ?? aborted[0];
   if (sample === undefined || !query.has('abortedBy') || query.has('find')) return null;
   return <RerunSagas sampleGid={sample.gid} filters={{ pattern: 'saga', status: 'aborted', ...filtersIn(query) }} />;
 }
