@@ -98,7 +98,7 @@ export const familyMutants = [
   },
   {
     name: 'overlooks the steps that a child has left in effect',
-    file: `${commands}/rerun-doubts.ts`,
+    file: `${commands}/rerun-leftovers.ts`,
     original: 'stored.definition.code?.parent?.isDetached',
     mutated: 'stored.definition.code?.parent',
     suite: doubts,
