@@ -158,7 +158,7 @@ describeInBrowser('the kind of an abort', () => {
   });
 
   (findProgram('promtool') === null ? it.skip : it)(
-    'fires the alert for errors and deadlines, but not for a few invalid requests',
+    'fires the alert for errors and deadlines, even before their rollback, but not for a few invalid requests',
     async () => {
       const invalid = () => client.try('payment.invalid', {}, WAIT);
       const broken = () => Promise.reject(new TypeError('fetch failed'));
@@ -170,8 +170,12 @@ describeInBrowser('the kind of an abort', () => {
         await Promise.allSettled(Array.from({ length: count }, () => inCallback(name, work)));
         await counted(`assent_flow_aborts_total{flow="${name}",cause="error"} ${count}`);
       }
+      stage.payment.on('payment.down', 'try', () => ANSWERS.fails);
+      stage.payment.on('payment.down', 'cancel', () => ANSWERS.fails);
+      await client.tcc('cannot-cancel', { policy: 'once' }).branch('payment.down', {}).run();
+      await counted('assent_flow_failures_total{flow="cannot-cancel"} 1');
       const failing = TABLE.filter(([, kind]) => kind === 'error' || kind === 'deadline').map(([name]) => name);
-      await expectAlertsFor([...failing, 'twelve-invalid', 'twelve-failed']);
+      await expectAlertsFor([...failing, 'twelve-invalid', 'twelve-failed', 'cannot-cancel']);
     },
   );
 });

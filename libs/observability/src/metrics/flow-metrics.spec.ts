@@ -38,6 +38,13 @@ describe('the metrics by business flow', () => {
     );
   });
 
+  it('count a failure at its decision, unlike a rejection or an invalid payload', async () => {
+    const lines = await scrape((monitor) => {
+      for (const code of ['DECLINED', 'payload_invalid', 'attempts_exhausted', 'timed_out']) monitor.aborting(aborted(code, 'pay'));
+    });
+    expect(lines).toContain('assent_flow_failures_total{flow="checkout"} 2');
+  });
+
   it('start at 0 with the first transaction of a flow, so that its first abort is an increase', async () => {
     const lines = await scrape((monitor) => monitor.started('saga', 'refund'));
     expect(lines).toContain('assent_flow_aborts_total{flow="refund",cause="deadline"} 0');

@@ -13,8 +13,11 @@ import { counter, histogram, OTHER, Series } from './instruments.js';
 const FLOW_SECONDS = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1_800, 7_200, 86_400, 604_800];
 const OUTCOMES = ['committed', 'aborted'] as const;
 
+const hasInvalidPayload = ({ decision }: TransactionView) => decision?.reason?.code === 'payload_invalid';
+
 class Flow {
   started = 0;
+  failures = 0;
   invalidPayloads = 0;
   readonly finished = { committed: 0, aborted: 0 };
   readonly aborts: Record<AbortKind, number> = { rejection: 0, deadline: 0, error: 0, operator: 0 };
@@ -49,6 +52,9 @@ export class FlowMetrics {
     counter(registry, flowMetrics.aborts, (write) => {
       for (const { name, aborts } of flows()) for (const cause of abortKinds) write({ flow: name, cause }, aborts[cause]);
     });
+    counter(registry, flowMetrics.failures, (write) => {
+      for (const { name, failures } of flows()) write({ flow: name }, failures);
+    });
     counter(registry, flowMetrics.invalidPayloads, (write) => {
       for (const { name, invalidPayloads } of flows()) write({ flow: name }, invalidPayloads);
     });
@@ -63,13 +69,19 @@ export class FlowMetrics {
     this.#flowOf(name).started += 1;
   }
 
+  /** A service that is down cannot cancel either, so the transactions that it fails do not finish until it is back. */
+  aborting(view: TransactionView): void {
+    const cause = abortKindOf(view);
+    if (cause === 'deadline' || (cause === 'error' && !hasInvalidPayload(view))) this.#flowOf(view.name).failures += 1;
+  }
+
   finished(view: TransactionView): void {
     const flow = this.#flowOf(view.name);
     const outcome = view.status === 'aborted' ? 'aborted' : 'committed';
     const cause = abortKindOf(view);
     flow.finished[outcome] += 1;
     if (cause !== null) flow.aborts[cause] += 1;
-    if (cause === 'error' && view.decision?.reason?.code === 'payload_invalid') flow.invalidPayloads += 1;
+    if (cause === 'error' && hasInvalidPayload(view)) flow.invalidPayloads += 1;
     if (view.finishedAtMs !== null) flow.durations[outcome].observe((view.finishedAtMs - view.createdAtMs) / 1_000);
   }
 
