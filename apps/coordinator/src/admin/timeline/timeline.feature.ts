@@ -219,7 +219,7 @@ function lastErrorBody(view: TransactionView, attempts: readonly TimelineCall[])
 function initiatorErrorBody({ decision, erased }: TransactionView): object | undefined {
   if (decision?.reason?.kind !== 'error' || erased) return undefined;
   const { message, error } = decision.reason;
-  return { at: isoTime(decision.atMs), branch: initiatorBranch, op: 'abort', where: 'the service that started it', message, error };
+  return { at: isoTime(decision.atMs), branch: initiatorBranch, op: 'abort', where: 'the initiating service', message, error };
 }
 
 /** A timeline can have 1,000 failed calls, which would all repeat the same frames. */
