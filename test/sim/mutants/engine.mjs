@@ -19,7 +19,7 @@ export const engineMutants = [
   {
     name: 'accepts a repeated gid with different content',
     file: `${engine}/commands/commands.ts`,
-    original: 'if (row.contentHash !== request.contentHash) throw gidConflict(request.gid);\n',
+    original: 'if (!(await hasContentOf(row, request, this.ports.policies))) throw gidConflict(request.gid);\n',
     mutated: '',
   },
   {
