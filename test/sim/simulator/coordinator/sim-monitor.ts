@@ -20,6 +20,8 @@ const expected: ReadonlySet<string> = new Set([
 
 export class SimMonitor implements Monitor {
   hasAlarmedLostCommits = false;
+  /** True once a newer process has this name, whose breakers outlive this one's incarnation. */
+  isReplaced = false;
   constructor(
     private readonly name: string,
     private readonly journal: Journal,
@@ -72,7 +74,7 @@ export class SimMonitor implements Monitor {
 
   info(message: string, { participant }: Readonly<Record<string, unknown>>): void {
     if (message === 'Circuit breaker closed' || message === 'Circuit breaker reset') this.outages.ended(String(participant), this.name);
-    if (message === 'Node restarted as a new incarnation') this.outages.forgotten(this.name);
+    if (message === 'Node restarted as a new incarnation' && !this.isReplaced) this.outages.forgotten(this.name);
     this.journal.note(this.name, message);
     this.marks.reach(`info ${message}`);
   }

@@ -136,6 +136,7 @@ export class SimNode {
   replace(): boolean {
     if (this.running === null || !this.running.process.isStopped) return false;
     this.replaced.push(this.running.process);
+    this.running.monitor.isReplaced = true;
     this.running = null;
     this.start();
     return true;
