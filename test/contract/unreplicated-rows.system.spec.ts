@@ -87,6 +87,14 @@ function absentStandby(): void {
     expect(await read).toMatchObject({ gid: 'new' });
     await expect(refuseExisting()).rejects.toThrow('it exists already');
   });
+
+  it('does not confirm a read with a commit on a server that has taken the place of its own', async () => {
+    const runner = other.dataSource.createQueryRunner();
+    await runner.query('SELECT name FROM shared_secret');
+    await primary.kill();
+    primary = await startPostgres({ folder: primary.folder, port: primary.port });
+    await expect(runner.release()).rejects.toThrow('the primary or its settings have changed');
+  });
 }
 
 /** The number of writing database transactions during `work`. */
