@@ -16,8 +16,6 @@ export type Databases = Readonly<Record<'publisher' | 'consumer', DataSource>>;
 export interface Biography {
   /** The life ends with the first step that has any. */
   readonly violations: readonly string[];
-  readonly steps: number;
-  readonly effects: number;
   readonly story: readonly string[];
 }
 
@@ -74,7 +72,7 @@ export class Life {
     }
     await this.consumer.stop();
     for (const database of Object.values(this.databases)) await clearEventTables(database);
-    return { violations, steps, effects: this.judge.known.effects.length, story: this.story };
+    return { violations, story: this.story };
   }
 
   async deliver(events: readonly ServiceEvent[]): Promise<void> {

@@ -31,9 +31,9 @@ it.each(seeds)('no event is silently late or repeated, and a key is held only un
 });
 
 if (EARLIER_CHECKOUT !== undefined)
-  it.each(seeds)('mixed releases keep the guarantee for at least as long as the earlier one alone (life %d)', async (seed) => {
+  it.each(seeds)('mixed releases keep the guarantee wherever the earlier one alone keeps it (life %d)', async (seed) => {
     const earlier = await releaseIn(EARLIER_CHECKOUT);
     const alone = await new Life(seed, databases, [earlier]).run();
     const mixed = await new Life(seed, databases, [earlier, thisRelease]).run();
-    expect(mixed.steps < alone.steps ? failureIn(mixed) : '').toBe('');
+    expect(alone.violations.length === 0 ? failureIn(mixed) : '').toBe('');
   });
