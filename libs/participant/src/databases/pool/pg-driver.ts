@@ -6,7 +6,6 @@ import {
   type PostgresPool,
   PostgresPools,
   PostgresStandby,
-  SHOW_STANDBYS,
   silenceMsOf,
 } from '../servers/index.js';
 import { type Connection, type Driver, endingOnce, renewable, throwAsDriverError } from './driver.js';
@@ -23,6 +22,9 @@ export interface PgPool {
   readonly ending?: boolean;
   connect(): Promise<PooledClient>;
 }
+
+/** How a local transaction begins, unlike a read through the global client. */
+const LOCAL_START = 'START TRANSACTION ISOLATION LEVEL';
 
 const ignore = () => undefined;
 
@@ -58,9 +60,9 @@ function connectionOn(client: PooledClient): Connection {
   client.on('error', ignore);
   const standby = new PostgresStandby();
   const send = (sql: string, parameters?: unknown[]) => {
-    if (isEnding(sql)) return standby.end(client, sql, (text) => client.query(text, parameters));
-    const sent = client.query(numbered(sql, parameters), parameters);
-    return sql.endsWith(SHOW_STANDBYS) ? sent.then(standby.noteStart) : sent;
+    const query = (text: string) => client.query(text, parameters);
+    if (isEnding(sql)) return standby.end(client, sql, query);
+    return sql.startsWith(LOCAL_START) ? standby.start(client, sql, query) : query(numbered(sql, parameters));
   };
   return {
     raw: client,

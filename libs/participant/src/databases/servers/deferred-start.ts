@@ -6,7 +6,7 @@
 import { Socket } from 'node:net';
 import { type LocalTransactionLimits, NoAnswerError } from '../../core/local/index.js';
 import { START_FAILED } from './postgres.js';
-import type { PostgresStandby } from './postgres-standby.js';
+import { type PostgresStandby, SHOW_STANDBYS } from './postgres-standby.js';
 
 interface Connection {
   readonly stream: Socket;
@@ -40,23 +40,17 @@ interface Preamble {
 }
 
 export class DeferredStart {
-  private readonly preamble: Preamble;
+  private readonly preambles: Readonly<Record<'plain' | 'asking', Preamble>>;
   /** The last `query` method that was found to be the driver's own. */
   private plainQuery: unknown;
 
-  /** `sql` has the statements that begin a transaction, separated by "; ". Only `SHOW_STANDBYS` may return a row. */
+  /** `sql` has the statements that begin a transaction, separated by "; ". They must return no rows. */
   constructor(
     readonly sql: string,
     private readonly limits: LocalTransactionLimits,
   ) {
     const statements = sql.split('; ');
-    // Parse, Bind and Execute, with the unnamed statement and portal, and without parameters.
-    const messages = statements.flatMap((text) => [
-      message('P', `\0${text}\0\0\0`),
-      message('B', '\0'.repeat(8)),
-      message('E', '\0'.repeat(5)),
-    ]);
-    this.preamble = { count: statements.length, bytes: Buffer.concat(messages) };
+    this.preambles = { plain: preambleOf(statements), asking: preambleOf([...statements, SHOW_STANDBYS]) };
   }
 
   /** Makes a `pg` client begin the transaction with its next statement. Returns false, and does nothing, if that would not be safe. */
@@ -82,8 +76,9 @@ export class DeferredStart {
 
   private send(client: Client, text: string, values: unknown, standby: Pick<PostgresStandby, 'noteNames'> | undefined): Promise<unknown> {
     const { answerMs } = this.limits;
+    const preamble = this.preambles[standby?.mustAsk(client) === true ? 'asking' : 'plain'];
     return new Promise((resolve, reject) => {
-      let unanswered = this.preamble.count;
+      let unanswered = preamble.count;
       const settle: Callback = (error, result) => {
         clearTimeout(timer);
         if (!error) return resolve(result);
@@ -100,13 +95,13 @@ export class DeferredStart {
         requiresPreparation: () => true,
         submit: (connection: Connection) => {
           connection.stream.cork();
-          connection.stream.write(this.preamble.bytes);
+          connection.stream.write(preamble.bytes);
           const error = driver.submit.call(statement, connection);
           connection.stream.uncork();
           return error;
         },
         handleDataRow(row: DataRow) {
-          if (unanswered > 0) standby?.noteNames(row.fields[0]);
+          if (unanswered > 0) standby?.noteNames(client, row.fields[0]);
           else driver.handleDataRow.call(statement, row);
         },
         handleCommandComplete(completion: unknown, connection: Connection) {
@@ -117,6 +112,16 @@ export class DeferredStart {
       void client.query(statement);
     });
   }
+}
+
+/** Parse, Bind and Execute, with the unnamed statement and portal, and without parameters. */
+function preambleOf(statements: readonly string[]): Preamble {
+  const messages = statements.flatMap((text) => [
+    message('P', `\0${text}\0\0\0`),
+    message('B', '\0'.repeat(8)),
+    message('E', '\0'.repeat(5)),
+  ]);
+  return { count: statements.length, bytes: Buffer.concat(messages) };
 }
 
 function message(type: string, content: string): Buffer {

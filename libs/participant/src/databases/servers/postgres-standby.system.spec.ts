@@ -6,6 +6,7 @@ import { freePort } from '../../../../../test/support/ports.js';
 import { changeSetting, makeSynchronous } from '../../../../../test/support/postgres-standby.js';
 import { answersSuite, type Client, describeOnCluster, messagesSuite, requestsTo } from '../../../test/standby/index.js';
 import { aCall, DAY_MS } from '../../../test/support/barriers.js';
+import { until } from '../../../test/support/latch.js';
 import type { Sql } from '../../../test/support/plain-pools.js';
 import { CommitFailedError, defaultLimits, Transactions } from '../../core/local/index.js';
 import { findDatabaseRisks } from '../../core/sql/index.js';
@@ -106,13 +107,17 @@ describeOnCluster('a service with a synchronous standby', (cluster) => {
       await expect(repeated).rejects.toThrow('The synchronous standby has not confirmed');
     });
 
-    it('writes nothing for a read without a standby, and notices at once when one is named', async () => {
+    it('writes nothing for a read without a standby, and notices when one is named', async () => {
       const nextId = () => query('SELECT txid_snapshot_xmax(txid_current_snapshot())');
       const read = () => client.transactions.run((tx) => execute(tx, 'SELECT * FROM effect'));
       await changeSetting(cluster.primary, 'synchronous_standby_names', '');
       const [before, , after] = [await nextId(), await read(), await nextId()];
       await makeSynchronous(cluster.primary);
       expect(after).toEqual(before);
+      await until('a read writes its proof', async () => {
+        await read();
+        return JSON.stringify(await nextId()) !== JSON.stringify(before);
+      });
       await expect(cluster.cancellingWaits(read)).rejects.toThrow(CommitFailedError);
     });
 

@@ -48,10 +48,12 @@ export class PostgresSenders {
         if (limits === undefined) runner.assentStandby = undefined;
         else this.hasStandby = standby.isConfigured;
         if (limits === undefined && sql === 'COMMIT') standby.proof = 'needed';
-        return sendAs(client, sql, send, (query) => standby.end(client, sql, query));
+        const end = (query: Send) => standby.end(client, sql, query);
+        return standby.isConfigured ? sendAs(client, sql, send, end) : end(send);
       } else if (limits !== undefined && sql === START) {
         if (this.defersStart(runner, client)) return Promise.resolve();
         const settings = postgresSettings(limits);
+        if (kind === 'plain' && !standby.mustAsk(client)) return send(`START ${settings}`);
         return start({ client, standby, settings }, kind === 'plain' ? `START ${settings}` : START, send);
       }
       return send(numbered(sql, parameters), parameters, isStructured);
@@ -81,7 +83,7 @@ async function start({ client, standby, settings }: Starting, sql: string, send:
   let isSet = false;
   const apply = (verb: 'START' | 'SET') => (query: Send) => {
     isSet = true;
-    return query(`${verb} ${settings}`).then(standby.noteStart);
+    return standby.start(client, `${verb} ${settings}`, query);
   };
   await sendAs(client, sql, send, apply('START'));
   if (!isSet) await sendAs(client, `SET ${settings}`, send, apply('SET'));
