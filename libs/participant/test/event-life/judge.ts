@@ -102,7 +102,8 @@ export class Judge {
     if (before.includes(fact)) this.violations.push(`twice: ${fact.id}`);
     for (const later of before.filter(({ n }) => n > fact.n)) {
       const isHistoryOfOtherTopic = later.topic !== fact.topic && !this.isExpected(fact);
-      if (!isHistoryOfOtherTopic) this.violations.push(`late: ${fact.id} after ${later.id}`);
+      const isDocumentedLimit = later.atMs - fact.atMs <= 30_000 && !this.isChained(fact, later);
+      if (!isHistoryOfOtherTopic && !isDocumentedLimit) this.violations.push(`late: ${fact.id} after ${later.id}`);
     }
     for (const { fact: earlier, isRemembered } of fact.follows) {
       const isOldLoss = !this.known.arrived.has(earlier) && this.isTooOld(earlier);
@@ -120,6 +121,14 @@ export class Judge {
     const isFirst = !fact.follows.some((earlier) => earlier.fact.topic === fact.topic && earlier.fact.n > last.n);
     const isRecent = fact.atMs - last.atMs < 30 * DAY_MS && !this.isTooOld(last) && !this.reportedLate.has(last);
     return isFirst && isRecent && fact.atMs >= (last.undoneAtMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** True if links lead from `later` to `fact`, and no loss beyond the retention interrupts them. */
+  private isChained(fact: Fact, later: Fact): boolean {
+    const reached = new Set([later]);
+    for (const { follows } of reached)
+      for (const { fact: earlier } of follows) if (this.known.arrived.has(earlier) || !this.isTooOld(earlier)) reached.add(earlier);
+    return reached.has(fact);
   }
 
   private isPassed(fact: Fact): boolean {
