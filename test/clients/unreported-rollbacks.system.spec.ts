@@ -138,10 +138,14 @@ describeOnGalera('on Galera', () => {
 describeOnEachServer('a batch whose rows the driver sends one by one', (server) => {
   useDatabase(() => server.createDatabase().then(({ url, drop }) => ({ urls: [url], drop })));
 
-  it('does not commit the rows that follow a deadlock', async () => {
-    await observer.query("INSERT INTO stock VALUES ('water', 9, 0)");
+  it.each([
+    ['a deadlock', []],
+    ['a deadlock that an earlier error hides', [[null, 'milk']]],
+  ])('does not commit the rows that follow %s', async (_title, failing) => {
+    await observer.query("REPLACE INTO stock VALUES ('water', 9, 0)");
     const runs = await withMariadb('&bulk=false', async (tx, run) => {
-      const sellOthers = () => tx.batch(SELL, [['tea'], ['water']]);
+      const rows = [...failing, [1, 'tea'], [1, 'water']];
+      const sellOthers = () => tx.batch('UPDATE stock SET sold = sold + ? WHERE sku = ?', rows).catch(() => undefined);
       await tx.query(SELL, ['milk']);
       if (run > 1) return sellOthers();
       await observer.beginTransaction();
@@ -152,5 +156,13 @@ describeOnEachServer('a batch whose rows the driver sends one by one', (server) 
     });
     expect(runs).toBe(2);
     expect(await sold()).toEqual([1, 1, 1]);
+  });
+
+  if (server !== mariadbServer) return;
+
+  it('works after a read from a table that rules out savepoints', async () => {
+    await observer.query('CREATE TABLE price (sku VARCHAR(20) PRIMARY KEY) ENGINE = Aria');
+    await withMariadb('&bulk=false', (tx) => tx.query('SELECT * FROM price').then(() => tx.batch(SELL, [['milk'], ['tea']])));
+    expect((await sold()).slice(0, 2)).toEqual([1, 1]);
   });
 });

@@ -95,13 +95,14 @@ export function effectOfStatement(sql: string, database?: DatabaseKind, paramete
   return FORBIDDEN.test(text) ? 'forbidden' : 'unseen';
 }
 
-/** The `unseen` statements that neither commit nor run other statements on MySQL. `FORBIDDEN` leaves only CREATE and DROP TEMPORARY. */
-const SINGLE = /^(?:SET\s+@|(?:SET\s+SESSION|SHOW|DESC|DESCRIBE|EXPLAIN|TABLE|DO|GET|SIGNAL|CREATE|DROP)\b)/i;
+/** The statements that neither commit nor run other statements on MySQL, unless they are `FORBIDDEN`. */
+const SIMPLE =
+  /^(?:$|SET\s+@|(?:SELECT|INSERT|UPDATE|DELETE|REPLACE|WITH|SET\s+SESSION|SHOW|DESC|DESCRIBE|EXPLAIN|DO|GET|SIGNAL|CREATE|DROP)\b)/i;
 
-/** True if an `unseen` statement may consist of several, as a procedure call does. */
+/** True if any statement in an `unseen` string may commit, or continue after an error, as a procedure call can. */
 export function isProgram(sql: string, database: DatabaseKind): boolean {
-  const text = sql.replace(LEAD, '');
-  return !SINGLE.test(text) || occursInCode(SECOND_STATEMENT, text, database);
+  const statements = sql.replace(NOT_CODE[database], ' ').split(';');
+  return statements.map((text) => text.replace(LEAD, '')).some((text) => !SIMPLE.test(text) || FORBIDDEN.test(text));
 }
 
 /** Returns the first words of a statement, without its values, for use in error messages. */

@@ -11,6 +11,7 @@ import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { openXa, rollBackAll } from '../../../test/support/xa.js';
 import { BusinessRejection, CommitFailedError, LocalTransactions, TransactionLostError } from '../../index.js';
+import { isProgram } from './statement-filter.js';
 
 const NOTE = "INSERT INTO effect VALUES (id, 'b', 'called')";
 const CARELESS = 'DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; UPDATE hot SET n = n + 1 WHERE hot.id = 2';
@@ -82,6 +83,16 @@ function losingOnce(sql: string, how: 'deadlock' | 'timeout'): (manager: EntityM
   let tries = 0;
   return (manager) => (tries++ === 0 ? losing(manager, sql, how) : manager.query(sql, [gid]));
 }
+
+describe('a string of statements', () => {
+  it.each(['COMMIT', 'CALL pay()', '/*! COMMIT */', 'DROP TABLE log', 'SET @@autocommit = 1'])('may commit if it ends with %s', (sql) => {
+    expect(isProgram(`UPDATE hot SET n = 1; ${sql}`, 'mysql')).toBe(true);
+  });
+
+  it('cannot commit if it only reads and writes', () => {
+    expect(isProgram("SET @n = 1; UPDATE hot SET n = @n; SELECT '; COMMIT'; -- done", 'mysql')).toBe(false);
+  });
+});
 
 describeOnEachServer('a local transaction on a single server', (server) => {
   useDatabase(() => server.createDatabase());
