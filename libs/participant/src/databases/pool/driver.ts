@@ -18,7 +18,11 @@ export interface Connection {
    * On PostgreSQL, the standby of the one transaction that runs during this checkout. This type is published, so it cannot name
    * `PostgresStandby`: the declarations in `servers` would make every user install mysql2.
    */
-  readonly standby?: Standby & { readonly mayBeWaiting: boolean; noteNames(names: unknown): void };
+  readonly standby?: Standby & {
+    readonly mayBeWaiting: boolean;
+    mustAsk(client: object): boolean;
+    noteNames(client: object, names: unknown): void;
+  };
   readonly mysql?: MysqlLink;
   /** Sends the library's own SQL, with `?` placeholders. Errors have a `driverError` property. */
   query(sql: string, parameters?: unknown[]): Promise<Result>;

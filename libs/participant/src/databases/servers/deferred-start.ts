@@ -23,6 +23,7 @@ interface DriverQuery {
   handleCommandComplete(message: unknown, connection: Connection): void;
 }
 
+type StandbyNames = Pick<PostgresStandby, 'mustAsk' | 'noteNames'>;
 type Callback = (error: Error | null | undefined, result?: unknown) => void;
 
 interface Client {
@@ -54,7 +55,7 @@ export class DeferredStart {
   }
 
   /** Makes a `pg` client begin the transaction with its next statement. Returns false, and does nothing, if that would not be safe. */
-  attachTo(raw: object, standby?: Pick<PostgresStandby, 'noteNames'>): boolean {
+  attachTo(raw: object, standby?: StandbyNames): boolean {
     const client = raw as Client;
     const { lockWaitMs, answerMs, workMs } = this.limits;
     // Silence shows that the connection is dead only if it outlasts a lock wait, and the work must not time out first.
@@ -74,7 +75,7 @@ export class DeferredStart {
     return connection?.stream instanceof Socket && readyForQuery === true && pipeline !== true && 'Query' in client.constructor;
   }
 
-  private send(client: Client, text: string, values: unknown, standby: Pick<PostgresStandby, 'noteNames'> | undefined): Promise<unknown> {
+  private send(client: Client, text: string, values: unknown, standby: StandbyNames | undefined): Promise<unknown> {
     const { answerMs } = this.limits;
     const preamble = this.preambles[standby?.mustAsk(client) === true ? 'asking' : 'plain'];
     return new Promise((resolve, reject) => {
