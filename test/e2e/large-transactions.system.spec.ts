@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describeOnFurtherServersInMatrix, describeOnMariadb, postgres, type TestServer, testServers } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
-import { type Answer, runsOnPostgres, startCoordinator, testFolder } from './support/coordinators.js';
+import { type Answer, runsOnPostgres, startCoordinator, testFolder, until } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 interface Step {
@@ -23,7 +23,9 @@ async function run(databaseUrl: string, steps: number, kilobytes: number): Promi
   const branches = Array.from({ length: steps }, (_, index) => ({ id: `step-${index}`, contract: 'inventory.count' }));
   const saga = { gid, pattern: 'saga', policy: 'patient', branches };
   await node.post('/v1/transactions', saga);
-  await node.get(`/v1/transactions/${gid}/wait?until=final&timeoutMs=60000`);
+  // The coordinator limits each wait, and a slow machine needs several.
+  const wait = () => node.get(`/v1/transactions/${gid}/wait?until=final&timeoutMs=60000`);
+  await until('the saga ends', async () => (await wait()).body.status !== 'active');
   const read = await node.get(`/v1/transactions/${gid}`);
   await node.stop();
   await participant.stop();
