@@ -25,7 +25,8 @@ const mode = 'development' as const;
 const headers = { 'content-type': 'application/json' };
 
 /** These warnings come from running all services in one process, or from a retry on a slow machine. */
-const INCIDENTAL = /default name is already registered|Call rejected: (?!contract_unknown)|will retry|not accepted yet|cannot be read/;
+const INCIDENTAL =
+  /default name is already registered|Call rejected: (?!contract_unknown)|will retry|not accepted yet|cannot be read|waiting in the outbox: .* due to timeout/;
 
 export interface Answer {
   readonly status: number;
