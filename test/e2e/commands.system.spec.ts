@@ -1,4 +1,7 @@
-/** The command table (docs/design.md#commands) and the shapes of REST v1, through a whole coordinator and real HTTP participants, on every database. */
+/**
+ * The command table (docs/design/machine.md#commands) and the shapes of REST v1, through a whole coordinator and real HTTP participants, on
+ * every database.
+ */
 import { randomUUID } from 'node:crypto';
 import { type TestCoordinator, until } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';

@@ -1,6 +1,6 @@
 /**
- * A participant reduced to its barrier (docs/design.md#barrier). Calls may arrive in any order and any number of times; the barrier decides
- * which of them take effect.
+ * A participant reduced to its barrier (docs/design/participants.md#barrier). Calls may arrive in any order and any number of times; the
+ * barrier decides which of them take effect.
  */
 import type { Outcome } from '@assent/protocol';
 import type { BranchObservation } from '../sim/invariants.js';

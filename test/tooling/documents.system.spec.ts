@@ -31,7 +31,7 @@ function citationsIn(folder: string): readonly Link[] {
     // Other suites install packages and create temporary projects in test/clients.
     if (entry.isDirectory()) return entry.name === 'node_modules' || entry.name.startsWith('.') ? [] : citationsIn(from);
     if (!/\.(ts|mjs)$/.test(entry.name)) return [];
-    return [...readFileSync(from, 'utf8').matchAll(/\bdocs\/[a-z-]+\.md(?:#[a-z-]+)?/g)].map(([to]) => ({ from, to }));
+    return [...readFileSync(from, 'utf8').matchAll(/\bdocs\/[a-z/-]+\.md(?:#[a-z-]+)?/g)].map(([to]) => ({ from, to }));
   });
 }
 

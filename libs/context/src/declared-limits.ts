@@ -1,6 +1,6 @@
 /**
- * Marks the limits of a start request that its saga's declaration has chosen, and not its caller (docs/design.md#declared-limits). A
- * deployment may change these between a start and its repetition.
+ * Marks the limits of a start request that its saga's declaration has chosen, and not its caller (docs/design/machine.md#declared-limits).
+ * A deployment may change these between a start and its repetition.
  */
 import { header } from '@assent/protocol';
 import type { SagaDefaults } from './handles.js';

@@ -1,6 +1,6 @@
 /**
- * How often a successful transaction waits for the database (docs/design.md#durable-waits). Its version counts durable images, which are
- * these waits.
+ * How often a successful transaction waits for the database (docs/design/machine.md#durable-waits). Its version counts durable images,
+ * which are these waits.
  */
 import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';

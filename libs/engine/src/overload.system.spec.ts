@@ -1,4 +1,6 @@
-/** More transactions than a node can finish (docs/design.md#admission): it refuses some at once, and finishes the others in time. */
+/**
+ * More transactions than a node can finish (docs/design/machine.md#admission): it refuses some at once, and finishes the others in time.
+ */
 import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';
 import { Places } from '../test/places.js';
 import { initiatorTcc, saga, tcc, under } from '../test/requests.js';

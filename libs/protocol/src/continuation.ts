@@ -1,6 +1,7 @@
 /**
- * Continuations (docs/design.md#continuations). The call of a step can invite the service to add the saga function's next response to the
- * step's result, which saves the `next` call. This file decides when to invite, and whether a continuation still answers the right history.
+ * Continuations (docs/design/sagas.md#continuations). The call of a step can invite the service to add the saga function's next response to
+ * the step's result, which saves the `next` call. This file decides when to invite, and whether a continuation still answers the right
+ * history.
  */
 import type { BranchId, Definition } from './model/definition.js';
 import { isRecording, openOf } from './model/journal.js';

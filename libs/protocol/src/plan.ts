@@ -1,7 +1,7 @@
 /**
- * Computes what the engine has to do next for a transaction (docs/design.md#state-machine): which calls to send, whether to write the
- * state, and when to wake up. The plan is recomputed after every event and every write instead of queuing calls, so no stale call is sent
- * after an abort.
+ * Computes what the engine has to do next for a transaction (docs/design/machine.md#state-machine): which calls to send, whether to write
+ * the state, and when to wake up. The plan is recomputed after every event and every write instead of queuing calls, so no stale call is
+ * sent after an abort.
  */
 import type { BranchId, Endpoint, EpochMs, Gid } from './model/definition.js';
 import {
@@ -203,7 +203,10 @@ function addUndone(tx: Transaction, outstanding: OutstandingCall[]): void {
   });
 }
 
-/** Adds the forward ops whose predecessors have succeeded, except for branches outside the send horizon (docs/design.md#send-horizon). */
+/**
+ * Adds the forward ops whose predecessors have succeeded, except for branches outside the send horizon
+ * (docs/design/machine.md#send-horizon).
+ */
 function addForward(tx: Transaction, outstanding: OutstandingCall[]): void {
   const only = patternOf(tx).holdsLocks && !isDrivenByInitiator(tx) ? nextToLock(tx) : null;
   // Avoids `entries()`, which would allocate a pair for each branch in every plan.
@@ -221,7 +224,8 @@ function addForward(tx: Transaction, outstanding: OutstandingCall[]): void {
 
 /**
  * Returns the index of the branch that takes its database locks next. All transactions go through their endpoints in the same order,
- * because two that each hold a lock at one service and wait at the other are in a deadlock that no database detects (docs/design.md#xa).
+ * because two that each hold a lock at one service and wait at the other are in a deadlock that no database detects
+ * (docs/design/participants.md#xa).
  */
 function nextToLock({ definition, branches }: Transaction): number {
   let next = { index: -1, name: '' };

@@ -1,4 +1,6 @@
-/** Loads the separately stored payloads and results (texts) that rows of `global_transaction` refer to (docs/design.md#large-sagas). */
+/**
+ * Loads the separately stored payloads and results (texts) that rows of `global_transaction` refer to (docs/design/storage.md#large-sagas).
+ */
 import type { StoredTransaction } from '@assent/engine';
 import { referencesIn, SEGMENT_MARK, type StoredText, segmentedSizeOf, withSegments } from '@assent/protocol';
 import type { EntityManager } from 'typeorm';

@@ -1,6 +1,6 @@
 /**
- * Visits the descendants of a saga, and decides what an operator action does to each (docs/design.md#actions-on-families). Previews and
- * actions share this code, so they cannot disagree about which sagas are reached.
+ * Visits the descendants of a saga, and decides what an operator action does to each (docs/design/operators.md#actions-on-families).
+ * Previews and actions share this code, so they cannot disagree about which sagas are reached.
  */
 import { awaitsParent, continuedAs, isFinal, type Transaction, type TransactionView } from '@assent/protocol';
 import type { Exemption } from './action-effect.js';

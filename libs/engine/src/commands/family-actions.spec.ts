@@ -1,4 +1,7 @@
-/** Operator actions on a saga with children (docs/design.md#actions-on-families), while the family is running and while things fail. */
+/**
+ * Operator actions on a saga with children (docs/design/operators.md#actions-on-families), while the family is running and while things
+ * fail.
+ */
 import { MemoryTransactionSearch } from '../../../../test/stores/index.js';
 import { Family, gidAt, type Plan } from '../../test/family.js';
 import { byHand, step } from '../../test/sagas.js';

@@ -1,4 +1,6 @@
-/** The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them (docs/design.md#doubts). */
+/**
+ * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them (docs/design/operators.md#doubts).
+ */
 
 export interface Doubt {
   /** The word that accepts it, such as `key` or `step:mail`. */

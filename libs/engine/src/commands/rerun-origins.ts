@@ -1,4 +1,6 @@
-/** Traces a saga back to the start request that it stems from, which gives it its place among the others (docs/design.md#reruns). */
+/**
+ * Traces a saga back to the start request that it stems from, which gives it its place among the others (docs/design/operators.md#reruns).
+ */
 import type { Definition } from '@assent/protocol';
 import type { StoredTransaction, TransactionStore } from '../transaction-store.js';
 

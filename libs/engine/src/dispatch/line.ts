@@ -1,7 +1,8 @@
 /**
- * Estimates how long a new transaction would be queued for a participant, and decides whether that is too long (docs/design.md#admission).
- * Only each transaction's first call counts, because later calls have older deadlines and are sent first. The expected delay is therefore
- * the length of this queue divided by its speed. As in CoDel (RFC 8289), a burst is accepted, but a standing queue is not.
+ * Estimates how long a new transaction would be queued for a participant, and decides whether that is too long
+ * (docs/design/machine.md#admission). Only each transaction's first call counts, because later calls have older deadlines and are sent
+ * first. The expected delay is therefore the length of this queue divided by its speed. As in CoDel (RFC 8289), a burst is accepted, but a
+ * standing queue is not.
  *
  * | mode     | entered when                                      | accepted delay                       | what it trades away          |
  * |----------|---------------------------------------------------|--------------------------------------|------------------------------|

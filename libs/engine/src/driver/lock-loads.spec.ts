@@ -1,4 +1,7 @@
-/** A lock with more waiters than it can serve, and the programs that must not suffer from its protection (docs/design.md#overloaded-locks). */
+/**
+ * A lock with more waiters than it can serve, and the programs that must not suffer from its protection
+ * (docs/design/machine.md#overloaded-locks).
+ */
 import { lockOf } from '@assent/protocol';
 import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/stores/index.js';
 import { branch, codeSaga, saga } from '../../test/requests.js';

@@ -1,7 +1,7 @@
 /**
- * Grants locks (docs/design.md#locks). A node visits a lock when one of its transactions requests it, has queued for it or has finished. A visit
- * moves a free lock to the next transaction and tells that one. Any node may visit any lock at any time, because a lock moves only away
- * from a holder that is final in the store, and only by a conditional write.
+ * Grants locks (docs/design/machine.md#locks). A node visits a lock when one of its transactions requests it, has queued for it or has
+ * finished. A visit moves a free lock to the next transaction and tells that one. Any node may visit any lock at any time, because a lock
+ * moves only away from a holder that is final in the store, and only by a conditional write.
  */
 import { isFinal, lacksLock, lockIdOf, mustRequestLock, type Transaction } from '@assent/protocol';
 import { EngineError } from '../api.js';

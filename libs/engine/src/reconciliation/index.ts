@@ -1,6 +1,6 @@
 /**
- * Reconciliation (docs/design.md#reconciliation). `Comparison` compares finished transactions with the records of participants, and
- * `repairBranch` repairs what differs. `SharedTotals` compares totals that several participants maintain for the same transactions. The
+ * Reconciliation (docs/design/operators.md#reconciliation). `Comparison` compares finished transactions with the records of participants,
+ * and `repairBranch` repairs what differs. `SharedTotals` compares totals that several participants maintain for the same transactions. The
  * coordinator runs them every night, and when an operator requests it.
  */
 export {

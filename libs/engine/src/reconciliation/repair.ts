@@ -1,6 +1,6 @@
 /**
- * Repairs a difference that reconciliation has found (docs/design.md#reconciliation): calls the transaction's ops again with the prefix
- * `repeat-`. The participant's barrier runs them only if their effect is missing.
+ * Repairs a difference that reconciliation has found (docs/design/operators.md#reconciliation): calls the transaction's ops again with the
+ * prefix `repeat-`. The participant's barrier runs them only if their effect is missing.
  */
 import { type BranchRef, type DifferenceClass, type Op, type Outcome, repairOps } from '@assent/protocol';
 import type { BranchCall, BranchInvoker } from '../ports.js';

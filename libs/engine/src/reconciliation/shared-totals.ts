@@ -1,6 +1,7 @@
 /**
- * Compares totals that several participants maintain for the same transactions, such as units sold (docs/design.md#reconciliation). If they
- * differ, it bisects the time range until it has found the transactions that cause the difference.
+ * Compares totals that several participants maintain for the same transactions, such as units sold
+ * (docs/design/operators.md#reconciliation). If they differ, it bisects the time range until it has found the transactions that cause the
+ * difference.
  */
 import { MAX_UNFINISHED, type NamedTotal, type TimeRange } from '@assent/protocol';
 import { NotComparableError, type ParticipantRecords, type TransactionHistory } from './comparison.js';

@@ -35,9 +35,9 @@ export interface BranchDefinition {
   /** The step fails and is compensated if it has not finished by `untilMs`, or after `attempts` attempts. */
   readonly untilMs?: EpochMs;
   readonly attempts?: number;
-  /** Set for an inline step, which the saga function runs itself (docs/design.md#inline-steps). */
+  /** Set for an inline step, which the saga function runs itself (docs/design/sagas.md#inline-steps). */
   readonly inline?: true;
-  /** Set if the step is a child saga: the child's gid. `endpoint` is then the child's saga function (docs/design.md#child-sagas). */
+  /** Set if the step is a child saga: the child's gid. `endpoint` is then the child's saga function (docs/design/sagas.md#child-sagas). */
   readonly child?: Gid;
   /** The options of a child saga: its business key, who may signal it, and whether it is independent of its parent from the start. */
   readonly key?: string;
@@ -47,17 +47,22 @@ export interface BranchDefinition {
   readonly lock?: Lock;
   /** Replaces the policy's timeout for each call of this step and of its compensation. */
   readonly callTimeoutMs?: number;
-  /** Set for the last step of a saga that continues: the gid of the saga that it starts with `payload` (docs/design.md#continuing). */
+  /**
+   * Set for the last step of a saga that continues: the gid of the saga that it starts with `payload` (docs/design/sagas.md#continuing).
+   */
   readonly successor?: Gid;
 }
 
-/** The saga function that chooses the steps of a saga as code, and the data that is stored for it (docs/design.md#code-sagas). */
+/** The saga function that chooses the steps of a saga as code, and the data that is stored for it (docs/design/sagas.md#code-sagas). */
 export interface Code {
   readonly endpoint: Endpoint;
   /** The input of the saga function, as JSON text. */
   readonly payload: string;
   readonly notes: readonly CodeNote[];
-  /** Set if the saga has a journal (docs/design.md#journal). A saga has none if it started while a node of an older version was running. */
+  /**
+   * Set if the saga has a journal (docs/design/sagas.md#journal). A saga has none if it started while a node of an older version was
+   * running.
+   */
   readonly journal?: true;
   /** The payload as the saga function parsed it in its first run, as JSON text. Every later call passes it back to the function. */
   readonly input?: string;
@@ -66,9 +71,9 @@ export interface Code {
   /** Maps a signal name to the only principals that may send it. Signals that are not listed may be sent only by the saga's creator. */
   readonly signalsFrom?: Readonly<Record<string, readonly string[]>>;
   readonly parent?: Parent;
-  /** The limit of entries that the function is told. It is set once all nodes support rules 2 (docs/design.md#rules-and-versions). */
+  /** The limit of entries that the function is told. It is set once all nodes support rules 2 (docs/design/sagas.md#rules-and-versions). */
   readonly maxEntries?: number;
-  /** Set once all nodes can stop calling a step that has lost a race and has no compensation (docs/design.md#races). */
+  /** Set once all nodes can stop calling a step that has lost a race and has no compensation (docs/design/sagas.md#races). */
   readonly canAbandon?: true;
   readonly rules?: 2;
   /** The highest version of the function that has run this saga. */
@@ -92,7 +97,7 @@ export interface Pause {
   readonly atMs: EpochMs;
 }
 
-/** What a saga has taken over from the sagas that it continues (docs/design.md#continuing). */
+/** What a saga has taken over from the sagas that it continues (docs/design/sagas.md#continuing). */
 export interface Chain {
   readonly first: Gid;
   readonly previous: Gid;
@@ -104,7 +109,7 @@ export interface Chain {
   readonly paused?: Pause | undefined;
 }
 
-/** A message that a service or an operator has sent to a running saga function (docs/design.md#signals). */
+/** A message that a service or an operator has sent to a running saga function (docs/design/sagas.md#signals). */
 export interface Signal {
   /** The idempotency key of the signal, by which a retry is recognized. */
   readonly id: string;
@@ -208,10 +213,10 @@ export interface Definition {
   readonly trace?: string;
   /** Absent for initiators that speak Assent's own protocol. */
   readonly dialect?: Dialect;
-  /** The aborted saga that this one runs again, and the saga that runs this one again (docs/design.md#reruns). */
+  /** The aborted saga that this one runs again, and the saga that runs this one again (docs/design/operators.md#reruns). */
   readonly rerunOf?: Gid | undefined;
   readonly rerunAs?: Gid;
-  /** Set once an admin has erased the data of the finished transaction (docs/design.md#erasure). */
+  /** Set once an admin has erased the data of the finished transaction (docs/design/storage.md#erasure). */
   readonly isErased?: true;
   readonly branches: readonly BranchDefinition[];
 }

@@ -17,7 +17,9 @@ export function continuedAs({ definition }: Pick<Transaction, 'definition'>): Gi
   return definition.branches.at(-1)?.successor;
 }
 
-/** True if the calls to a saga function have the form that libraries without rules 2 cannot read (docs/design.md#rules-and-versions). */
+/**
+ * True if the calls to a saga function have the form that libraries without rules 2 cannot read (docs/design/sagas.md#rules-and-versions).
+ */
 export function isGuarded({ definition: { code } }: Pick<Transaction, 'definition'>): boolean {
   return (code?.rules ?? code?.version ?? code?.isGuarded ?? code?.chain) !== undefined;
 }
@@ -39,7 +41,7 @@ export function patternOf(tx: Pick<Transaction, 'definition'>): Pattern {
   return patterns[tx.definition.pattern];
 }
 
-/** True for a saga as code, whose steps are chosen by a saga function (docs/design.md#code-sagas). */
+/** True for a saga as code, whose steps are chosen by a saga function (docs/design/sagas.md#code-sagas). */
 export function isCode({ definition }: Pick<Transaction, 'definition'>): boolean {
   return definition.code !== undefined;
 }
@@ -140,8 +142,8 @@ export function tookEffect(branch: BranchState): boolean {
 
 /**
  * True once the pivot may have been called. From then on, the saga cannot be aborted by its deadline, by an abort command or by running out
- * of attempts (docs/design.md#pivot). False again if the pivot is rejected. That aborts the saga immediately, except in a saga as code,
- * whose function may handle the rejection and continue.
+ * of attempts (docs/design/machine.md#pivot). False again if the pivot is rejected. That aborts the saga immediately, except in a saga as
+ * code, whose function may handle the rejection and continue.
  */
 export function isPastPivot({ branches, graph }: Transaction): boolean {
   if (graph.pivot < 0) return false;

@@ -160,9 +160,9 @@ export function allOpStatesOf(tx: Transaction): readonly OpState[] {
 }
 
 /**
- * Returns the initial state of a new branch. The branch may be called immediately (`inHorizon`, docs/design.md#send-horizon), unless it is
- * a pivot, follows a pivot, or is a later step of a `stepwise` saga. If a service runs the forward op itself, the op counts as possibly
- * started.
+ * Returns the initial state of a new branch. The branch may be called immediately (`inHorizon`, docs/design/machine.md#send-horizon),
+ * unless it is a pivot, follows a pivot, or is a later step of a `stepwise` saga. If a service runs the forward op itself, the op counts as
+ * possibly started.
  */
 export function freshBranch(tx: Pick<Transaction, 'definition' | 'graph'>, index: number): BranchState {
   const branch = tx.definition.branches[index]!;

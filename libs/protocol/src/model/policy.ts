@@ -1,6 +1,6 @@
 /**
- * Retry and timeout policies (docs/design.md#policies), which define deadlines, timeouts and backoff. Each policy is a named, versioned and
- * immutable row in the database. A transaction stores the name and version of its policy.
+ * Retry and timeout policies (docs/design/calls.md#policies), which define deadlines, timeouts and backoff. Each policy is a named,
+ * versioned and immutable row in the database. A transaction stores the name and version of its policy.
  */
 
 /** The longest deadline that a transaction can ask for: ten years. */

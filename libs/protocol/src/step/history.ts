@@ -1,6 +1,6 @@
 /**
- * Builds the history that a saga function receives with each call (docs/design.md#code-sagas): its input, the outcomes of the steps that it
- * has requested, and the values that it has recorded.
+ * Builds the history that a saga function receives with each call (docs/design/sagas.md#code-sagas): its input, the outcomes of the steps
+ * that it has requested, and the values that it has recorded.
  */
 import { type CodeNote, type Signal } from '../model/definition.js';
 import { unseenEntriesOf } from '../model/earlier-signals.js';

@@ -1,4 +1,4 @@
-/** Applies what the engine has found out about the holder of a transaction's lock (docs/design.md#locks). */
+/** Applies what the engine has found out about the holder of a transaction's lock (docs/design/machine.md#locks). */
 import { sha256Hex } from '../image/sha256.js';
 import { definitionTextOf } from '../image/texts.js';
 import { type Lock, type LockNeed, lacksLock } from '../model/lock.js';

@@ -1,7 +1,7 @@
 /**
- * Keeps signals in their order of arrival (docs/design.md#signals). A sleep or wait can end before the saga function has had the chance to
- * request the wait for an earlier signal. No timer is held back for that. Instead, the late wait overtakes entries that the function has not
- * seen yet.
+ * Keeps signals in their order of arrival (docs/design/sagas.md#signals). A sleep or wait can end before the saga function has had the
+ * chance to request the wait for an earlier signal. No timer is held back for that. Instead, the late wait overtakes entries that the
+ * function has not seen yet.
  */
 import type { BranchId, EpochMs } from '../model/definition.js';
 import { unseenEntriesOf } from '../model/earlier-signals.js';

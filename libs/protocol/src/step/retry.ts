@@ -1,4 +1,7 @@
-/** Applies the retry policy to a call's outcome (docs/design.md#retries), to determine whether the op finishes, is retried or is parked. */
+/**
+ * Applies the retry policy to a call's outcome (docs/design/calls.md#retries), to determine whether the op finishes, is retried or is
+ * parked.
+ */
 import { detailsOf } from '../json/rejection-details.js';
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import { errorIn, type Outcome, type Refusal } from '../model/outcome.js';
@@ -16,8 +19,8 @@ const SHORTEST_WAIT_MS = 10;
 
 /**
  * A commit or rollback op is parked once it has been rejected at least three times over at least ten seconds
- * (docs/design.md#rejected-commit-and-rollback-operations). The grace period exists because old and new instances of a participant may
- * respond differently during a deployment.
+ * (docs/design/machine.md#rejected-commit-and-rollback-operations). The grace period exists because old and new instances of a participant
+ * may respond differently during a deployment.
  */
 const MIN_REFUSALS = 3;
 const MIN_REFUSED_MS = 10_000;

@@ -1,4 +1,4 @@
-/** The corrections of times that were stored while the database's clock was wrong (docs/design.md#time). */
+/** The corrections of times that were stored while the database's clock was wrong (docs/design/storage.md#time). */
 import {
   type Driven,
   FAILURE,

@@ -1,7 +1,7 @@
 /**
- * A flush (group commit) on PostgreSQL is one call of this procedure (docs/design.md#the-flush-on-postgresql). It receives the whole batch as
- * one JSON parameter (`batch.ts`) and commits by itself. So a flush takes one round trip, its plans are cached even behind a pooler, and the
- * server never holds a lock while it waits for the coordinator.
+ * A flush (group commit) on PostgreSQL is one call of this procedure (docs/design/storage.md#the-flush-on-postgresql). It receives the
+ * whole batch as one JSON parameter (`batch.ts`) and commits by itself. So a flush takes one round trip, its plans are cached even behind a
+ * pooler, and the server never holds a lock while it waits for the coordinator.
  */
 import { createHash } from 'node:crypto';
 import { POSTGRES_NOW_MS } from '../dialect.js';

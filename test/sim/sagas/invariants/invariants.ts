@@ -1,5 +1,5 @@
 /**
- * Judges generated programs by what a user expects, without a model of the library's rules (docs/design.md#how-the-rules-are-tested).
+ * Judges generated programs by what a user expects, without a model of the library's rules (docs/design/sagas.md#how-the-rules-are-tested).
  * Each program runs with `strict`, with an error and an outage, and on the released build or a mixture of both builds.
  */
 import { inspect } from 'node:util';

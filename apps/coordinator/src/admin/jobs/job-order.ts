@@ -1,4 +1,6 @@
-/** The order in which a job takes its transactions, and which of them must not be changed at the same time (docs/design.md#jobs). */
+/**
+ * The order in which a job takes its transactions, and which of them must not be changed at the same time (docs/design/operators.md#jobs).
+ */
 import { setImmediate } from 'node:timers/promises';
 import { type Arrival, byArrival, followLinks, type JobMembers, outlineOf, readOutline, type SearchRequest } from '@assent/engine';
 import { lockIdOf } from '@assent/protocol';

@@ -1,6 +1,7 @@
 /**
- * Two uses of NATS by the coordinator (docs/design.md#nats). `Relay` publishes events about transactions for other services: it reads them
- * from the outbox table and sends them through `JetStreamPublisher`. `NatsHints` notifies other coordinator nodes of new commands.
+ * Two uses of NATS by the coordinator (docs/design/storage.md#nats). `Relay` publishes events about transactions for other services: it
+ * reads them from the outbox table and sends them through `JetStreamPublisher`. `NatsHints` notifies other coordinator nodes of new
+ * commands.
  */
 
 export { JetStreamPublisher, NatsHints } from './nats.js';

@@ -1,6 +1,7 @@
 /**
- * Lets the library act before the application's own shutdown hooks (docs/design.md#shutdown-of-a-participant). Nest stops global modules,
- * such as the library's, last, when a hook like Prisma's `$disconnect()` has already ended the transactions of running handlers.
+ * Lets the library act before the application's own shutdown hooks (docs/design/participants.md#shutdown-of-a-participant). Nest stops
+ * global modules, such as the library's, last, when a hook like Prisma's `$disconnect()` has already ended the transactions of running
+ * handlers.
  */
 import { type BeforeApplicationShutdown, Inject, Module, type OnModuleDestroy } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';

@@ -1,4 +1,6 @@
-/** The types for the barrier's rows in the table `branch_barrier`, and for its calls and responses (docs/design.md#barrier). */
+/**
+ * The types for the barrier's rows in the table `branch_barrier`, and for its calls and responses (docs/design/participants.md#barrier).
+ */
 
 /** Phase 1 is the forward op, and phase 2 is the commit or rollback op. */
 export type Phase = 1 | 2;

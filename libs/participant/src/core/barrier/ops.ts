@@ -10,10 +10,13 @@ type OpRole =
   | { readonly kind: 'commit'; readonly forward: string | null }
   | { readonly kind: 'rollback' };
 
-/** The forward op of XA: its local transaction, with the deduplication record, is prepared and committed later (docs/design.md#xa). */
+/**
+ * The forward op of XA: its local transaction, with the deduplication record, is prepared and committed later
+ * (docs/design/participants.md#xa).
+ */
 export const PREPARE = 'prepare';
 
-/** Asks the initiator of a transactional message whether its local transaction has committed (docs/design.md#check-back). */
+/** Asks the initiator of a transactional message whether its local transaction has committed (docs/design/machine.md#check-back). */
 export const CHECK = 'check';
 /**
  * The op name in the deduplication record that `Barrier.vouch` writes for a transactional message, and that `check` looks for. No call

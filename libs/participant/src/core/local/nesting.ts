@@ -1,6 +1,7 @@
 /**
- * Tells which nested transaction the calling code belongs to (docs/design.md#nested-transactions). A statement does not show this, and
- * clients have no hook for it, so their methods for nested transactions are wrapped. Outside of handlers, the wrappers do nothing.
+ * Tells which nested transaction the calling code belongs to (docs/design/participants.md#nested-transactions). A statement does not show
+ * this, and clients have no hook for it, so their methods for nested transactions are wrapped. Outside of handlers, the wrappers do
+ * nothing.
  */
 import { currentAttempt, Scope, shared } from '@assent/context';
 

@@ -1,4 +1,7 @@
-/** How a service judges and reports the writes with which its handlers bypass their transactions (docs/design.md#no-write-after-a-rollback). */
+/**
+ * How a service judges and reports the writes with which its handlers bypass their transactions
+ * (docs/design/participants.md#no-write-after-a-rollback).
+ */
 import { shared, withoutScopes } from '@assent/context';
 
 /** A warning about one handler and topic is repeated at most this often, in milliseconds, because every call may provoke it. */

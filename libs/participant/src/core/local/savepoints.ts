@@ -1,6 +1,7 @@
 /**
  * Uses savepoints to make several statements atomic inside a transaction that other code is using concurrently
- * (docs/design.md#declared-movements). ROLLBACK TO undoes everything since the savepoint, so other code's statements wait until it ends.
+ * (docs/design/participants.md#declared-movements). ROLLBACK TO undoes everything since the savepoint, so other code's statements wait
+ * until it ends.
  */
 import { Scope } from '@assent/context';
 import { TransactionOverError } from './errors.js';

@@ -1,6 +1,6 @@
 /**
- * The migrations for ordered events (docs/design.md#order-of-events). Only a service that links or holds events needs them, and earlier
- * releases keep working with the changed tables. Released migrations never change: add a new one.
+ * The migrations for ordered events (docs/design/events.md#order-of-events). Only a service that links or holds events needs them, and
+ * earlier releases keep working with the changed tables. Released migrations never change: add a new one.
  */
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { changeTables, type Statements, statementsFor } from './table-schemas.migration.js';

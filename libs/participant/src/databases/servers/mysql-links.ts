@@ -1,4 +1,7 @@
-/** The `MysqlLink` of each driver, through which a local transaction checks that it is open (docs/design.md#unreported-rollbacks). */
+/**
+ * The `MysqlLink` of each driver, through which a local transaction checks that it is open
+ * (docs/design/participants.md#unreported-rollbacks).
+ */
 import { UNKNOWN_VARIABLE } from '@assent/database/mysql';
 import type { PoolConnection, ResultSetHeader } from 'mysql2';
 import { driverErrorOf, type MysqlLink, type MysqlServer } from '../../core/local/index.js';

@@ -1,6 +1,6 @@
 /**
- * Tracks rows on which another program holds a long lock (docs/design.md#groups), so that calls for them get an immediate "busy" response.
- * Otherwise, those calls would delay every group, or exhaust the connection pool.
+ * Tracks rows on which another program holds a long lock (docs/design/participants.md#groups), so that calls for them get an immediate
+ * "busy" response. Otherwise, those calls would delay every group, or exhaust the connection pool.
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';

@@ -1,6 +1,6 @@
 /**
- * `Mover` applies quantity transfers in a local transaction (docs/design.md#declared-movements). It updates the rows on the condition that
- * no quantity becomes negative, and then calls the `@OnMovement` methods.
+ * `Mover` applies quantity transfers in a local transaction (docs/design/participants.md#declared-movements). It updates the rows on the
+ * condition that no quantity becomes negative, and then calls the `@OnMovement` methods.
  */
 
 import { BarrierBusy, roleOf } from '../../core/barrier/index.js';

@@ -1,7 +1,7 @@
 /**
- * Finds the calls whose recorder blocks on a row that another program keeps locked (docs/design.md#groups). Only the recorder knows which
- * rows it writes, so it gets a trial: a dry run in a local transaction that locks none of the calls' own rows and is rolled back. Calls
- * that resemble calls that were not blocked share a trial, and the others are tried one at a time.
+ * Finds the calls whose recorder blocks on a row that another program keeps locked (docs/design/participants.md#groups). Only the recorder
+ * knows which rows it writes, so it gets a trial: a dry run in a local transaction that locks none of the calls' own rows and is rolled
+ * back. Calls that resemble calls that were not blocked share a trial, and the others are tried one at a time.
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';

@@ -1,6 +1,7 @@
 /**
- * Keeps the order of the events with one key, however many messages the broker delivers at once (docs/design.md#other-brokers). After an
- * event was given back to the broker, its successors may already be on their way, so they are given back too until it has been processed.
+ * Keeps the order of the events with one key, however many messages the broker delivers at once (docs/design/events.md#other-brokers).
+ * After an event was given back to the broker, its successors may already be on their way, so they are given back too until it has been
+ * processed.
  */
 import type { ServiceEvent } from '../outbox/index.js';
 import { idOf } from './read-event.js';

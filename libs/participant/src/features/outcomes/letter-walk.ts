@@ -1,4 +1,7 @@
-/** Takes a bulk action through the waiting dead letters, oldest failure first, and each after its predecessor (docs/design.md#late-events). */
+/**
+ * Takes a bulk action through the waiting dead letters, oldest failure first, and each after its predecessor
+ * (docs/design/events.md#late-events).
+ */
 import type { DeadLetterKey, DeadLetters, WaitingKey } from './letter-rows.js';
 
 /** What the action has done with one letter. Only `resolved` and `failed` count towards the limit, so the others hide no letter. */

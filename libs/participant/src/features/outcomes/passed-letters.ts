@@ -1,4 +1,7 @@
-/** Finds the waiting letters that a skip would pass, because it also gives up all earlier events of a key (docs/design.md#late-events). */
+/**
+ * Finds the waiting letters that a skip would pass, because it also gives up all earlier events of a key
+ * (docs/design/events.md#late-events).
+ */
 import type { ServiceEvent } from '../outbox/index.js';
 import { isSkippedWith, lateCauseIn } from './lateness.js';
 import type { DeadLetter, DeadLetterKey, DeadLetters } from './letter-rows.js';

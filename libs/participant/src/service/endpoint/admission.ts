@@ -1,4 +1,6 @@
-/** Decides whether a call may start, and lets a shutdown wait for the running ones (docs/design.md#shutdown-of-a-participant). */
+/**
+ * Decides whether a call may start, and lets a shutdown wait for the running ones (docs/design/participants.md#shutdown-of-a-participant).
+ */
 import { currentAttempt, withoutScopes } from '@assent/context';
 import { withinMs } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';

@@ -1,6 +1,6 @@
 /**
- * Resolves in-doubt XA branches (docs/design.md#in-doubt-branches). If a branch stays prepared for too long, the resolver asks the
- * coordinator for its transaction's decision, and commits or rolls back the branch accordingly. It never touches a branch that the
+ * Resolves in-doubt XA branches (docs/design/participants.md#in-doubt-branches). If a branch stays prepared for too long, the resolver asks
+ * the coordinator for its transaction's decision, and commits or rolls back the branch accordingly. It never touches a branch that the
  * coordinator does not know, because that transaction may have committed.
  */
 import { errorOf } from '@assent/context';

@@ -1,7 +1,7 @@
 /**
- * Handles the coordinator's calls to XA branches (docs/design.md#xa). The deduplication record for `prepare` is part of the prepared
- * branch, so it becomes visible exactly when the branch commits. This reveals the outcome when `XA COMMIT` reports only that there is no
- * such branch.
+ * Handles the coordinator's calls to XA branches (docs/design/participants.md#xa). The deduplication record for `prepare` is part of the
+ * prepared branch, so it becomes visible exactly when the branch commits. This reveals the outcome when `XA COMMIT` reports only that there
+ * is no such branch.
  */
 import { type Failpoints, noFailpoints } from '@assent/protocol';
 import type { Batches } from '@assent/runtime/tasks';
