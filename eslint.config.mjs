@@ -168,7 +168,7 @@ export default tseslint.config(
   },
   {
     // Jest requires default exports here.
-    files: ['test/support/{global-setup,global-teardown,suite-environment}.ts', 'test/sim/mutants/until-failure.ts'],
+    files: ['test/support/{global-setup,global-teardown,suite-environment}.ts', 'test/mutation/until-failure.ts'],
     rules: { 'no-restricted-syntax': 'off' },
   },
 );

@@ -36,7 +36,7 @@ export function run([option, ...others]) {
   if (option === '--dry-run')
     return say(NAME, `built ${tarball} and site/dist; ${images}; no suite ran, and nothing was tagged or published`);
   // The tests rewrite dist/packages, so the packages are made again.
-  for (const script of ['typecheck', 'lint', 'test:matrix', 'pack']) npm('run', script);
+  for (const script of ['typecheck', 'lint', 'sim:mutants', 'test:matrix', 'pack']) npm('run', script);
   if (cleanCommit() !== commit) giveUp(NAME, 'the current commit changed during the checks. Start again');
   if (!isTagged) git('tag', '--annotate', '--message', `Assent ${version}`, tag);
   say(NAME, images);

@@ -115,6 +115,10 @@ describe('The documentation of the API', () => {
     expect(allErrors.map(({ code }) => code).filter((code) => !listed.has(code) && !elsewhere.includes(code))).toEqual([]);
   });
 
+  it('gives every error a code in snake case and the status of a failure', () => {
+    expect(allErrors.filter(({ code, status }) => !/^[a-z][a-z0-9_]*$/.test(code) || status < 400)).toEqual([]);
+  });
+
   it('describes exactly the routes that are served', () => {
     const server = api.app.getHttpAdapter().getInstance();
     for (const { method, path } of routes) {

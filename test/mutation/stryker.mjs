@@ -67,7 +67,7 @@ function jestOptionsOf({ folders, pattern }) {
 /** Stryker loads the test environment without Jest's transformer. The bundle lies where it finds the packages of the repository. */
 function bundledEnvironment() {
   const outfile = join(root, 'node_modules/.cache/mutation/environment.cjs');
-  const entryPoints = [join(root, 'test/sim/mutants/until-failure.ts')];
+  const entryPoints = [join(root, 'test/mutation/until-failure.ts')];
   buildSync({ entryPoints, outfile, bundle: true, platform: 'node', packages: 'external', logLevel: 'error' });
   return outfile;
 }

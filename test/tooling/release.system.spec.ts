@@ -26,7 +26,7 @@ const FILES = {
 };
 const RELEASE = `"${process.execPath}" scripts/run.mjs release`;
 const BUILD = ['run docs -- build', 'run pack'];
-const CHECKS = ['run typecheck', 'run lint', 'run test:matrix', 'run pack'];
+const CHECKS = ['run typecheck', 'run lint', 'run sim:mutants', 'run test:matrix', 'run pack'];
 let folder: string;
 
 function shell(command: string) {

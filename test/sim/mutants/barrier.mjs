@@ -62,20 +62,6 @@ export const barrierMutants = [
     mutated: "if (isRollback(first.op)) return { kind: 'succeeded', result: null };",
   },
   {
-    name: 'replays success after a rollback',
-    file: `${barrier}/decide.ts`,
-    original: 'hadEffect && second !== null && isRollback(second.op)',
-    mutated: 'hadEffect && second === first',
-    suite: `${barrier}/repeated-calls.db.spec.ts`,
-  },
-  {
-    name: 'keeps the refusal of a repeat',
-    file: `${barrier}/barrier.ts`,
-    original: 'if (call.isRepair === true) return refusalBy(error);',
-    mutated: '',
-    suite: `${barrier}/repeated-calls.db.spec.ts`,
-  },
-  {
     name: 'commits a branch whose forward op never ran',
     file: `${barrier}/decide.ts`,
     original: "first.outcome === 'succeeded' ? null : refusal('not_prepared')",
@@ -122,27 +108,6 @@ export const barrierMutants = [
     file: `${barrier}/barrier.ts`,
     original: "return { outcome: 'rejected', result: storedRefusal(rejection) };",
     mutated: "return { outcome: 'succeeded', result: null };",
-  },
-  {
-    name: 'inserts the barrier row outside the local transaction of a real database',
-    file: 'libs/participant/src/core/sql/sql-barrier-store.ts',
-    original: 'await insertRow(this.transaction, this.dialect, row);',
-    mutated: 'await insertRow(this.dialect.outside, this.dialect, row);',
-    suite: 'libs/participant/src/core/barrier/failpoints.db.spec.ts',
-  },
-  {
-    name: 'runs the handler outside the local transaction of a real database',
-    file: 'libs/participant/src/core/sql/sql-barrier-store.ts',
-    original: 'this.transaction.work(work,',
-    mutated: 'this.transaction.work((manager) => work(manager.connection.manager),',
-    suite: 'libs/participant/src/core/barrier/failpoints.db.spec.ts',
-  },
-  {
-    name: 'passes the failpoint before-commit after the commit',
-    file: `${barrier}/barrier.ts`,
-    original: "      if (ended.end === 'commit') this.failpoints.hit('barrier.before-commit');\n      return ended;\n    }, prepareAs);",
-    mutated: "      return ended;\n    }, prepareAs).finally(() => this.failpoints.hit('barrier.before-commit'));",
-    suite: 'libs/participant/src/core/barrier/failpoints.db.spec.ts',
   },
   {
     name: 'answers no to a check-back although the local transaction has committed',

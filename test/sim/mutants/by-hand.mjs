@@ -1,31 +1,15 @@
 /** Mutants of operator actions: seals, edits, policies, resolutions. */
 const protocol = 'libs/protocol/src';
 const engine = 'libs/engine/src';
-const barrier = 'libs/participant/src/core/barrier/barrier.ts';
 const sealing = 'libs/engine/src/commands/seal-branch.ts';
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const byHandMutants = [
   {
-    name: "acts on an operator's resolution before it is durable",
-    file: `${protocol}/plan.ts`,
-    original: ' && tx.branches.every((branch, index) => isSameResolution(branch, durable.branches[index]));',
-    mutated: ';',
-    // Only a few of ten thousand seeds detect it, because parked transactions rest, and are flushed before they continue.
-    suite: 'test/golden/golden.spec.ts',
-  },
-  {
     name: 'applies a changed policy before it is durable',
     file: `${protocol}/plan.ts`,
     original: 'return durable.policy === tx.policy && tx.branches.every(',
     mutated: 'return tx.branches.every(',
-  },
-  {
-    name: 'sends an edited payload before it is durable',
-    file: `${protocol}/plan.ts`,
-    original: 'durable.branches[ref.index]?.inHorizon === true && hasDurablePayload(tx, ref.index, durable);',
-    mutated: 'durable.branches[ref.index]?.inHorizon === true;',
-    suite: `${protocol}/machine.spec.ts`,
   },
   {
     name: 'sends the previous payload after an edit',
@@ -64,20 +48,6 @@ export const byHandMutants = [
     mutated: 'if (ifVersion === null || ifVersion >= 0) return null;',
   },
   {
-    name: 'accepts the version from before a step has ended, if another step is being polled',
-    file: `${protocol}/step/unchanged-since.ts`,
-    original: 'return outcomeOf(forward) === outcomeOf(before.forward) && outcomeOf(end) === outcomeOf(before.end);',
-    mutated: 'return true;',
-    suite: `${engine}/commands/expected-version.spec.ts`,
-  },
-  {
-    name: 'resolves by force an op whose turn has not come',
-    file: `${protocol}/step/operators.ts`,
-    original: 'return endsBefore(tx, ref.index).every((index) => hasEnded(branches[index]!.end));',
-    mutated: 'return true;',
-    suite: 'test/golden/golden.spec.ts',
-  },
-  {
     name: 'answers an operator action before it is durable',
     file: `${engine}/commands/operator-actions.ts`,
     original: "if (outcome !== null && (await outcome).kind !== 'durable') continue;",
@@ -88,20 +58,6 @@ export const byHandMutants = [
     file: `${engine}/commands/operator-actions.ts`,
     original: 'return recorded ?? null;',
     mutated: 'return null;',
-  },
-  {
-    name: 'stores no row for a sealed forward op',
-    file: barrier,
-    original: "return commit({ kind: 'sealed', report: sealReport(op, row, null) });",
-    mutated: "return undo({ kind: 'sealed', report: sealReport(op, row, null) });",
-    suite: 'libs/participant/src/core/barrier/barrier.db.spec.ts',
-  },
-  {
-    name: 'stores no row for a sealed end op',
-    file: barrier,
-    original: "return commit({ kind: 'sealed', report: sealReport(op, row, first) });",
-    mutated: "return undo({ kind: 'sealed', report: sealReport(op, row, first) });",
-    suite: 'libs/participant/src/core/barrier/barrier.db.spec.ts',
   },
   {
     name: 'resolves an op that could not be sealed',

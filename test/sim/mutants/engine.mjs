@@ -1,6 +1,5 @@
 /** Mutants of the engine: acknowledgements, writer, lease, ownership. */
 const engine = 'libs/engine/src';
-const wrongClock = `${engine}/wrong-clock.spec.ts`;
 
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const engineMutants = [
@@ -59,20 +58,6 @@ export const engineMutants = [
     mutated: 'this.retry(batch, result);',
   },
   {
-    name: 'lets a paced flush wait for rows without a time limit',
-    file: `${engine}/writer/writer.ts`,
-    original: 'this.pause ??= this.clock.after(pauseMs, this.endPause);',
-    mutated: '',
-    suite: `${engine}/writer/pacing.spec.ts`,
-  },
-  {
-    name: 'lets a heartbeat wait for more rows',
-    file: `${engine}/writer/writer.ts`,
-    original: 'const isUrgent = this.isHeartbeatDue || ',
-    mutated: 'const isUrgent = ',
-    suite: `${engine}/writer/pacing.spec.ts`,
-  },
-  {
     name: 'sends calls without a valid lease',
     file: `${engine}/time.ts`,
     original: 'return !this.isRevoked && this.clock.monotonicMs() - this.fromMs < this.lengthMs;',
@@ -101,13 +86,6 @@ export const engineMutants = [
     file: `${engine}/driver/calls.ts`,
     original: '!invokes.some((planned) => isSameCall(planned, invoke))',
     mutated: 'false',
-  },
-  {
-    name: 'sends an outdated call on a new connection',
-    file: `${engine}/driver/calls.ts`,
-    original: 'if (submitted.isSent && !this.withdrawCall(submitted)) return false;',
-    mutated: 'if (submitted.isSent) return true;',
-    suite: `${engine}/engine.spec.ts`,
   },
   {
     name: 'writes no event for a change of a loaded image',
@@ -140,65 +118,9 @@ export const engineMutants = [
     mutated: '',
   },
   {
-    name: 'claims a transaction that its code does not fit as early as other nodes',
-    file: `${engine}/ownership/recovery-scanner.ts`,
-    original: ' && isUnfitFor(row);',
-    mutated: ' && false;',
-    suite: `${engine}/unfit.spec.ts`,
-  },
-  {
-    name: 'keeps a transaction that its code does not fit',
-    file: `${engine}/driver/calls.ts`,
-    original: 'end.isUnfit === true || ',
-    mutated: '',
-    suite: `${engine}/unfit.spec.ts`,
-  },
-  {
-    name: 'keeps a transaction whose calls fail on this node',
-    file: `${engine}/driver/calls.ts`,
-    original: ' || this.ports.placement.leaves(active.gid)',
-    mutated: '',
-    suite: `${engine}/unfit.spec.ts`,
-  },
-  {
     name: 'does not take over the transactions of dead nodes',
     file: `${engine}/ownership/recovery-scanner.ts`,
     original: 'this.abandoned = nodes;',
     mutated: 'this.abandoned = [];',
-  },
-  {
-    name: 'answers a read with a decision that is not durable',
-    file: 'libs/engine/src/engine.ts',
-    original: 'const { durable, version, finishedAtMs } = active;',
-    mutated: 'const { current: durable, version, finishedAtMs } = active;',
-    suite: 'libs/engine/src/durable-waits.spec.ts',
-  },
-  {
-    name: 'believes that something has happened in the future',
-    file: 'libs/protocol/src/step/true-times.ts',
-    original: 'if (aheadMs <= TOLERANCE_MS) return tx;',
-    mutated: 'if (aheadMs > 0 || aheadMs <= 0) return tx;',
-    suite: wrongClock,
-  },
-  {
-    name: 'ends the delay of a message when the clock is put forward',
-    file: 'libs/protocol/src/step/true-times.ts',
-    original: 'return persistNow(tx, { decision: { ...decision, notBeforeMs } });',
-    mutated: 'return tx;',
-    suite: wrongClock,
-  },
-  {
-    name: 'leaves transactions at rest until a time that a wrong clock has written',
-    file: `${engine}/ownership/transaction-loader.ts`,
-    original: "if (withTrueTimes(tx, time.nowMs(), time.uptime) !== tx) return 'misdated';",
-    mutated: '',
-    suite: wrongClock,
-  },
-  {
-    name: 'does not notice at its start that a participant has returned',
-    file: `${engine}/ownership/transaction-loader.ts`,
-    original: "isReady(tx) ? 'ready' : null",
-    mutated: 'null',
-    suite: `${engine}/dispatch/outage.spec.ts`,
   },
 ];

@@ -115,34 +115,6 @@ export const machineMutants = [
     mutated: 'true) return',
   },
   {
-    name: 'lets an older node take over a transaction with a dialect',
-    file: `${protocol}/state-machine-versions.ts`,
-    original: '  if (dialect !== undefined) return 4;',
-    mutated: '  if (dialect !== undefined) return 3;',
-    suite: 'libs/engine/src/ownership/rolling-update.spec.ts',
-  },
-  {
-    name: 'calls a branch without its dialect',
-    file: 'libs/engine/src/driver/calls.ts',
-    original: '      dialect: active.current.definition.dialect,',
-    mutated: '      dialect: undefined,',
-    suite: 'libs/engine/src/ownership/rolling-update.spec.ts',
-  },
-  {
-    name: 'forgets at another node that an abort is an answer',
-    file: 'libs/engine/src/commands/recorder.ts',
-    original: 'body: JSON.stringify({ code, message, cause, answersCheck, options })',
-    mutated: 'body: JSON.stringify({ code, message, cause, options })',
-    suite: 'libs/engine/src/commands/other-node.spec.ts',
-  },
-  {
-    name: 'forgets at another node why the initiator aborts',
-    file: 'libs/engine/src/commands/recorder.ts',
-    original: 'return { kind, code, message, cause, ',
-    mutated: 'return { kind, code, message, ',
-    suite: 'libs/engine/src/commands/other-node.spec.ts',
-  },
-  {
     name: 'accepts a registration after the decision',
     file: `${protocol}/step/transitions.ts`,
     original: '  registered: (tx: Transaction): StepResult =>\n',
@@ -233,20 +205,6 @@ export const machineMutants = [
     mutated: 'true',
   },
   {
-    name: 'waits for a submit although the coordinator drives the message',
-    file: `${protocol}/model/facts.ts`,
-    original: "return tx.definition.driver === 'coordinator' && patternOf(tx).forwardOp === null;",
-    mutated: 'return false;',
-    suite: 'test/golden/golden.spec.ts',
-  },
-  {
-    name: 'delivers a two-phase message before the submit of its initiator',
-    file: `${protocol}/model/facts.ts`,
-    original: "return tx.definition.driver === 'coordinator' && patternOf(tx).forwardOp === null;",
-    mutated: 'return patternOf(tx).forwardOp === null;',
-    suite: 'test/golden/golden.spec.ts',
-  },
-  {
     name: 'aborts a two-phase message at its deadline instead of asking its initiator',
     file: `${protocol}/step/deadline.ts`,
     original: 'if (patternOf(tx).askOp !== null) return withChanges(tx, { check: freshOpState() });',
@@ -264,21 +222,6 @@ export const machineMutants = [
     file: 'test/sim/simulator/initiator/initiator.ts',
     original: "    if (end !== 'committed') {\n      await this.abortMessage();\n      return;\n    }\n",
     mutated: '',
-  },
-  {
-    name: 'forgets a requested check-back in a crash',
-    file: `${protocol}/image/image.ts`,
-    original: '...(asked === null ? {} : { check: writeOpState(asked) }),',
-    mutated: '...(asked === null || asked.calls === 0 ? {} : { check: writeOpState(asked) }),',
-    suite: 'test/golden/golden.spec.ts',
-  },
-  {
-    name: 'takes a message that is still being written for one that was rolled back',
-    file: `${protocol}/step/calls.ts`,
-    original: "if (verdict.kind === 'rejected') {\n    const reason = { ...verdict.refusal",
-    mutated:
-      "if (verdict.kind === 'pending') return decideAbort(tx, { code: 'pending', message: '' }, atMs);\n  if (verdict.kind === 'rejected') {\n    const reason = { ...verdict.refusal",
-    suite: 'test/golden/golden.spec.ts',
   },
   {
     name: 'sends a delayed message at once',

@@ -3,8 +3,6 @@ export interface Mutant {
   readonly file: string;
   readonly original: string;
   readonly mutated: string;
-  /** The Jest suite that must detect it; by default the simulator. */
-  readonly suite?: string;
 }
 
 export const mutants: readonly Mutant[];

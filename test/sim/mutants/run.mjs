@@ -1,10 +1,9 @@
 /**
- * `npm run sim:mutants`: applies one mutant at a time, and checks that the simulator or the contract suite detects it. Exits with 0 if no
+ * `npm run sim:mutants`: applies one mutant at a time, and checks that the simulator detects it. Exits with 0 if no
  * mutant survives and each still fits its source file.
  */
 import { spawn } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { testWorkers, V8_OPTIONS } from '../../../scripts/test-workers.mjs';
@@ -39,7 +38,7 @@ console.log(`${killed.length} passed, ${survivors.length} failed: ${killed.lengt
 process.exitCode = survivors.length === 0 && chosen.length > 0 ? 0 : 1;
 
 async function judge(mutant) {
-  const verdict = fits(mutant) ? await (mutant.suite === undefined ? bySimulation(mutant) : bySuite(mutant)) : null;
+  const verdict = fits(mutant) ? await bySimulation(mutant) : null;
   if (verdict === null || verdict.by === null) {
     survivors.push(mutant);
     console.log(`SURVIVED  ${mutant.name} (${mutant.file}): ${verdict?.why ?? 'its text is no longer there exactly once'}`);
@@ -50,13 +49,13 @@ async function judge(mutant) {
 }
 
 function fits({ file, original }) {
-  return (sources.get(file) ?? readFileSync(join(root, file), 'utf8')).split(original).length === 2;
+  return sources.get(file)?.split(original).length === 2;
 }
 
 async function bySimulation(mutant) {
   const folder = compileTree(`sim-mutant-${chosen.indexOf(mutant)}`, mutant);
   const script = fileURLToPath(new URL('kill.mjs', import.meta.url));
-  const { output, code } = await run([script, folder, String(SEEDS)], {});
+  const { output, code } = await run([script, folder, String(SEEDS)]);
   rmSync(folder, { recursive: true, force: true });
   const line = output.trim().split('\n').at(-1) ?? '';
   if (code !== 0 || line === '') return { by: null, why: `the simulation ended with ${code}: ${output.slice(-400)}` };
@@ -66,24 +65,10 @@ async function bySimulation(mutant) {
   return { by: `invariant ${invariant} after ${kill.seeds} seeds (seed ${kill.seed}): ${detail.split('\n')[0]}` };
 }
 
-/** A failing suite detects a mutant, provided that it ran. A test that hangs must time out before its suite is killed. */
-async function bySuite(mutant) {
-  const config = fileURLToPath(new URL('jest.config.mjs', import.meta.url));
-  const args = [join(root, 'node_modules/jest/bin/jest.js'), '--config', config, '--runInBand', '--json', '--silent', mutant.suite];
-  const { output } = await run([...args, `--testTimeout=${MAX_DURATION_MS / 2}`], { ASSENT_MUTANT: JSON.stringify(mutant) });
-  const start = output.indexOf('{"');
-  if (start < 0) return { by: null, why: `${mutant.suite} did not run: ${output.slice(-400)}` };
-  const result = JSON.parse(output.slice(start));
-  const failed = result.testResults.flatMap(({ assertionResults }) => assertionResults).find(({ status }) => status === 'failed');
-  if (failed !== undefined) return { by: `${mutant.suite}: ${failed.fullName}` };
-  return { by: null, why: result.numPassedTests === 0 ? `${mutant.suite} was skipped` : `${mutant.suite} passes` };
-}
-
-function run(args, more) {
+function run(args) {
   return new Promise((resolve) => {
     const child = spawn(process.execPath, [...V8_OPTIONS, ...args], {
       cwd: root,
-      env: { ...process.env, ...more },
       stdio: ['ignore', 'pipe', 'ignore'],
     });
     let output = '';

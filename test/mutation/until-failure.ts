@@ -1,6 +1,6 @@
 /** Skips the rest of a suite after its first failure, which is enough to detect a mutant. */
 import type { Circus } from '@jest/types';
-import SuiteEnvironment from '../../support/suite-environment.ts';
+import SuiteEnvironment from '../support/suite-environment.ts';
 
 export default class UntilFailure extends SuiteEnvironment {
   private hasFailed = false;
