@@ -21,7 +21,7 @@ export interface Scenario<Result> {
   readonly expectedErrors?: RegExp;
   /** The kinds of fault to leave out. */
   readonly without?: readonly FaultKind[];
-  /** Makes every warning fail the test. */
+  /** Makes the kit's own warnings fail the test. It is independent of the service's option `strict` (docs/strict.md#in-tests). */
   readonly strict?: boolean;
 }
 

@@ -48,8 +48,8 @@ export interface OutcomesOptions {
   /** What `inbox.receive` does with an event that no handler subscribes to. Defaults to `dead-letter`. */
   readonly unhandled?: 'dead-letter' | 'ignore' | undefined;
   /**
-   * Makes `order: 'hold'` the default of `@OnMessage` handlers, and turns an event that keeps crashing the process into a dead letter.
-   * Defaults to the participant's `strict`.
+   * Makes `order: 'hold'` the default of `@OnMessage` handlers, turns an event that keeps crashing the process into a dead letter, and
+   * refuses another service's consumer name (docs/strict.md#event-consumers). Defaults to the participant's `strict`.
    */
   readonly strict?: boolean | undefined;
   /**

@@ -13,7 +13,10 @@ export interface BranchOptions<Schema extends StandardSchemaV1 = StandardSchemaV
    * `payload_invalid`.
    */
   readonly payload?: Schema;
-  /** Refuses what the library would otherwise allow with a warning. Defaults to the participant's `strict`. */
+  /**
+   * Refuses writes through a second guarded pool, and keeps refusing those of background work after a rollback (docs/strict.md#handlers).
+   * Defaults to the participant's `strict`.
+   */
   readonly strict?: boolean | undefined;
 }
 
