@@ -64,7 +64,7 @@ function comparisonRows(shown: Shown): readonly Row[] {
     compared(comparisons.saga, 'checkout.*.saga.speed_ratio', shown),
     compared(comparisons.tcc, 'checkout.*.tcc.speed_ratio', shown),
     ['CPU time of ten steps against Restate, 64 in flight', shown('restate.64.ten.cpu_ratio', 2)],
-    ['time of the first thousand sagas, against the eighth', shown('restate.cold.inline', 1)],
+    ['time of the first 1,000 sagas, against sagas 7,001 to 8,000', shown('restate.cold.inline', 1)],
     ['the same on Restate', shown('restate.cold.restate', 1)],
   ];
 }
@@ -83,8 +83,8 @@ function sizingRows(shown: Shown): readonly Row[] {
   return [
     ['peak memory, MB', shown('memory.most_mb')],
     ['seconds until another node has taken over from a killed one', shown('takeover.killed_s', 1)],
-    ['commits with overloaded participants, against their capacity', shown('overload.participants.committed_ratio', 2)],
-    ['commits of an overloaded node, against its capacity', shown('overload.coordinator.committed_ratio', 2)],
+    ['throughput kept when the participants are overloaded', shown('overload.participants.committed_ratio', 2)],
+    ['throughput kept when the node is overloaded', shown('overload.coordinator.committed_ratio', 2)],
     databaseCosts('MariaDB', shown),
     ['an unrelated `await` without the library, µs', shown('other-code.nothing.await_us', 2)],
     ['the same beside handlers', shown('other-code.handlers.await_us', 2)],
