@@ -51,7 +51,8 @@ export class SignatureVerifier {
   /** Throws `ProblemError`: 401 for an invalid signature, 400 for an invalid id or body. */
   verify(headers: IncomingHttpHeaders, body: Buffer): VerifiedCall {
     const signed = this.signed(headers, body);
-    return { ...identify(signed.id), begunAtMs: this.begunAtMs(headers, signed), text: signed.text };
+    const id = identify(signed.id);
+    return { begunAtMs: this.begunAtMs(headers, signed), text: signed.text, ...id };
   }
 
   /** Throws like `verify`. The id must be that of a batch, because any initiator can have the coordinator sign the payload of a call. */
