@@ -6,7 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { errorOf, isErrorOf, thrownOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
-import { header, MAX_TIMER_MS, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
+import { header, MAX_TIMER_MS, type MessageId, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
 import { type ContinuedAnswer, isInlineOp, type SagaAnswer } from '@assent/saga';
 import {
   type Barrier,
@@ -165,7 +165,7 @@ export class BranchEndpoint {
     if (dryRun !== null) return this.parts.dryRuns.answer(barrierCall, work);
     const planned = payload.kind === 'fits' ? contract.moves?.get(op) : undefined;
     if (planned === undefined) return this.continued(await this.barrierOf(contract).answer(barrierCall, work), request, details);
-    const cause = { ...call, traceparent: details.traceparent, payload: payload.value };
+    const cause = { gid, branch, op, contract: call.contract, attempt: call.attempt, traceparent, payload: payload.value };
     const answer = await this.parts.barrier.answer(barrierCall, work, () => this.together(barrierCall, cause, planned));
     return this.continued(answer, request, details);
   }
@@ -181,13 +181,13 @@ export class BranchEndpoint {
   /** Handles a call with declared movements in a shared local transaction. Returns `null` if the call has to run in its own. */
   private async together(
     call: BarrierCall,
-    cause: VerifiedCall & { readonly traceparent: string | undefined; readonly payload: unknown },
+    cause: MessageId & { readonly traceparent: string | undefined; readonly payload: unknown },
     planned: PlannedMoves,
   ): Promise<BarrierAnswer | null> {
     const { movements, groups } = this.parts;
     let moves: MovingCall;
     try {
-      moves = movements.callOf({ ...cause, begunAt: new Date(cause.begunAtMs) }, planned(cause.payload));
+      moves = movements.callOf({ begunAt: new Date(call.begunAtMs), ...cause }, planned(cause.payload));
     } catch {
       // The call then runs on its own, and its handler reports the error.
       return null;
