@@ -130,6 +130,8 @@ export interface HandleContract {
   readonly defaults?: SagaDefaults;
   /** True for a step that cannot be compensated. */
   readonly isPivot?: boolean;
+  /** True for a branch that only an XA transaction can call. */
+  readonly isXa?: boolean;
 }
 
 export type Declared = Pick<HandleContract, 'saga' | 'defaults' | 'isPivot'>;

@@ -25,6 +25,7 @@ export { GracefulShutdown, GracefulShutdownModule, type GracefulShutdownOptions 
 export {
   type ChildOptions,
   type CodeStepOptions,
+  type CodeTryOptions,
   type InlineAttempt,
   type InlineCall,
   type InlineOptions,

@@ -1,6 +1,6 @@
 /** Validates a transaction's definition before it is stored. All errors are reported at once, each with its branch and a suggested fix. */
 import { type BranchDefinition, type Definition, type Endpoint, type Graph, graphOf, isLegalId } from './model/definition.js';
-import { coordinatorRuns, deadlineMsOf, endOpOf, initiatorBranch, patternOf } from './model/facts.js';
+import { coordinatorRuns, deadlineMsOf, endOpOf, initiatorBranch, patternAt, patternOf } from './model/facts.js';
 import type { Policy } from './model/policy.js';
 import type { Op } from './patterns.js';
 
@@ -129,7 +129,7 @@ function checkPatternRules(definition: Definition, branch: BranchDefinition, ind
 
 /** The ops for which a branch with URLs instead of a contract must give a URL. */
 function neededOps(definition: Definition, graph: Graph, index: number): readonly Op[] {
-  const forward = coordinatorRuns({ definition, graph }, index) ? patternOf({ definition }).forwardOp : null;
+  const forward = coordinatorRuns({ definition, graph }, index) ? patternAt({ definition }, index).forwardOp : null;
   const ends = [endOpOf({ definition, graph }, index, 'commit'), endOpOf({ definition, graph }, index, 'abort')];
   return [forward, ...ends].filter((op) => op !== null);
 }

@@ -28,7 +28,7 @@ export interface Invitation {
 export function invitationFor(tx: Transaction, { branch, op, payload }: Invoke): Invitation | null {
   const { definition, journal } = tx;
   if (journal === null || definition.code?.rules !== 2 || !isRecording(tx)) return null;
-  if (op !== 'run' && op !== 'action' && op !== 'deliver') return null;
+  if (op !== 'run' && op !== 'action' && op !== 'try' && op !== 'deliver') return null;
   const { steps } = openOf(tx);
   // Of several parallel steps, only the first to finish could use its continuation.
   if (steps.length !== 1 || tx.branches[steps[0]!]!.id !== branch || !toleratesDelay(tx, steps[0]!)) return null;

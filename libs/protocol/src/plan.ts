@@ -25,6 +25,7 @@ import { asleepUntilMs, isFunctionDue, isRecording, laterLosersOf, nextTimerMs }
 import { lacksLock, mustRequestLock } from './model/lock.js';
 import { askRefOf, isByHand, type OpRef, timeoutMsOf } from './model/op-states.js';
 import type { BranchState, OpState, Transaction } from './model/transaction.js';
+import { isUnconfirmed, unconfirmedOf } from './model/tries.js';
 import type { Op } from './patterns.js';
 import { historyOf, inlineBodyOf, isReadyToEnd, pendingDeadlineMs } from './step/index.js';
 
@@ -243,11 +244,15 @@ function addNextEnd(tx: Transaction, outstanding: OutstandingCall[]): void {
   if (index >= 0) addEnd(tx, index, outstanding);
 }
 
+/** The confirms of a saga's tries wait for nothing, and the steps after its pivot wait for all of them. */
 function addCommits(tx: Transaction, outstanding: OutstandingCall[]): void {
   const hasPassed = (before: number) => hasEnded(tx.branches[before]!.end) || tx.branches[before]!.isUndone;
+  const isConfirming = unconfirmedOf(tx).length > 0;
   for (const index of tx.branches.keys()) {
+    if (isConfirming && tx.graph.isAfterPivot[index]) continue;
     if (tx.definition.branches[index]!.successor !== undefined && !isLastOp(tx, index)) continue;
-    if (!tx.branches[index]!.isUndone && tx.graph.predecessors[index]!.every(hasPassed)) addEnd(tx, index, outstanding);
+    if (isConfirming && isUnconfirmed(tx, index)) addEnd(tx, index, outstanding);
+    else if (!tx.branches[index]!.isUndone && tx.graph.predecessors[index]!.every(hasPassed)) addEnd(tx, index, outstanding);
   }
 }
 

@@ -16,7 +16,7 @@ interface Setting {
 
 function script({ world }: Sagas, id: string, response: object): void {
   const outcome = { kind: 'succeeded', result: '7', continuation: JSON.stringify({ steps: {}, wait: 'any', ...response }) } as const;
-  for (const op of ['run', 'action']) world.branches.script(id, op, { kind: 'decides', outcome, afterMs: STEP_MS });
+  for (const op of ['run', 'action', 'try']) world.branches.script(id, op, { kind: 'decides', outcome, afterMs: STEP_MS });
 }
 
 /** A saga whose step `a` is in flight. It returns "continued" if the continuation of `a` is used, and otherwise "called". */
@@ -64,6 +64,7 @@ describe('a continuation', () => {
 
   it.each<[string, Setting]>([
     ['a pivot', { first: { a: { ...inline, pivot: true } } }],
+    ['a try', { first: { a: step('order', { tcc: true }) }, local: ['order'] }],
     ['a step beside an open wait', { first: { a: inline, wait: { signal: 'go' } } }],
     ['a step of the application that embeds the coordinator', { first: { a: step('order') }, local: ['order'] }],
   ])('is used after %s', async (_what, setting) => {

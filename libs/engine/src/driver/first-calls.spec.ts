@@ -36,6 +36,15 @@ it('stores the saga together with its first step, and calls that step only after
   expect(sagas.sent('pay')).toEqual(['action']);
 });
 
+it('sends a try from the first call only after it is stored', async () => {
+  const hold = step('payment', { tcc: true });
+  const sagas = await knownAsPlain(({ steps }) => responds('hold' in steps ? { end: {} } : { steps: { hold } }));
+  await whileAsking(sagas);
+  expect(isStored(sagas)).toBe(false);
+  await sagas.until('the try is sent', () => sagas.sent('hold').length > 0);
+  expect(sagas.stored().definition.branches).toMatchObject([{ id: 'hold', tcc: true }]);
+});
+
 it.each<[string, Partial<BeginRequest>]>([
   ['does not wait', { waitMs: undefined }],
   ['has a lock', { definition: { ...codeSaga('g', '{}').definition, lock: { name: 'ada', ifHeld: 'wait' } } }],

@@ -3,6 +3,7 @@ import type { EpochMs } from '../model/definition.js';
 import { awaitsParent, hasEnded, hasReturned, isFinal } from '../model/facts.js';
 import { asleepUntilMs, hasStepEnded, isFunctionDue, nextTimerMs, openOf } from '../model/journal.js';
 import type { Journal, Transaction } from '../model/transaction.js';
+import { unconfirmedOf } from '../model/tries.js';
 
 /** The end of the year 9999, for a wait without a time limit. */
 const NEVER_MS: EpochMs = 253_402_300_799_000;
@@ -33,6 +34,7 @@ function endOfLastWait(tx: Transaction, { ended }: Journal): EpochMs {
     const wasWaiting = notes.length > 0 || steps.some(isChild) || code?.parent?.isHeld;
     return wasWaiting ? Math.max(lastMs, tx.decision.atMs ?? 0) : lastMs;
   }
+  if (unconfirmedOf(tx).some((index) => !isChild(index))) return lastMs;
   const isUndoing = tx.branches.some(({ isUndone, end }) => isUndone && !hasEnded(end));
   if (isUndoing || steps.some((index) => !isChild(index) && !hasStepEnded(tx, index))) return lastMs;
   return awaitsParent(tx) || !isFunctionDue(tx) ? (nextTimerMs(tx) ?? NEVER_MS) : lastMs;

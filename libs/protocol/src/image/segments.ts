@@ -63,7 +63,7 @@ function shortProgress(progress: ProgressJson, segments: Segments, mayAdd: MayAd
   return {
     ...progress,
     horizon: short(horizon),
-    journal: journal && { ...journal, ended: short(journal.ended), entries: short(journal.entries) },
+    journal: journal && { ...journal, ended: short(journal.ended), entries: short(journal.entries), entries6: short(journal.entries6) },
     branches: branches && segments.ofMembers(branches, OUTCOME_RUN, mayAdd),
     times: short(times),
   };

@@ -37,6 +37,10 @@ export interface BranchDefinition {
   readonly attempts?: number;
   /** Set for an inline step, which the saga function runs itself (docs/design/sagas.md#inline-steps). */
   readonly inline?: true;
+  /** Set for a TCC branch that the saga function has requested (docs/design/sagas.md#tries). */
+  readonly tcc?: true;
+  /** Set once the child saga of this step has returned with a try, at any depth, and waits for this saga's decision. */
+  readonly holdsTries?: true;
   /** Set if the step is a child saga: the child's gid. `endpoint` is then the child's saga function (docs/design/sagas.md#child-sagas). */
   readonly child?: Gid;
   /** The options of a child saga: its business key, who may signal it, and whether it is independent of its parent from the start. */

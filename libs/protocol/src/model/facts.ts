@@ -41,6 +41,11 @@ export function patternOf(tx: Pick<Transaction, 'definition'>): Pattern {
   return patterns[tx.definition.pattern];
 }
 
+/** The pattern of one branch. It differs from that of the transaction only for a try in a saga. */
+export function patternAt(tx: Pick<Transaction, 'definition'>, index: number): Pattern {
+  return tx.definition.branches[index]!.tcc ? patterns.tcc : patternOf(tx);
+}
+
 /** True for a saga as code, whose steps are chosen by a saga function (docs/design/sagas.md#code-sagas). */
 export function isCode({ definition }: Pick<Transaction, 'definition'>): boolean {
   return definition.code !== undefined;
@@ -83,7 +88,7 @@ export function isCommittedAtBegin(tx: Pick<Transaction, 'definition'>): boolean
 /** The forward op of a branch. `null` for messages, and for steps after the pivot. */
 export function forwardOpOf(tx: Pick<Transaction, 'definition' | 'graph'>, index: number): Op | null {
   if (tx.graph.isAfterPivot[index]) return null;
-  return tx.definition.branches[index]!.inline ? 'run' : patternOf(tx).forwardOp;
+  return tx.definition.branches[index]!.inline ? 'run' : patternAt(tx, index).forwardOp;
 }
 
 /** True if the coordinator calls the branch's forward op. False if a service runs that op itself, or if the branch has none. */
@@ -93,7 +98,7 @@ export function coordinatorRuns(tx: Pick<Transaction, 'definition' | 'graph'>, i
 
 /** Returns the op that commits or rolls back a branch after this decision, or `null` if none is needed, as with `compensate: none`. */
 export function endOpOf(tx: Pick<Transaction, 'definition' | 'graph'>, index: number, decision: 'commit' | 'abort'): Op | null {
-  const pattern = patternOf(tx);
+  const pattern = patternAt(tx, index);
   const isAfterPivot = tx.graph.isAfterPivot[index]!;
   const branch = tx.definition.branches[index]!;
   if (isAfterPivot) return decision === 'abort' ? null : branch.inline ? 'run' : pattern.afterPivotOp;

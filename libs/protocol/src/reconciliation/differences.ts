@@ -3,7 +3,7 @@
  * which ops repair a difference. The functions are pure, so that the coordinator and the simulator can share them.
  */
 import type { BranchId, EpochMs } from '../model/definition.js';
-import { endOpOf, forwardOpOf, hasBarrier, isCode, isFinal, patternOf } from '../model/facts.js';
+import { endOpOf, forwardOpOf, hasBarrier, isCode, isFinal, patternAt } from '../model/facts.js';
 import { lacksLock } from '../model/lock.js';
 import { isByHand } from '../model/op-states.js';
 import type { BranchState, Transaction } from '../model/transaction.js';
@@ -103,13 +103,14 @@ function differenceFromDone(recorded: Exclude<ParticipantState, 'by_hand'>): Dif
 }
 
 /**
- * Classifies the difference for a branch that should have no effect. In a saga, which has no commit op, a recorded `done` means that the
- * step was not compensated. In other patterns it means that the participant received a commit op, which is a contradiction.
+ * Classifies the difference for a branch that should have no effect. For a saga step, which has no commit op, a recorded `done` means that
+ * it was not compensated. For other branches it means that the participant received a commit op, which is a contradiction.
  */
 function differenceFromNothing(tx: Transaction, id: BranchId, recorded: ParticipantState): DifferenceClass | null {
   if (recorded === 'held') return 'unreleased';
   if (recorded !== 'done') return null;
-  const isStep = patternOf(tx).commitOp === null && endOpOf(tx, tx.graph.indexOf.get(id)!, 'abort') !== null;
+  const index = tx.graph.indexOf.get(id)!;
+  const isStep = patternAt(tx, index).commitOp === null && endOpOf(tx, index, 'abort') !== null;
   return isStep ? 'not_undone' : 'contradiction';
 }
 

@@ -4,15 +4,17 @@
  */
 
 import type { ProtocolEvent } from '../events.js';
+import { definitionTextOf } from '../image/texts.js';
 import { detailsOf } from '../json/rejection-details.js';
 import type { BranchId, Definition, Gid } from '../model/definition.js';
 import { awaitsParent, detailsOfAbort, endOpOf, isFinal, isMixed } from '../model/facts.js';
 import { isByHand } from '../model/op-states.js';
 import type { Outcome } from '../model/outcome.js';
 import type { Origin, Transaction } from '../model/transaction.js';
+import { hasTries } from '../model/tries.js';
 import type { Op } from '../patterns.js';
 import { decideAbort, decideCommit } from './decide.js';
-import { done, type EventOf, persistNow, repeated, type StepResult } from './step-result.js';
+import { done, type EventOf, persistLater, persistNow, repeated, type StepResult } from './step-result.js';
 
 /** The parameters of FNV-1a with 128 bits. */
 const [FNV_OFFSET, FNV_PRIME] = [0x6c62272e07bb014262b821756295c58dn, 0x1000000000000000000013bn];
@@ -80,7 +82,15 @@ export function childOutcomeOf(child: Transaction, op: Op): Outcome {
     return { kind: 'rejected', refusal: { code, message }, ...detailsOf({ details: detailsOfAbort(child) }), ...mixed };
   }
   const result = next?.state.kind === 'succeeded' ? next.state.result : undefined;
-  return { kind: 'succeeded', ...(result !== undefined && { result }), ...mixed };
+  const tries = awaitsParent(child) && hasTries(child) && { holdsTries: true as const };
+  return { kind: 'succeeded', ...(result !== undefined && { result }), ...mixed, ...tries };
+}
+
+/** Notes that the child of this step has returned with tries. The note is stored together with the step's success. */
+export function withTriesOfChild(tx: Transaction, index: number): Transaction {
+  const { branches } = tx.definition;
+  const definition = { ...tx.definition, branches: branches.with(index, { ...branches[index]!, holdsTries: true }) };
+  return persistLater(tx, { definition, definitionText: definitionTextOf(definition) });
 }
 
 /** Returns the child sagas that this saga will never commit or abort, because an operator has resolved their commit or rollback op. */

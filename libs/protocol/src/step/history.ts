@@ -8,9 +8,12 @@ import { isGuarded } from '../model/facts.js';
 import { openOf } from '../model/journal.js';
 import { RESOLVED_BY_HAND } from '../model/outcome.js';
 import type { JournalEntry, OpStatus, Transaction } from '../model/transaction.js';
+import { heldWithoutDeadline } from '../model/tries.js';
 
 /** The limit for the payload, the outcomes and the signals together, in bytes. */
 export const MAX_HISTORY_BYTES = 1_048_576;
+
+const TRY_OFFER = ',"canTry":true';
 
 /** Builds the body of a `next` call, such as `{ "payload": {}, "steps": { "pay": { "result": {} } }, "journal": ["pay"], "open": {} }`. */
 export function historyOf(tx: Transaction): string {
@@ -27,8 +30,21 @@ export function historyOf(tx: Transaction): string {
     ...steps.map((at) => member(branches[at]!.id, branches[at]!.hash, detailsOf(tx, { namedAfter: branches[at]!.namedAfter }))),
   ];
   const seen = isGuarded(tx) ? `,"seen":${tx.journal.seen}${earlierOf(tx)}` : '';
-  const offers = code.canAbandon ? ',"offers":["abandon"]' : '';
+  const offers = code.canAbandon ? `,"offers":["abandon"]${TRY_OFFER}${reservationOf(tx)}` : '';
   return bodyOf(tx, `${journalOf(tx, tx.journal.ended)},"open":{${open.join(',')}}${seen}${offers}${limitsOf(tx)}`);
+}
+
+/** Takes the offer of tries out of a history of this saga. The last match is the offer, because all data of users precedes it. */
+export function withoutTryOffer({ definition }: Transaction, history: string): string {
+  if (!definition.code?.canAbandon) return history;
+  const at = history.lastIndexOf(TRY_OFFER);
+  return history.slice(0, at) + history.slice(at + TRY_OFFER.length);
+}
+
+/** The member that lets a library warn of a wait that could keep a reservation forever. */
+function reservationOf(tx: Transaction): string {
+  const id = heldWithoutDeadline(tx);
+  return id === undefined ? '' : `,"heldWithoutDeadline":"${id}"`;
 }
 
 /** The member that tells the first call that the start has chosen neither a policy nor a deadline, whatever the function declares. */

@@ -34,6 +34,7 @@ export function stepOf({ id, json, content }: Named, { tx, code, atMs, after, na
   if (namedAfter !== undefined) step.namedAfter = namedAfter;
   if (namedAfter !== undefined) step.atMs = atMs;
   if (json.inline) step.inline = true;
+  if (json.tcc) step.tcc = true;
   if (json.child !== undefined) {
     step.child = childGidOf(tx.gid, id);
     if (json.key !== undefined) step.key = json.key;

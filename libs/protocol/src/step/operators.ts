@@ -24,6 +24,7 @@ import { asleepUntilMs, isFunctionDue, nextTimerMs, openOf, sleepsAfter } from '
 import { askRefOf, endCall, isWaiting, type OpRef, opRefOf, opStateAt, renewed, withOpState } from '../model/op-states.js';
 import { RESOLVED_BY_HAND, type Refusal } from '../model/outcome.js';
 import { type Decision, type OpState, type Transaction, withChanges } from '../model/transaction.js';
+import { isUnconfirmed, unconfirmedOf } from '../model/tries.js';
 import { checkBackNow, needsCheckBack } from './deadline.js';
 import { afterReturn, decideAbort, decideCommit, settle } from './decide.js';
 import { undone } from './journal.js';
@@ -114,9 +115,13 @@ function whyForceIsNeeded(tx: Transaction, index: number): string | null {
   return child === undefined ? null : `The step "${id}" is the child saga ${child}. Act on that saga, or resolve the step with "force".`;
 }
 
-/** True for a compensable inline step or child saga. These cannot be sealed, so they are compensated when they are resolved as failed. */
+/**
+ * True if a step that is resolved as failed is rolled back even if the saga commits. Inline steps and child sagas cannot be sealed. A try
+ * is cancelled as in plain TCC, because a forced resolution may have left a reservation.
+ */
 function mayHaveEffect(tx: Transaction, index: number): boolean {
-  return !hasBarrier(tx.definition.branches[index]!) && endOpOf(tx, index, 'abort') !== null;
+  const branch = tx.definition.branches[index]!;
+  return (branch.tcc ?? !hasBarrier(branch)) && endOpOf(tx, index, 'abort') !== null;
 }
 
 /** Lets an operator commit or abort a child saga that is waiting for the decision of a lost parent. */
@@ -147,7 +152,9 @@ function isOutstanding(tx: Transaction, ref: OpRef, atMs: number): boolean {
 
 /** Returns the branches whose commit or rollback ops must finish before this branch's op is called. */
 function endsBefore(tx: Transaction, index: number): readonly number[] {
-  if (tx.branches[index]!.isUndone) return [];
+  if (tx.branches[index]!.isUndone || isUnconfirmed(tx, index)) return [];
+  const unconfirmed = unconfirmedOf(tx);
+  if (tx.graph.isAfterPivot[index] && unconfirmed.length > 0) return unconfirmed;
   const order = serialEndOrderOf(tx);
   if (order !== null) return [...tx.branches.keys()].filter((other) => (order === 'last-to-first' ? other > index : other < index));
   if (tx.status !== 'aborting') return tx.graph.predecessors[index]!.filter((before) => !tx.branches[before]!.isUndone);

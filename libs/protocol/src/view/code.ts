@@ -1,6 +1,6 @@
 /** The parts of a transaction's view that only a saga as code has: its values, sleeps, waits, signals, progress and current waits. */
 import { readExactly } from '../json/exact-json.js';
-import type { BranchId, CodeNote, EpochMs, Gid, Signal } from '../model/definition.js';
+import type { BranchDefinition, BranchId, CodeNote, EpochMs, Gid, Signal } from '../model/definition.js';
 import { awaitsParent, continuedAs, hasReturned } from '../model/facts.js';
 import { hasStepEnded, isRecording, openOf, unreadSignals } from '../model/journal.js';
 import type { Refusal } from '../model/outcome.js';
@@ -84,8 +84,11 @@ export interface CodeStatus {
 
 /** The members of `BranchView` that only the steps of a saga with a journal have. */
 export interface CodeStepView {
-  /** `inline`: the function runs the step itself. `child`: it is the saga `childGid`. `successor`: it starts the saga `continuedAs`. */
-  readonly kind?: 'inline' | 'child' | 'successor';
+  /**
+   * `inline`: the function runs the step itself. `tcc`: it is a TCC branch. `child`: it is the saga `childGid`. `successor`: it starts the
+   * saga `continuedAs`.
+   */
+  readonly kind?: 'inline' | 'tcc' | 'child' | 'successor';
   /** Set for a child saga that the step only starts. */
   readonly detached?: true;
   readonly childGid?: Gid;
@@ -171,11 +174,18 @@ export function waitsOf(tx: Transaction): readonly WaitView[] {
   ];
 }
 
+function kindOfStep({ inline, tcc, child, successor }: BranchDefinition): CodeStepView['kind'] {
+  if (inline) return 'inline';
+  if (tcc) return 'tcc';
+  if (child !== undefined) return 'child';
+  return successor === undefined ? undefined : 'successor';
+}
+
 export function codeStepOf(tx: Transaction, index: number): CodeStepView {
-  const { id, inline, child, successor, isDetached, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
+  const { id, child, isDetached, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
   const undone = tx.branches[index]!.isUndone;
   const failure = undone && tx.journal?.ended.find((entry) => entry.id === id)?.failed;
-  const kind = inline ? 'inline' : child !== undefined ? 'child' : successor === undefined ? undefined : 'successor';
+  const kind = kindOfStep(tx.definition.branches[index]!);
   return { kind, childGid: child, detached: isDetached, namedAfter, namedAtMs, undone, failure, timeoutAtMs: untilMs };
 }
 

@@ -6,6 +6,7 @@
 import { misuse } from '../api/answer.js';
 import type { Promises } from '../promises/index.js';
 import { isStep } from '../read/entries.js';
+import type { SagaHistory } from '../read/history.js';
 import type { Rules } from '../read/rules.js';
 import type { Selection } from '../respond/responses.js';
 import type { Entry, Ledger } from '../run/ledger.js';
@@ -13,6 +14,7 @@ import type { Races } from '../run/races.js';
 import type { Warnings } from '../run/warnings.js';
 
 interface HoldParts {
+  readonly history: SagaHistory;
   readonly rules: Rules;
   readonly ledger: Ledger;
   readonly promises: Promises;
@@ -48,7 +50,18 @@ export class Holds {
     for (const { request } of final.filter((entry) => strays.includes(entry)))
       warnings.doubt('loser', `"${request.id}" cannot be undone, and starts for code that has lost a race. Use saga.race to stop a loser`);
     for (const entry of ready) this.hintAtOvertaking(entry, work);
+    this.hintAtEndlessReservation(open);
     return { ready, held };
+  }
+
+  /** A wait without a timeout is harmless beside a step or a timer, after which the function may go on. */
+  private hintAtEndlessReservation(open: readonly Entry[]): void {
+    const { history, warnings } = this.parts;
+    const id = history.heldWithoutDeadline;
+    if (id === undefined || open.length === 0) return;
+    if (!open.every(({ request }) => request.kind === 'signal' && request.span?.forMs === undefined)) return;
+    const risk = `"${id}" stays reserved forever if the signal "${open[0]!.request.subject}" never arrives, because the saga has no deadline`;
+    warnings.hint('reservation', `${risk}. Give the wait a "timeoutMs"`);
   }
 
   /** Under the earlier rules, every step waited for those that were not awaited yet, and a function may rely on that order. */

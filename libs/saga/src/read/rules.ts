@@ -76,6 +76,7 @@ interface Capabilities {
   readonly allowsInvalidResults: boolean;
   /** A race can tell the coordinator to stop calling a loser's step that has no compensation. */
   readonly allowsAbandoning: boolean;
+  readonly allowsTries: boolean;
 }
 
 export type Rules = OrderedRules & CurrentRules & Capabilities;
@@ -115,6 +116,8 @@ export function rulesOf(history: SagaHistory): Rules {
     allowsRacesAndVersions: isUpgraded,
     allowsInvalidResults: isUpgraded,
     allowsAbandoning: history.offers?.includes('abandon') === true,
+    // The call of an inline step has neither `open` nor offers.
+    allowsTries: isUpgraded && (history.canTry === true || history.open === undefined),
   };
 }
 

@@ -78,7 +78,7 @@ function StageRow({ stage, place, tx, asOf }: PlanProps & { readonly stage: Stag
   );
 }
 
-const KINDS = { inline: 'inline step', child: 'child saga', successor: 'start of the successor' } as const;
+const KINDS = { inline: 'inline step', tcc: 'try', child: 'child saga', successor: 'start of the successor' } as const;
 
 function StepCards({ step, tx, place }: { readonly step: Branch; readonly tx: Transaction; readonly place: number | undefined }) {
   const { id, kind, contract, childGid, pivot, forward, end, attention } = step;

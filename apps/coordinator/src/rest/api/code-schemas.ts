@@ -106,9 +106,9 @@ export const codeStatusProperties = {
 export const codeStepProperties = {
   kind: {
     type: 'string',
-    enum: ['inline', 'child', 'successor'],
+    enum: ['inline', 'tcc', 'child', 'successor'],
     description:
-      'Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `child`: the step is a child saga. `successor`: the step starts the saga `continuedAs`.',
+      'Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `tcc`: the step is a TCC branch, which is confirmed or cancelled. `child`: the step is a child saga. `successor`: the step starts the saga `continuedAs`.',
   },
   detached: { type: 'boolean', enum: [true], description: 'The step only starts its child saga, and does not wait for it.' },
   childGid: { ...text, description: 'Gid of the child saga.' },

@@ -312,7 +312,7 @@ function handleContractsOf(type: { readonly prototype: object }): HandleContract
   const branch = declarationOf(type);
   if (branch === undefined) return found;
   const kind = branch.pattern === 'saga' ? 'step' : 'branch';
-  return [{ kind, name: branch.contract, providers, isPivot: branch.undo === 'impossible' }, ...found];
+  return [{ kind, name: branch.contract, providers, isPivot: branch.undo === 'impossible', isXa: branch.pattern === 'xa' }, ...found];
 }
 
 /** Stores a class's declaration. Throws if the class already has one, because one of the two would be silently ignored. */

@@ -14,6 +14,7 @@ export type { Status, TransactionEvent } from '@assent/protocol';
 export {
   type ChildOptions,
   type CodeStepOptions,
+  type CodeTryOptions,
   type InlineAttempt,
   type InlineCall,
   type InlineOptions,

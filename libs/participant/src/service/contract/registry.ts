@@ -78,6 +78,11 @@ export class ContractRegistry {
     return this.contracts.get(name)?.contract ?? (name === this.check.name && this.database === 'present' ? this.check : undefined);
   }
 
+  /** True if the name starts with this participant's current or former name, whether or not such a contract is declared. */
+  isOwnName(called: string): boolean {
+    return this.presentName(called).startsWith(`${this.participant}.`);
+  }
+
   /** Maps a contract name that starts with one of the participant's former names to its current name. */
   private presentName(called: string): string {
     const former = this.formerly.find((name) => called.startsWith(`${name}.`));

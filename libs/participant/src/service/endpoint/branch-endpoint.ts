@@ -29,6 +29,7 @@ import { type CallDetails, type CallFields, HandlerCalls } from './handler-calls
 import { isForbidden } from './handler-errors.js';
 import { answerSagaCall, continueSaga, type SagaSurroundings } from './saga-calls.js';
 import type { SignatureVerifier, VerifiedBatch, VerifiedCall } from './signature.js';
+import { isUnservedRollback, opUnknown } from './unserved-ops.js';
 
 /** The timeout for a call without an `assent-timeout-ms` header, in milliseconds. It is the longest timeout of the built-in policies. */
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -144,16 +145,13 @@ export class BranchEndpoint {
     const dryRun = dryRunOp(verified.op);
     const call = { ...verified, op: dryRun ?? repeated ?? verified.op };
     const contract = this.parts.registry.get(call.contract);
-    // Without a barrier, a participant cannot prove that nothing ran.
-    const hasBarrier = this.parts.registry.database === 'present';
-    if (verified.op === 'compensate' && hasBarrier && (contract === undefined || contract.pattern === 'code'))
-      return this.compensateUnknown(verified, request, endsAtMs);
+    if (isUnservedRollback(this.parts.registry, verified)) return this.rollBackUnserved(verified, request, endsAtMs);
     if (contract === undefined) throw this.contractUnknown(call.contract, request.headers);
     const traceparent = single(request.headers[header.traceparent]);
     const details = { endsAtMs, traceparent, fields: callFields(request.headers), isDryRun: dryRun !== null };
     if (contract.pattern === 'code') return answerSagaCall(contract, verified, this.surroundingsOf(details));
     const handler = contract.handlers.get(sealedOp(call.op) ?? call.op);
-    if (handler === undefined) throw new ProblemError('op_unknown');
+    if (handler === undefined) throw opUnknown(contract, call.op);
     if (!followsForward(call.op) && request.body.length > this.parts.maxBodyBytes) throw new ProblemError('body_too_large');
     if (contract.isPivot === true && request.headers[header.undoneBy] !== undefined) this.warnOfPivot(contract.name, details.fields);
     const payload = await payloadOf(contract, call);
@@ -205,11 +203,15 @@ export class BranchEndpoint {
     };
   }
 
-  /** Compensates a step that this service does not serve: an empty rollback, unless the barrier shows that another version ran it. */
-  private compensateUnknown({ gid, branch, op, contract, begunAtMs }: VerifiedCall, request: BranchRequest, endsAtMs: number) {
+  /** Rolls back a branch that this service does not serve: an empty rollback, unless the barrier shows that another version ran it. */
+  private rollBackUnserved({ gid, branch, op, contract, begunAtMs }: VerifiedCall, request: BranchRequest, endsAtMs: number) {
     const endedBeforeMs = this.endedBefore(request);
     const call = { gid, branch, op, begunAtMs, endedBeforeMs, remainingMs: () => this.remainingMs(endsAtMs) };
-    return this.parts.barrier.answer(call, () => Promise.reject(this.contractUnknown(contract, request.headers)));
+    return this.parts.barrier.answer(call, () => {
+      const declared = this.parts.registry.get(contract);
+      const isBranch = declared !== undefined && declared.pattern !== 'code';
+      return Promise.reject(isBranch ? opUnknown(declared, op) : this.contractUnknown(contract, request.headers));
+    });
   }
 
   private endedBefore({ headers, local }: BranchRequest): number | null {
