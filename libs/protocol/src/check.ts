@@ -15,14 +15,15 @@ export interface DefinitionProblem {
   readonly pointer: string;
 }
 
-export function checkDefinition(definition: Definition, policy: Policy): readonly DefinitionProblem[] {
+/** The branches before the index `from` have passed this check already. */
+export function checkDefinition(definition: Definition, policy: Policy, from = 0): readonly DefinitionProblem[] {
   const problems: DefinitionProblem[] = [];
   checkWhole(definition, policy, problems);
   if (definition.branches.length > MAX_BRANCHES) return problems;
   const graph = graphOf(definition);
-  checkBranches(definition, graph, problems);
+  checkBranches(definition, graph, from, problems);
   checkCheckBack(definition, problems);
-  checkOrder(definition, graph, problems);
+  checkOrder(definition, graph, from, problems);
   return problems;
 }
 
@@ -67,8 +68,9 @@ function checkWhole(definition: Definition, policy: Policy, problems: Definition
 }
 
 /** Appends to `problems`, like all checks here. They run for every new transaction, so they avoid allocating lists of their own. */
-function checkBranches(definition: Definition, graph: Graph, problems: DefinitionProblem[]): void {
+function checkBranches(definition: Definition, graph: Graph, from: number, problems: DefinitionProblem[]): void {
   definition.branches.forEach((branch, index) => {
+    if (index < from) return;
     checkId(definition, branch, index, problems);
     checkPatternRules(definition, branch, index, problems);
     if ('urls' in branch.endpoint) checkUrls(branch, index, neededOps(definition, graph, index), problems);
@@ -162,9 +164,10 @@ function missingOps(endpoint: Endpoint, needed: readonly Op[]): readonly Op[] {
  * Checks the order of the branches: `after` refers only to existing branches, there is no cycle, and no saga step can run in parallel with
  * the pivot. The pivot decides the transaction, so each step must be either before it (and can be compensated) or after it.
  */
-function checkOrder(definition: Definition, graph: Graph, problems: DefinitionProblem[]): void {
+function checkOrder(definition: Definition, graph: Graph, from: number, problems: DefinitionProblem[]): void {
   const { branches } = definition;
   branches.forEach((branch, index) => {
+    if (index < from) return;
     for (const id of branch.after) {
       if (graph.indexOf.has(id)) continue;
       problems.push(

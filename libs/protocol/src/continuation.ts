@@ -32,6 +32,7 @@ export function invitationFor(tx: Transaction, { branch, op, payload }: Invoke):
   const { steps } = openOf(tx);
   // Of several parallel steps, only the first to finish could use its continuation.
   if (steps.length !== 1 || tx.branches[steps[0]!]!.id !== branch || !toleratesDelay(tx, steps[0]!)) return null;
+  if (payload.length > MAX_CONTINUATION_BYTES) return null;
   const history = historyOf(withChanges(tx, { journal: { ...journal, ended: [...journal.ended, { id: branch }] } }));
   return exceedsBytes(payload + history, MAX_CONTINUATION_BYTES) ? null : { step: branch, history, definition, journal };
 }

@@ -38,6 +38,7 @@ export interface Invoke {
   /** The number of this call for its branch and op, counted from 1 and including polls. It is part of the message id. */
   readonly attempt: number;
   readonly endpoint: Endpoint;
+  /** May be a getter, which spreading the call does not copy. */
   readonly payload: string;
   readonly timeoutMs: number;
   /** What must be durable before this call is sent: the decision (commit and rollback ops), or the branch's entry in the send horizon. */
@@ -147,7 +148,8 @@ function hasDurablePayload(tx: Transaction, index: number, durable: Transaction)
   return durable.definition === tx.definition || durable.definition.branches[index] === tx.definition.branches[index];
 }
 
-function flushFor(tx: Transaction, durable: Transaction | null): Plan['flush'] {
+/** The `flush` of the plan for these states. */
+export function flushFor(tx: Transaction, durable: Transaction | null): Plan['flush'] {
   if (durable === null || durable.revision.urgentChanges !== tx.revision.urgentChanges) return 'now';
   return durable.revision.changes === tx.revision.changes ? 'no' : 'lazily';
 }
@@ -292,17 +294,18 @@ function addCheck(tx: Transaction, outstanding: OutstandingCall[]): void {
   if (opState === null || nextCallMs(opState) === null) return;
   const asked = askOf(tx);
   if (asked === null || (isCode(tx) && !isFunctionDue(tx))) return;
-  addCall(tx, askRefOf(tx), opState, { branch: initiatorBranch, ...asked, payload: historyOf(tx) }, outstanding);
+  addCall(tx, askRefOf(tx), opState, { branch: initiatorBranch, ...asked, payload: isCode(tx) ? () => historyOf(tx) : '{}' }, outstanding);
 }
 
 function addBranchCall(tx: Transaction, ref: OpRef & { index: number }, opState: OpState, op: Op, outstanding: OutstandingCall[]): void {
   if (nextCallMs(opState) === null) return;
   const { id, payload: given, inline, child, successor, callTimeoutMs } = tx.definition.branches[ref.index]!;
-  const payload = inline ? inlineBodyOf(tx, ref.index) : given;
+  const payload = inline ? () => inlineBodyOf(tx, ref.index) : given;
   addCall(tx, ref, opState, { branch: id, op, endpoint: endpointOf(tx, ref.index), payload, child, successor, callTimeoutMs }, outstanding);
 }
 
-type Target = Pick<Invoke, 'branch' | 'op' | 'endpoint' | 'payload' | 'child' | 'successor'> & {
+type Target = Pick<Invoke, 'branch' | 'op' | 'endpoint' | 'child' | 'successor'> & {
+  readonly payload: string | (() => string);
   readonly callTimeoutMs?: number | undefined;
 };
 
@@ -312,19 +315,48 @@ function addCall(tx: Transaction, ref: OpRef, opState: OpState, target: Target, 
   const notBeforeMs = Math.max(dueAtMs, ref.kind === 'end' ? delayedUntilMs(tx) : ref.kind === 'next' ? asleepUntilMs(tx) : 0);
   const isQuestion = !('index' in ref) || opState.state.kind === 'pending';
   const attempt = opState.calls + 1;
+  const { payload } = target;
   const call: Invoke = {
     kind: isQuestion ? 'ask' : 'invoke',
     branch: target.branch,
     op: target.op,
     attempt,
     endpoint: target.endpoint,
-    payload: target.payload,
+    payload: typeof payload === 'string' ? payload : '',
     timeoutMs: target.callTimeoutMs ?? timeoutMsOf(tx.policy, ref, attempt),
     needs: ref.kind === 'end' ? 'decision' : 'horizon',
     child: target.child,
     successor: target.successor,
   };
-  outstanding.push({ ref, notBeforeMs, call });
+  outstanding.push({ ref, notBeforeMs, call: typeof payload === 'string' ? call : new CallWithHistory(call, payload) });
+}
+
+/** Most calls are planned several times before they are sent, so a payload that contains the history is built only when it is read. */
+class CallWithHistory implements Invoke {
+  readonly kind: Invoke['kind'];
+  readonly branch: BranchId;
+  readonly op: Op;
+  readonly attempt: number;
+  readonly endpoint: Endpoint;
+  readonly timeoutMs: number;
+  readonly needs: Invoke['needs'];
+  #payload: Target['payload'];
+
+  constructor(call: Invoke, payload: () => string) {
+    this.kind = call.kind;
+    this.branch = call.branch;
+    this.op = call.op;
+    this.attempt = call.attempt;
+    this.endpoint = call.endpoint;
+    this.timeoutMs = call.timeoutMs;
+    this.needs = call.needs;
+    this.#payload = payload;
+  }
+
+  get payload(): string {
+    if (typeof this.#payload !== 'string') this.#payload = this.#payload();
+    return this.#payload;
+  }
 }
 
 /** Returns the earliest time at which a delayed message may be delivered, or 0 if there is no delay. */

@@ -182,7 +182,7 @@ function inSegments(image: Image, { current, durable, storedTexts }: ActiveTrans
   if (durable === null || isFinal(image.status) || !isWorthSegments(current.definition, image.definition)) return image;
   const write = current.definition === durable.definition ? 'same' : 'grown';
   const isWanted = write === 'grown' || storedTexts?.some(isSegment);
-  return isWanted && oldestVersion() >= FORMAT_5_VERSION ? segmented(image, storedTexts ?? [], write) : image;
+  return isWanted && oldestVersion() >= FORMAT_5_VERSION ? segmented(image, storedTexts ?? [], write, current) : image;
 }
 
 function writeBegin(active: ActiveTransaction, image: Image, batch: Batch, owner: Incarnation | null, dueAtMs: number | null): void {

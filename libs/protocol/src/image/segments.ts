@@ -2,9 +2,11 @@
  * Keeps the row of a growing transaction small (docs/design/storage.md#segments). Runs of entries move from the lists in its columns to
  * `transaction_text`, where each is written once. The store puts them back on every read, so the state machine never sees a segment.
  */
-import type { Definition, Endpoint } from '../model/definition.js';
-import type { Image } from './image.js';
-import type { ProgressJson } from './progress.js';
+import type { BranchDefinition, CodeNote, Definition, Endpoint } from '../model/definition.js';
+import { Memo, type Recall } from '../model/memo.js';
+import type { Transaction } from '../model/transaction.js';
+import { definitionColumnOf, joinParts, type List, type Parts, partsOf } from './columns.js';
+import { type Image, progressColumnOf } from './image.js';
 import { sha256Hex } from './sha256.js';
 import type { StoredText } from './texts.js';
 
@@ -16,6 +18,8 @@ export const SEGMENT_MARK = 's';
 const [MIN_CHARS, MIN_ENTRIES] = [8_192, 8];
 /** The entries per segment, which give each about 2 kB. With longer runs the row holds more entries, with shorter ones more references. */
 const [DEFINED_RUN, OUTCOME_RUN, SHORT_RUN] = [8, 16, 32];
+/** The only list that is an object. A reference in it gets a name that no branch can have. */
+const OUTCOMES = 'progress/branches';
 /** An entry of this length ends its segment. */
 const LONG_ENTRY_CHARS = 2_048;
 
@@ -36,46 +40,57 @@ export function isWorthSegments({ branches, code }: Definition, text: string): b
 /**
  * Replaces runs of entries with references, and adds their segments to `texts`. `stored` are the texts that the store has. Only a write in
  * which the definition has `grown` makes new segments of progress, which limits the number of outdated ones.
+ * `tx` is the state of which `image` is the snapshot, and saves parsing it.
  */
-export function segmented(image: Image, stored: readonly StoredText[], write: 'grown' | 'same'): Image {
-  const segments = new Segments(stored);
-  const definition = JSON.parse(image.definition) as Definition;
-  const { code, branches } = definition;
-  const defined = (entries: readonly unknown[]) => segments.ofList(entries, DEFINED_RUN, () => true);
+export function segmented(image: Image, stored: readonly StoredText[], write: 'grown' | 'same', tx?: Transaction): Image {
+  const { definition, defined, progress } = (tx && rememberedParts(tx)) ?? parsedParts(image);
+  const segments = new Segments(stored, definition);
+  const chars = image.definition.length + image.progress.length;
   // As a branch, the summary is invalid. A node of an older version therefore fails to load the row, instead of misreading it.
-  const summary = { segmented: searchTermsOf(definition), chars: image.definition.length + image.progress.length, count: branches.length };
-  const shortCode = code && { ...code, notes: defined(code.notes), signals: code.signals && defined(code.signals) };
+  const summary = `{"segmented":[${searchTermsOf(definition).join()}],"chars":${chars},"count":${definition.branches.length}}`;
+  const shortDefinition = joinParts(defined, (list) => {
+    const entries = segments.shorten(list, DEFINED_RUN, () => true);
+    return list.path === 'definition/branches' ? [...entries, summary] : entries;
+  });
   const mayAdd = (body: string) => write === 'grown' && !UNSETTLED.test(body);
-  const short = {
-    ...image,
-    definition: JSON.stringify({ ...definition, code: shortCode, branches: [...defined(branches), summary] }),
-    progress: image.progress && JSON.stringify(shortProgress(JSON.parse(image.progress) as ProgressJson, segments, mayAdd)),
-    texts: [...(image.texts ?? []), ...segments.used],
-  };
-  return segments.used.length === 0 ? image : short;
+  const shortProgress = joinParts(progress, (list) => segments.shorten(list, list.path === OUTCOMES ? OUTCOME_RUN : SHORT_RUN, mayAdd));
+  if (segments.used.length === 0) return image;
+  return { ...image, definition: shortDefinition, progress: shortProgress, texts: [...(image.texts ?? []), ...segments.used] };
 }
 
-type MayAdd = (body: string) => boolean;
-
-function shortProgress(progress: ProgressJson, segments: Segments, mayAdd: MayAdd): object {
-  const { horizon, journal, branches, times } = progress;
-  const short = (entries: readonly unknown[] | undefined) => entries && segments.ofList(entries, SHORT_RUN, mayAdd);
-  return {
-    ...progress,
-    horizon: short(horizon),
-    journal: journal && { ...journal, ended: short(journal.ended), entries: short(journal.entries), entries6: short(journal.entries6) },
-    branches: branches && segments.ofMembers(branches, OUTCOME_RUN, mayAdd),
-    times: short(times),
-  };
+interface DividedRow {
+  readonly definition: Definition;
+  readonly defined: Parts;
+  readonly progress: Parts;
 }
 
-/** What searches look for in the text of a definition, once each: participants, awaited signals, and links to other sagas. */
-function searchTermsOf({ branches, code }: Definition): readonly unknown[] {
-  const terms = [
-    ...branches.flatMap(({ endpoint, child, successor }) => [...participantsOf(endpoint), { child: child && '', successor }]),
-    ...(code?.notes ?? []).map(({ signal }) => ({ signal })),
-  ];
-  return [...new Map(terms.map((term) => [JSON.stringify(term), term])).values()];
+function rememberedParts(tx: Transaction): DividedRow | undefined {
+  const defined = definitionColumnOf(tx.definition, tx.definitionText).parts;
+  if (defined === undefined) return undefined;
+  const { json, parts = [json] } = progressColumnOf(tx);
+  return { definition: tx.definition, defined, progress: parts };
+}
+
+function parsedParts(image: Image): DividedRow {
+  const definition = JSON.parse(image.definition) as Definition;
+  const progress = image.progress === '' ? [] : partsOf(JSON.parse(image.progress) as object, 'progress', definition);
+  return { definition, defined: partsOf(definition, 'definition', definition), progress };
+}
+
+const branchTerms = new Memo(({ endpoint, child, successor }: BranchDefinition) =>
+  [...participantsOf(endpoint), { child: child && '', successor }].map((term) => JSON.stringify(term)),
+);
+const noteTerms = new Memo(({ signal }: CodeNote) => JSON.stringify({ signal }));
+
+/** What searches look for in the text of a definition, once each and as JSON: participants, awaited signals, and links to other sagas. */
+function searchTermsOf(definition: Definition): readonly string[] {
+  const [ofBranch, ofNote] = [branchTerms.of(definition), noteTerms.of(definition)];
+  const terms = new Set<string>();
+  definition.branches.forEach((branch, index) => {
+    for (const term of ofBranch(index, branch)) terms.add(term);
+  });
+  for (const [index, note] of definition.code?.notes.entries() ?? []) terms.add(ofNote(index, note));
+  return [...terms];
 }
 
 function participantsOf(endpoint: Endpoint): readonly object[] {
@@ -83,39 +98,41 @@ function participantsOf(endpoint: Endpoint): readonly object[] {
   return Object.values(endpoint.urls).map((url) => ({ url: /^\w+:\/\/[^/]*\//.exec(url)?.[0] }));
 }
 
+type MayAdd = (body: string) => boolean;
+
+/** For the path of each list, the bodies of its runs. */
+const runBodies = new Map<string, Memo<string[], string>>();
+
 class Segments {
   readonly used: StoredText[] = [];
   private readonly stored: readonly StoredText[];
 
-  constructor(texts: readonly StoredText[]) {
+  constructor(
+    texts: readonly StoredText[],
+    private readonly definition: Definition,
+  ) {
     this.stored = texts.filter(isSegment);
   }
 
-  ofList(entries: readonly unknown[], length: number, mayAdd: MayAdd): readonly unknown[] {
-    const texts = entries.map((entry) => JSON.stringify(entry));
-    return this.runsOf(texts, length, mayAdd).flatMap(({ from, to, segment }) => (segment ? [{ segment }] : entries.slice(from, to)));
-  }
-
-  /** A reference gets a name that no branch can have. */
-  ofMembers(members: Readonly<Record<string, unknown>>, length: number, mayAdd: MayAdd): object {
-    const entries = Object.entries(members);
-    const texts = entries.map(([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`);
-    const runs = this.runsOf(texts, length, mayAdd);
-    return Object.fromEntries(
-      runs.flatMap(({ from, to, segment }): typeof entries => (segment ? [[`#${from}`, { segment }]] : entries.slice(from, to))),
-    );
-  }
-
-  /** Divides entries into runs. The last run is incomplete, and stays in the row. */
-  private runsOf(texts: readonly string[], length: number, mayAdd: MayAdd) {
-    const runs: { from: number; to: number; segment?: string | undefined }[] = [];
+  /** Divides entries into runs, and replaces those that have a segment. The last run is incomplete, and stays in the row. */
+  shorten({ path, entries }: List<string>, length: number, mayAdd: MayAdd): readonly string[] {
+    const bodyOf = this.bodiesAt(path);
+    const runs: string[] = [];
     let from = 0;
-    for (let to = 1; to <= texts.length; to += 1) {
-      if (to % length !== 0 && texts[to - 1]!.length < LONG_ENTRY_CHARS) continue;
-      runs.push({ from, to, segment: this.hashOf(texts.slice(from, to).join(), mayAdd) });
+    for (let to = 1; to <= entries.length; to += 1) {
+      if (to % length !== 0 && entries[to - 1]!.length < LONG_ENTRY_CHARS) continue;
+      const body = bodyOf(runs.length, ...entries.slice(from, to));
+      const hash = this.hashOf(body, mayAdd);
+      const name = path === OUTCOMES ? `"#${from}":` : '';
+      runs.push(hash === undefined ? body : `${name}{"segment":"${hash}"}`);
       from = to;
     }
-    return [...runs, { from, to: texts.length, segment: undefined }];
+    return [...runs, ...entries.slice(from)];
+  }
+
+  private bodiesAt(path: string): Recall<string[], string> {
+    if (!runBodies.has(path)) runBodies.set(path, new Memo((...entries: string[]) => entries.join()));
+    return runBodies.get(path)!.of(this.definition);
   }
 
   private hashOf(body: string, mayAdd: MayAdd): string | undefined {

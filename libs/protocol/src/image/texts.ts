@@ -4,6 +4,7 @@
  * each text.
  */
 import type { Definition } from '../model/definition.js';
+import { anchorOf } from '../model/memo.js';
 import type { ProgressJson } from './progress.js';
 import { sha256Hex } from './sha256.js';
 
@@ -12,12 +13,6 @@ export interface StoredText {
   /** The SHA-256 of `body`, as 64 hexadecimal digits. */
   readonly hash: string;
   readonly body: string;
-}
-
-/** The JSON of a column, and the texts that it refers to. */
-export interface Column {
-  readonly json: string;
-  readonly texts: readonly StoredText[];
 }
 
 /** A snapshot of up to this many characters keeps its payloads and results inline, so that small sagas never use `transaction_text`. */
@@ -33,32 +28,11 @@ const REFERENCE_START = '{"text":"';
 
 export const NO_TEXTS: readonly StoredText[] = [];
 
-/**
- * Caches each saga's hashed texts by their JSON path, so that each text is hashed only once. The cache key is the endpoint object of the
- * saga function, which all states of one saga share.
- */
+/** Caches each saga's hashed texts by their JSON path, so that each text is hashed only once, and a loaded one never. */
 const hashed = new WeakMap<object, Map<string, StoredText>>();
-/** Only large definitions are cached, because an entry outlives its key until the next full garbage collection. */
-const definitionColumns = new WeakMap<Definition, Column>();
 
-/** Serializes the `definition` column. Only sagas with a journal use references, because older nodes never drive such sagas. */
-export function definitionTextOf(definition: Definition): string {
-  return isLarge(definition) ? definitionColumnOf(definition).json : JSON.stringify(definition);
-}
-
-/** The texts that the column `definition` refers to. `json` is the content of that column. */
-export function textsOfDefinition(definition: Definition, json: string): readonly StoredText[] {
-  return json.includes(REFERENCE_START) && isLarge(definition) ? definitionColumnOf(definition).texts : NO_TEXTS;
-}
-
-function isLarge(definition: Definition): boolean {
-  return Boolean(definition.code?.journal) && (definitionColumns.has(definition) || charsIn(definition) > MAX_INLINE_IMAGE_CHARS);
-}
-
-function definitionColumnOf(definition: Definition): Column {
-  const column = definitionColumns.get(definition) ?? withReferences(definition, 'definition', definition);
-  definitionColumns.set(definition, column);
-  return column;
+export function hasReferences(json: string): boolean {
+  return json.includes(REFERENCE_START);
 }
 
 /** Returns a lower bound for the length of a value as JSON, without scanning or copying its strings. */
@@ -71,11 +45,16 @@ export function charsIn(value: unknown): number {
   return chars;
 }
 
-/** Serializes the content of a column of this saga, with references in place of its long texts. */
-export function withReferences(content: object, column: 'definition' | 'progress', definition: Definition): Column {
+/** Returns the member or element `key` of what this saga's row has at `parent`, with references in place of its long texts. */
+export function withReferences(
+  parent: string,
+  key: string | number,
+  content: unknown,
+  definition: Definition,
+): { readonly value: unknown; readonly texts: readonly StoredText[] } {
   const known = hashedTextsOf(definition);
   const texts: StoredText[] = [];
-  const referring = mapTexts(content, column, (body, path) => {
+  const value = mapMember(content, parent, key, (body, path) => {
     if (typeof body !== 'string' || body.length <= MAX_INLINE_TEXT_CHARS) return undefined;
     const before = known.get(path);
     const text = before?.body === body ? before : { hash: sha256Hex(body), body };
@@ -83,25 +62,39 @@ export function withReferences(content: object, column: 'definition' | 'progress
     texts.push(text);
     return { text: text.hash };
   });
-  return { json: JSON.stringify(referring), texts };
+  return { value, texts };
 }
 
 function hashedTextsOf(definition: Definition): Map<string, StoredText> {
-  const saga = definition.code?.endpoint ?? definition;
-  const known = hashed.get(saga) ?? new Map<string, StoredText>();
-  hashed.set(saga, known);
-  return known;
+  const anchor = anchorOf(definition);
+  if (!hashed.has(anchor)) hashed.set(anchor, new Map());
+  return hashed.get(anchor)!;
 }
 
-/** Deep-copies a value, passing each field in `TEXT_MEMBERS` through `replace`. A field is kept if `replace` returns `undefined`. */
-function mapTexts(value: unknown, path: string, replace: (member: unknown, path: string) => unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map((item, index) => mapTexts(item, `${path}/${index}`, replace));
-  const members = Object.entries(value).map(([name, member]) => {
-    const replaced = TEXT_MEMBERS.has(name) ? replace(member, `${path}/${name}`) : undefined;
-    return [name, replaced ?? mapTexts(member, `${path}/${name}`, replace)] as const;
-  });
-  return Object.fromEntries(members);
+/** Returns what takes the place of a field in `TEXT_MEMBERS`, or `undefined` to keep it. */
+type Replace = (member: unknown, path: string) => unknown;
+
+/** Passes each field in `TEXT_MEMBERS` through `replace`, at any depth. An object in which nothing is replaced is not copied. */
+function mapTexts(value: object, path: string, replace: Replace): unknown {
+  if (Array.isArray(value)) {
+    const items = value.map((item, index) => mapMember(item, path, index, replace));
+    return items.every((item, index) => item === value[index]) ? value : items;
+  }
+  let copy: Record<string, unknown> | undefined;
+  for (const name in value) {
+    const member = (value as Record<string, unknown>)[name];
+    const mapped = mapMember(member, path, name, replace);
+    if (mapped === member) continue;
+    // The copy has each name as its own, so assigning is safe even for `__proto__`.
+    copy ??= { ...value };
+    copy[name] = mapped;
+  }
+  return copy ?? value;
+}
+
+function mapMember(member: unknown, parent: string, key: string | number, replace: Replace): unknown {
+  const replaced = typeof key === 'string' && TEXT_MEMBERS.has(key) ? replace(member, `${parent}/${key}`) : undefined;
+  return replaced ?? (typeof member === 'object' && member !== null ? mapTexts(member, `${parent}/${key}`, replace) : member);
 }
 
 interface Columns {
@@ -111,7 +104,7 @@ interface Columns {
 
 /** The hashes of the texts that a row refers to. */
 export function referencesIn({ definition, progress }: Columns): readonly string[] {
-  if (!definition.includes(REFERENCE_START) && !progress.includes(REFERENCE_START)) return [];
+  if (!hasReferences(definition) && !hasReferences(progress)) return [];
   return [definition, progress].flatMap((json) => Array.from(json.matchAll(REFERENCE), ([, , hash = '']) => hash));
 }
 
@@ -143,6 +136,6 @@ export function readColumns(image: Columns & { readonly texts?: readonly StoredT
   };
   const definition = mapTexts(parsed.definition, 'definition', bodyOf) as Definition;
   const progress = mapTexts(parsed.progress, 'progress', bodyOf) as ProgressJson;
-  hashed.set(definition.code?.endpoint ?? definition, known);
+  hashed.set(anchorOf(definition), known);
   return { definition, progress };
 }

@@ -211,3 +211,10 @@ export function isKey(text: string, end: number): boolean {
   while (' \t\n\r'.includes(text.charAt(at)) && at < text.length) at += 1;
   return text.charAt(at) === ':';
 }
+
+/** Unlike `join`, this copies nothing until the result is read, so a long text that is only measured or kept costs no memory twice. */
+export function withCommas(texts: readonly string[]): string {
+  let joined = texts[0] ?? '';
+  for (let at = 1; at < texts.length; at += 1) joined = `${joined},${texts[at]}`;
+  return joined;
+}

@@ -4,7 +4,7 @@
  */
 
 import type { ProtocolEvent } from '../events.js';
-import { definitionTextOf } from '../image/texts.js';
+import { definitionTextOf } from '../image/columns.js';
 import { detailsOf } from '../json/rejection-details.js';
 import type { BranchId, Definition, Gid } from '../model/definition.js';
 import { awaitsParent, detailsOfAbort, endOpOf, isFinal, isMixed } from '../model/facts.js';
@@ -45,7 +45,8 @@ export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 
     policy,
     stepwise: false,
     deadlineMs: null,
-    code: { endpoint, payload, notes: [], journal: true, parent: origin, ...senders, ...offers },
+    // With the same endpoint object, the parent would keep what is remembered about the child in memory (`anchorOf`).
+    code: { endpoint: { ...endpoint }, payload, notes: [], journal: true, parent: origin, ...senders, ...offers },
     ...(trace !== undefined && { trace }),
     ...(lock && { lock }),
     branches: [],
@@ -95,9 +96,9 @@ export function withTriesOfChild(tx: Transaction, index: number): Transaction {
 
 /** Returns the child sagas that this saga will never commit or abort, because an operator has resolved their commit or rollback op. */
 export function abandonedChildrenOf(tx: Transaction): readonly Gid[] {
-  return tx.definition.branches.flatMap(({ child, isDetached }, index) =>
-    child !== undefined && !isDetached && isByHand(tx.branches[index]!.end) ? child : [],
-  );
+  return tx.definition.branches
+    .filter(({ child, isDetached }, index) => child !== undefined && !isDetached && isByHand(tx.branches[index]!.end))
+    .map(({ child }) => child!);
 }
 
 /** Applies the parent's decision to an undecided child saga. A commit takes effect only once the child's function has returned. */

@@ -2,10 +2,12 @@
  * Builds the history that a saga function receives with each call (docs/design/sagas.md#code-sagas): its input, the outcomes of the steps
  * that it has requested, and the values that it has recorded.
  */
-import { type CodeNote, type Signal } from '../model/definition.js';
+import { withCommas } from '../json/json-text.js';
+import { type BranchDefinition, type CodeNote, type Signal } from '../model/definition.js';
 import { unseenEntriesOf } from '../model/earlier-signals.js';
 import { isGuarded } from '../model/facts.js';
 import { openOf } from '../model/journal.js';
+import { Memo } from '../model/memo.js';
 import { RESOLVED_BY_HAND } from '../model/outcome.js';
 import type { JournalEntry, OpStatus, Transaction } from '../model/transaction.js';
 import { heldWithoutDeadline } from '../model/tries.js';
@@ -25,9 +27,10 @@ export function historyOf(tx: Transaction): string {
       [...code.notes, ...branches].map(({ id }) => ({ id })),
     )}}`;
   const { steps, notes } = openOf(tx);
+  const form = formOf(tx);
   const open = [
-    ...notes.map((note) => member(note.id, note.check, detailsOf(tx, note))),
-    ...steps.map((at) => member(branches[at]!.id, branches[at]!.hash, detailsOf(tx, { namedAfter: branches[at]!.namedAfter }))),
+    ...notes.map((note) => member(note.id, note.check, detailsOf(form, note))),
+    ...steps.map((at) => member(branches[at]!.id, branches[at]!.hash, detailsOf(form, { namedAfter: branches[at]!.namedAfter }))),
   ];
   const seen = isGuarded(tx) ? `,"seen":${tx.journal.seen}${earlierOf(tx)}` : '';
   const offers = code.canAbandon ? `,"offers":["abandon"]${TRY_OFFER}${reservationOf(tx)}` : '';
@@ -72,9 +75,15 @@ function bodyOf(tx: Transaction, members: string): string {
   return isGuarded(tx) ? `{"journal":[],"steps":null,"history":${history}}` : history;
 }
 
+type Form = 'guarded' | 'plain';
+
+function formOf(tx: Transaction): Form {
+  return isGuarded(tx) ? 'guarded' : 'plain';
+}
+
 /** The members that only the guarded form has: when an entry was requested, and the timer of a sleep or wait. */
-function detailsOf(tx: Transaction, note: Omit<CodeNote, 'id'>, entry?: JournalEntry): readonly string[] {
-  if (!isGuarded(tx)) return [];
+function detailsOf(form: Form, note: Omit<CodeNote, 'id'>, entry?: JournalEntry): readonly string[] {
+  if (form === 'plain') return [];
   const { namedAfter = 0, atMs, untilMs, forMs, isDated, isWoken, extended } = note;
   const timer = untilMs !== undefined && { atMs, endsAtMs: untilMs, forMs, untilMs: isDated && untilMs, woken: isWoken };
   return [JSON.stringify({ namedAfter, ...timer, extended, closed: entry?.isClosed, freed: entry?.isFreed }).slice(1, -1)];
@@ -99,26 +108,36 @@ function journalOf(tx: Transaction, entries: readonly JournalEntry[]): string {
 }
 
 function outcomesOf(tx: Transaction, entries: readonly JournalEntry[]): string {
-  const { payload, notes } = tx.definition.code!;
+  const { definition } = tx;
+  const { payload, notes, signals = NO_SIGNALS } = definition.code!;
+  const form = formOf(tx);
+  const [ofStep, ofNote, byId] = [stepMembers.of(definition), noteMembers.of(definition), indexes.of(definition)];
+  const noteIndexes = notes.length === 0 ? undefined : byId(0, notes);
   const members = entries.map((entry) => {
     const index = tx.graph.indexOf.get(entry.id);
-    return index === undefined ? noteMember(tx, notes.find(({ id }) => id === entry.id)!, entry) : stepMember(tx, index, entry);
+    if (index !== undefined) return ofStep(index, definition.branches[index]!, stateOf(tx, index), entry.failed, form);
+    const at = noteIndexes!.get(entry.id)!;
+    const taken = entry.signal === undefined ? undefined : signals[byId(1, signals).get(entry.signal) ?? -1];
+    return ofNote(at, notes[at]!, entry, taken, form);
   });
-  return `"payload":${payload},"steps":{${members.join(',')}}`;
+  return `"payload":${payload},"steps":{${withCommas(members)}}`;
 }
 
-function noteMember(tx: Transaction, note: CodeNote, entry: JournalEntry): string {
+const NO_SIGNALS: readonly Signal[] = [];
+const indexes = new Memo((list: readonly { readonly id: string }[]) => new Map(list.map(({ id }, index) => [id, index])));
+const stepMembers = new Memo(stepMember);
+const noteMembers = new Memo(noteMember);
+
+function noteMember(note: CodeNote, entry: JournalEntry, taken: Signal | undefined, form: Form): string {
   const { id, check, value } = note;
-  const details = detailsOf(tx, note, entry);
+  const details = detailsOf(form, note, entry);
   if (value !== undefined) return member(id, check, [`"value":${value}`, ...details]);
-  const taken = entry.signal === undefined ? undefined : tx.definition.code?.signals?.find((signal) => signal.id === entry.signal);
-  if (taken === undefined) return member(id, check, [...(failureOf(entry) ?? []), ...details]);
+  if (taken === undefined) return member(id, check, [...(failureOf(entry.failed) ?? []), ...details]);
   return member(id, check, [`"result":${taken.payload}`, ...(entry.isUnread ? ['"unread":true'] : []), ...details]);
 }
 
-function stepMember(tx: Transaction, index: number, entry: JournalEntry): string {
-  const { hash, namedAfter } = tx.definition.branches[index]!;
-  return member(entry.id, hash, [...(failureOf(entry) ?? outcomeOf(stateOf(tx, index))), ...detailsOf(tx, { namedAfter })]);
+function stepMember({ id, hash, namedAfter }: BranchDefinition, state: OpStatus, failed: JournalEntry['failed'], form: Form): string {
+  return member(id, hash, [...(failureOf(failed) ?? outcomeOf(state)), ...detailsOf(form, { namedAfter })]);
 }
 
 function stateOf(tx: Transaction, index: number): OpStatus {
@@ -132,7 +151,7 @@ export function stepWithoutResult(tx: Transaction): string | undefined {
 }
 
 /** Encodes a failure as both `refused` and `failed`, so that a function that knows only rejections does not mistake it for a success. */
-function failureOf({ failed }: JournalEntry): readonly string[] | undefined {
+function failureOf(failed: JournalEntry['failed']): readonly string[] | undefined {
   return failed === undefined ? undefined : [`"refused":${JSON.stringify(failed)}`, '"failed":true'];
 }
 
@@ -167,7 +186,7 @@ export function isHistoryTooLarge(tx: Transaction, signals = countedSignalsOf(tx
   const { code, branches } = tx.definition;
   if (code === undefined) return false;
   const { payload, notes } = code;
-  // This runs after every event, so the history is serialized only if an upper bound for its size exceeds the limit.
+  // This runs after every event, so the history is measured only if an upper bound for its size exceeds the limit.
   let chars = payload.length;
   for (const { value = '', check = '' } of notes) chars += value.length + check.length * 2;
   for (const signal of signals) chars += signal.payload.length;
@@ -177,19 +196,41 @@ export function isHistoryTooLarge(tx: Transaction, signals = countedSignalsOf(tx
     if (state.kind === 'rejected') chars += state.details?.length ?? 0;
   });
   if (chars * 3 + (notes.length + branches.length + 1) * MEMBER_BYTES <= MAX_HISTORY_BYTES) return false;
-  const failures = new Map(tx.journal?.ended.map(({ id, failed }) => [id, failed]));
-  const all = [...notes, ...branches].map(({ id }) => ({ id, failed: failures.get(id) }));
-  return exceedsBytes(`{${outcomesOf(tx, all)}}${signals.map((signal) => `,"result":${signal.payload}`).join('')}`, MAX_HISTORY_BYTES);
+  return historyBytes(tx, signals) > MAX_HISTORY_BYTES;
+}
+
+const stepBytes = new Memo((...step: Parameters<typeof stepMember>) => utf8Bytes(stepMember(...step)));
+const noteBytes = new Memo((note: CodeNote, failed: JournalEntry['failed'], form: Form) =>
+  utf8Bytes(noteMember(note, { id: note.id, failed }, undefined, form)),
+);
+const payloadBytes = new Memo(utf8Bytes);
+
+/** The size of `payload` and `steps` once all entries have ended and the waits have taken these signals. */
+function historyBytes(tx: Transaction, signals: readonly Pick<Signal, 'payload'>[]): number {
+  const { definition, journal } = tx;
+  const { payload, notes } = definition.code!;
+  const form = formOf(tx);
+  const [ofStep, ofNote, ofPayload] = [stepBytes.of(definition), noteBytes.of(definition), payloadBytes.of(definition)];
+  const failures = new Map(journal?.ended.filter(({ failed }) => failed !== undefined).map(({ id, failed }) => [id, failed]));
+  const members = [
+    ...notes.map((note, at) => ofNote(at, note, failures.get(note.id), form)),
+    ...definition.branches.map((step, at) => ofStep(at, step, stateOf(tx, at), failures.get(step.id), form)),
+  ];
+  const commas = Math.max(0, members.length - 1);
+  const results = signals.map((signal, at) => ',"result":'.length + ofPayload(at + 1, signal.payload));
+  const frame = '{"payload":,"steps":{}}'.length + ofPayload(0, payload) + commas;
+  return members.concat(results).reduce((sum, bytes) => sum + bytes, frame);
 }
 
 /** True if the text is longer than `maxBytes` in UTF-8. */
 export function exceedsBytes(text: string, maxBytes: number): boolean {
   // UTF-8 needs at most three bytes for each UTF-16 unit.
-  return text.length * 3 > maxBytes && utf8Bytes(text) > maxBytes;
+  return text.length > maxBytes || (text.length * 3 > maxBytes && utf8Bytes(text) > maxBytes);
 }
 
 function utf8Bytes(text: string): number {
   let bytes = text.length;
+  if (!/[\u0080-\uffff]/.test(text)) return bytes;
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at);
     // Each half of a surrogate pair counts for two of its four bytes.

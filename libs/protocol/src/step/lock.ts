@@ -1,6 +1,7 @@
 /** Applies what the engine has found out about the holder of a transaction's lock (docs/design/machine.md#locks). */
+
+import { definitionTextOf } from '../image/columns.js';
 import { sha256Hex } from '../image/sha256.js';
-import { definitionTextOf } from '../image/texts.js';
 import { type Lock, type LockNeed, lacksLock } from '../model/lock.js';
 import { freshBranch } from '../model/op-states.js';
 import { missedDeadline, type Refusal } from '../model/outcome.js';

@@ -4,7 +4,7 @@
  */
 
 import { checkDefinition } from '../check.js';
-import { definitionTextOf } from '../image/texts.js';
+import { definitionTextOf } from '../image/columns.js';
 import type { Definition } from '../model/definition.js';
 import {
   askStateOf,

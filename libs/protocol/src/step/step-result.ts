@@ -3,7 +3,7 @@
  * state must be written.
  */
 import type { CommandRefusal, ProtocolEvent, StepAnswer } from '../events.js';
-import { definitionTextOf } from '../image/texts.js';
+import { definitionTextOf } from '../image/columns.js';
 import { type Code } from '../model/definition.js';
 import { type Change, type Transaction, withChanges } from '../model/transaction.js';
 

@@ -4,7 +4,7 @@
  * only for a delayed message or a sleep, whose end is also stored as the machine's uptime. Without these corrections, resources would stay
  * reserved for as long as the clock was off.
  */
-import { definitionTextOf } from '../image/texts.js';
+import { definitionTextOf } from '../image/columns.js';
 import { type Definition, type EpochMs, momentAfter } from '../model/definition.js';
 import { asleepUntilMs, isRecording, openOf } from '../model/journal.js';
 import { allOpStatesOf } from '../model/op-states.js';

@@ -115,7 +115,7 @@ interface CurrentOp {
   readonly op: Op | null;
 }
 
-/** Lists the forward ops before the decision and the commit or rollback ops after it, plus the call to the initiator, if any. */
+/** Lists the remaining forward ops before the decision and commit or rollback ops after it, plus the call to the initiator, if any. */
 function currentOpsOf(tx: Transaction, participantOf: ParticipantOf): readonly CurrentOp[] {
   const { branches } = tx.definition;
   const asked = askOf(tx);
@@ -124,11 +124,12 @@ function currentOpsOf(tx: Transaction, participantOf: ParticipantOf): readonly C
   if (askState !== null && asked !== null)
     ops.push({ opState: askState, branch: '', participant: participantOf(asked.endpoint), op: asked.op });
   tx.branches.forEach(({ id, forward, end }, index) => {
-    const participant = participantOf(branches[index]!.endpoint);
     const isForward = isGoingForward(tx, index);
     const opState = isForward ? forward : end;
+    if (opState.state.kind === 'succeeded' || opState.state.kind === 'skipped') return;
     // A child saga that is still running gets its own attention rows if it needs them.
     if (branches[index]!.child !== undefined && opState.state.kind === 'pending' && opState.state.failed === undefined) return;
+    const participant = participantOf(branches[index]!.endpoint);
     ops.push({ opState, branch: id, participant, op: isForward ? forwardOpOf(tx, index) : presentEndOpOf(tx, index) });
   });
   return ops;
