@@ -2,13 +2,11 @@
  * Aborts a scenario's transactions at each step, so that every compensation runs (docs/test-kit.md#aborts). No other fault aborts a
  * transaction without a deadline, so a valid `check` may insist on a commit. Its failure counts only where a compensation is to blame.
  */
-import type { Op } from '@assent/protocol';
-import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, requestOf } from './call-log.js';
+import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, requestOf, STEPS } from './call-log.js';
 import { type FaultKind, kindsFor, REVEALS } from './faults.js';
 import { rootOf } from './reports.js';
 import { type Run, type Runs, targetsIn } from './runs.js';
 
-const STEPS: ReadonlySet<Op> = new Set(['action', 'try', 'prepare', 'run']);
 /** An outage that is meant to outlast a step's own `attempts` or `timeoutMs`. */
 const LONG_OUTAGE_MS = 3_600_000;
 

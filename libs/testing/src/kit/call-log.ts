@@ -4,6 +4,7 @@ import { type Op, OUTDATED_CODE, type Refusal } from '@assent/protocol';
 import type { FakeCall } from '../fake/fake-branch.js';
 import type { FaultKind } from './faults.js';
 
+export const STEPS: ReadonlySet<Op> = new Set(['action', 'try', 'prepare', 'run']);
 export const ROLLBACKS: ReadonlySet<Op> = new Set(['compensate', 'cancel', 'rollback', 'undo']);
 
 /** The record of one call and its outcome. */

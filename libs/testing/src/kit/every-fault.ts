@@ -1,29 +1,74 @@
 /** Runs a scenario once without faults, and then once for every fault that can hit one of its calls (docs/testing.md#every-fault). */
 import { types } from 'node:util';
-import { checkOptions, listOf, required } from '@assent/protocol';
+import { checkOptions, listOf, required, textLike } from '@assent/protocol';
 import { Aborts } from './aborts.js';
 import { neverRanIn } from './call-log.js';
 import { describe, describeAll } from './failed-runs.js';
 import { aFunction, type Fault, type FaultKind, faultKind, kindsFor, OUTAGE_MS } from './faults.js';
+import { Overlaps } from './overlaps.js';
 import { type Run, Runs, type Stage, targetsIn } from './runs.js';
-import type { Scenario, ScenarioReport } from './scenario.js';
+import type { OverlapScenario, Scenario, ScenarioReport } from './scenario.js';
 
 /** The faults that are also injected as an outage. */
 const LASTING: ReadonlySet<FaultKind> = new Set(['request_lost', 'response_lost', 'rolled_back']);
-/** How many handlers a warning names. */
+/** How many handlers or values a warning names. */
 const MAX_NAMED = 8;
 
 /** Throws an error that describes the failed runs, if there are any. */
-export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknown>): Promise<ScenarioReport> {
+export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknown> | OverlapScenario<unknown>): Promise<ScenarioReport> {
+  checkScenario(scenario);
+  const runs = new Runs(stage, scenario);
+  const overlaps = hasMeanwhile(scenario) ? new Overlaps(stage, scenario) : undefined;
+  const isPartial = hasMeanwhile(scenario) && scenario.only !== undefined;
+  if (!isPartial) await playFaults(runs);
+  await overlaps?.playAll();
+
+  const doubted = describeAll(runs.all.filter(({ failure }) => failure !== undefined));
+  const warnings = [...runs.warnings, ...doubted, ...(overlaps?.warnings ?? [])];
+  if (scenario.strict === true && warnings.length > 0) throw new Error(['The strict scenario has warnings.', ...warnings].join('\n\n'));
+  const logs = [...runs.all, ...(overlaps?.all ?? [])].map(({ calls }) => calls);
+  const neverRan = neverRanIn(logs, stage.services.handlers);
+  const ignored = overlaps?.ignored;
+  const notes = [
+    ...naming('These handlers never ran in the scenario', neverRan),
+    ...naming('These generated values were not compared', ignored ?? []),
+    ...(isPartial ? ['Only one overlap was tested. Remove "only" to test the faults and the other overlaps.'] : []),
+  ];
+  for (const warning of [...warnings, ...notes]) process.emitWarning(warning, 'AssentTestWarning');
+  return { runs: logs.length, warnings, neverRan, ...(ignored !== undefined && { ignored }) };
+}
+
+function hasMeanwhile(scenario: Partial<OverlapScenario<unknown>>): scenario is OverlapScenario<unknown> {
+  return scenario.meanwhile !== undefined;
+}
+
+function naming(subject: string, names: readonly string[]): string[] {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return names.length === 0 ? [] : [`${subject}: ${names.slice(0, MAX_NAMED).join(', ')}${more}.`];
+}
+
+function checkScenario(scenario: Partial<OverlapScenario<unknown>>): void {
+  const hasState = typeof scenario.state === 'function';
+  const overlaps = scenario.meanwhile !== undefined || (hasState && scenario.check === undefined);
+  // A scenario with `check` may have a helper of its own with this name.
+  if (hasState && !overlaps) process.emitWarning('"state" has no effect without "meanwhile".', 'AssentTestWarning');
+  const overlapRules = {
+    meanwhile: required(aFunction),
+    state: { ...aFunction, allowed: 'a function, unless "check" judges the overlaps', isRequired: scenario.check === undefined },
+    only: textLike(/./, 'the name of an overlap'),
+  };
   checkOptions('underEveryFault', scenario, {
     run: required(aFunction),
-    check: required(aFunction),
+    check: overlaps ? aFunction : required(aFunction),
+    ...(overlaps && overlapRules),
     restart: aFunction,
     expectedErrors: { allowed: 'a regular expression', accepts: types.isRegExp },
     without: listOf(faultKind, 0),
     strict: { allowed: 'true or false', accepts: (value) => typeof value === 'boolean' },
   });
-  const runs = new Runs(stage, scenario);
+}
+
+async function playFaults(runs: Runs): Promise<void> {
   const first = await runs.play();
   if (first.failure !== undefined)
     throw new Error(['The scenario fails without any fault.', describe(first), ...runs.warnings].join('\n\n'), { cause: first.failure });
@@ -35,14 +80,6 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
     const parts = [`${failed.length} of ${runs.all.length} runs failed.`, ...describeAll(failed), ...runs.warnings];
     throw new Error(parts.join('\n\n'), { cause: failed[0]?.failure });
   }
-  const warnings = [...runs.warnings, ...describeAll(runs.all.filter(({ failure }) => failure !== undefined))];
-  if (scenario.strict === true && warnings.length > 0) throw new Error(['The strict scenario has warnings.', ...warnings].join('\n\n'));
-  const logs = runs.all.map(({ calls }) => calls);
-  const neverRan = neverRanIn(logs, stage.services.handlers);
-  const named = neverRan.slice(0, MAX_NAMED).join(', ') + (neverRan.length > MAX_NAMED ? ` and ${neverRan.length - MAX_NAMED} more` : '');
-  const untested = neverRan.length === 0 ? [] : [`These handlers never ran in the scenario: ${named}.`];
-  for (const warning of [...warnings, ...untested]) process.emitWarning(warning, 'AssentTestWarning');
-  return { runs: runs.all.length, warnings, neverRan };
 }
 
 function faultsFor({ calls }: Run, runs: Runs): Fault[] {

@@ -32,6 +32,12 @@ function withoutIds({ failure, calls }: Run): string {
 
 export function describe(run: Run): string {
   const { faults, calls, failure } = run;
+  const body = [...storyOf(calls), ...quoted(failure)];
+  if (faults.length === 0) return body.join('\n');
+  return [codeOf(faults), ...body, ...(run.doubt === undefined ? [`  This fault usually reveals ${revealedBy(run)}.`] : [])].join('\n');
+}
+
+export function storyOf(calls: readonly LoggedCall[]): readonly string[] {
   const lines: { readonly text: string; count: number }[] = [];
   for (const text of calls.map(describeCall)) {
     const last = lines.at(-1);
@@ -39,13 +45,15 @@ export function describe(run: Run): string {
     else lines.push({ text, count: 1 });
   }
   const story = lines.map(({ text, count }) => `  ${text}${count > 1 ? ` (${count} times)` : ''}`);
+  return shortened(story, MAX_CALL_LINES);
+}
+
+export function quoted(failure: Error | undefined): readonly string[] {
   const message = stripVTControlCharacters(failure?.message ?? '')
     .split('\n')
     .filter((line) => line.trim() !== '')
     .map((line) => `  > ${line}`);
-  const body = [...shortened(story, MAX_CALL_LINES), ...shortened(message, MAX_ERROR_LINES)];
-  if (faults.length === 0) return body.join('\n');
-  return [codeOf(faults), ...body, ...(run.doubt === undefined ? [`  This fault usually reveals ${revealedBy(run)}.`] : [])].join('\n');
+  return shortened(message, MAX_ERROR_LINES);
 }
 
 function revealedBy({ faults, calls }: Run): string {

@@ -6,10 +6,11 @@ import { rootOf } from './reports.js';
 
 /** The principal of all requests, as in a coordinator without access control. */
 const BY = 'anonymous';
+export const ABORTED_BY_TEST = 'the test has aborted the transaction';
 
 /** Aborts the transaction, or the topmost saga that waits for it. */
 export async function abortFamily(engine: Engine, gid: string, open: readonly TransactionView[]): Promise<void> {
-  await engine.abort(rootOf(gid, open), { code: 'aborted_by_request', message: 'the test has aborted the transaction', by: BY });
+  await engine.abort(rootOf(gid, open), { code: 'aborted_by_request', message: ABORTED_BY_TEST, by: BY });
 }
 
 /** Retries the transaction or its last successor, and the children that it waits for. Without a gid, it retries all transactions. */

@@ -1,24 +1,28 @@
 /** Runs a scenario with given faults, and collects the failures and warnings of all its runs. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorOf } from '@assent/context';
+import type { StoredTransaction } from '@assent/engine';
 import type { TransactionView } from '@assent/protocol';
-import { StuckError } from '../node/index.js';
+import { StuckError, type VirtualClock } from '../node/index.js';
 import { attemptsOf, isSagaChanged, type LoggedCall } from './call-log.js';
 import { type Fault, type FaultKind, matches } from './faults.js';
 import type { Mistakes } from './mistakes.js';
 import { Replays } from './replays.js';
 import { endedTransactionsOf } from './reports.js';
-import type { Scenario } from './scenario.js';
+import type { OverlapScenario, Scenario } from './scenario.js';
 import type { Services } from './services.js';
 
 /** The coordinator on which the scenario runs. */
 export interface Stage {
-  readonly services: Pick<Services, 'log' | 'handlers' | 'deliver'>;
+  readonly services: Pick<Services, 'log' | 'handlers' | 'deliver' | 'gate'>;
+  readonly clock: VirtualClock;
   readonly mistakes: Mistakes;
   reset(): Promise<void>;
   inject(fault: Fault): void;
   settle(withinMs?: number): Promise<void>;
   views(): Promise<readonly TransactionView[]>;
+  rows(): ReadonlyMap<string, StoredTransaction>;
+  flushOutboxes(): Promise<unknown>;
 }
 
 export interface Run {
@@ -44,7 +48,7 @@ export class Runs<Result = unknown> {
 
   constructor(
     private readonly stage: Stage,
-    private readonly scenario: Scenario<Result>,
+    private readonly scenario: Scenario<Result> | OverlapScenario<Result>,
   ) {
     this.replays = new Replays((call) => stage.services.deliver(call));
   }
@@ -115,7 +119,7 @@ export class Runs<Result = unknown> {
     stage.mistakes.requireValidHandlers(calls);
     if (run.faults.length === 0) this.warn(stage.mistakes.reviewFirst(calls, [first, ...others]));
     try {
-      await scenario.check({ result, error, transactions: [first, ...others] });
+      await scenario.check?.({ result, error, transactions: [first, ...others] });
     } catch (thrown) {
       run.isFromCheck = true;
       throw thrown;

@@ -25,6 +25,30 @@ export interface Scenario<Result> {
   readonly strict?: boolean;
 }
 
+/**
+ * A scenario that also tests isolation (docs/testing.md#meanwhile). It needs `state`, `check` or both.
+ *
+ * @example
+ * ```ts
+ * await coordinator.underEveryFault({
+ *   before: resetTables,
+ *   run: () => app.get(Orders).place(order),
+ *   meanwhile: () => dataSource.query('UPDATE stock SET available = available + 5'),
+ *   state: () => dataSource.query('SELECT sku, available FROM stock'),
+ * });
+ * ```
+ */
+export interface OverlapScenario<Result> extends Omit<Scenario<Result>, 'check'> {
+  /** Another request, which runs in each gap between the calls of `run` in turn. If it is refused, it must throw or its transaction abort. */
+  meanwhile(): unknown;
+  /** Reads the data that must be the same as if `run` and `meanwhile` had not overlapped. */
+  state?(): unknown;
+  /** Verifies the data after each run with a fault, in which `meanwhile` does not run. Without `state`, it also verifies the overlaps. */
+  check?(ended: EndedScenario<Awaited<Result>>): unknown;
+  /** The name of one overlap, as a failure prints it. The faults and the other overlaps are then skipped. */
+  readonly only?: string;
+}
+
 /** The outcome of one run of a test scenario, which `underEveryFault` runs repeatedly with different faults. */
 export interface EndedScenario<Result> {
   /** What `run` returned. It is `undefined` if `run` threw. */
@@ -33,6 +57,8 @@ export interface EndedScenario<Result> {
   readonly error: unknown;
   /** All transactions in the order in which they started, with child sagas last. */
   readonly transactions: readonly [EndedTransaction, ...EndedTransaction[]];
+  /** What `meanwhile` returned or threw. It is absent if `meanwhile` was not part of this run. */
+  readonly meanwhile?: { readonly result: unknown; readonly error: unknown };
 }
 
 /** The result of a scenario that has passed. */
@@ -43,4 +69,6 @@ export interface ScenarioReport {
   readonly warnings: readonly string[];
   /** The applications' handlers that no run has reached, such as `shop.charge compensate`. */
   readonly neverRan: readonly string[];
+  /** For a scenario with `state`, the generated values that were not compared, such as `state.orders[].id`. */
+  readonly ignored?: readonly string[];
 }

@@ -29,6 +29,14 @@ interface ServicesParts {
   readonly abort: (gid: string) => Promise<unknown>;
 }
 
+/** What a run with overlaps does to a call: it aborts the transaction during the call, or responds in place of the handler. */
+interface Interference {
+  readonly aborts?: boolean;
+  readonly response?: LocalResponse | undefined;
+}
+
+export type Delivery = (interference: Interference) => LoggedCall;
+
 export class Services {
   readonly log: LoggedCall[] = [];
   readonly faults: InjectedFault[] = [];
@@ -38,6 +46,8 @@ export class Services {
   runningHandlers = 0;
   /** Set while an application restarts. Calls wait for it. */
   restarted: Promise<unknown> | undefined;
+  /** Set in the runs with overlaps. It decides when and how each call is delivered. */
+  gate: ((call: LocalCall, deliver: Delivery) => void) | undefined;
   /** The connected applications, keyed by participant name, including former names. */
   private readonly participants = new Map<string, LocalParticipant>();
   private readonly running = new Set<LocalParticipant>();
@@ -84,7 +94,8 @@ export class Services {
 
   invokerOn(clock: Clock): BranchInvoker {
     const link = (call: LocalCall, answered: (response: LocalResponse) => void) => {
-      this.send(call, answered);
+      if (this.gate === undefined) this.send(call, answered, {});
+      else this.gate(call, (interference) => this.send(call, answered, interference));
       return () => undefined;
     };
     const invoker = new LocalBranchInvoker({ name: 'test', link, clock, limits: { maxBodyBytes: this.parts.maxResultBytes } });
@@ -123,11 +134,11 @@ export class Services {
   }
 
   /** Delivers a call, and passes its response to `answered`. If a fault suppresses the response, the invoker's timeout ends the call. */
-  private send(local: LocalCall, answered: (response: LocalResponse) => void): void {
+  private send(local: LocalCall, answered: (response: LocalResponse) => void, interference: Interference): LoggedCall {
     const { clock, fakes, called, failed, crash, restart, abort } = this.parts;
     const call = fakeCallOf(local);
     const due = this.faults.filter((injected) => injected.isDueAt(call, clock.nowMs));
-    const aborting = due.find(({ fault }) => fault.kind === 'abort')?.hit(clock.nowMs);
+    const aborting = interference.aborts ? { kind: 'abort' as const } : due.find(({ fault }) => fault.kind === 'abort')?.hit(clock.nowMs);
     const fault = due.find((injected) => injected.fault.kind !== 'abort')?.hit(clock.nowMs);
     const faults = [aborting, fault].flatMap((one) => one?.kind ?? []);
     const handler = fakes.has(call.contract) ? 'fake' : 'real';
@@ -153,11 +164,13 @@ export class Services {
         if (logged.error !== undefined) failed(logged);
       }
     };
-    const responding = serving.run(() => this.responseUnder(fault?.kind, logged), { logged, fault });
+    const respond = () => (interference.response ? Promise.resolve(interference.response) : this.responseUnder(fault?.kind, logged));
+    const responding = serving.run(respond, { logged, fault });
     clock.hold(nameOf(local), responding, (response) => {
       if (aborting === undefined) end(response);
       else void abort(call.gid).then(() => this.log.includes(logged) && end(response));
     });
+    return logged;
   }
 
   private async responseUnder(fault: FaultKind | undefined, logged: LoggedCall): Promise<LocalResponse | undefined> {

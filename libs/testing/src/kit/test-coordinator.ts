@@ -16,7 +16,7 @@ import { addedPolicies, checkCoordinatorOptions, type TestCoordinatorOptions } f
 import { whyOpen } from './reports.js';
 import { Requests } from './requests.js';
 import type { Stage } from './runs.js';
-import type { Scenario, ScenarioReport } from './scenario.js';
+import type { OverlapScenario, Scenario, ScenarioReport } from './scenario.js';
 import { Services } from './services.js';
 
 const DAY_MS = 86_400_000;
@@ -112,6 +112,7 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
    * coordinator and calls the scenario's `before` and `run`, waits until all transactions have finished (`settle`), and calls the
    * scenario's `check`. If any run fails, this method throws an error that lists each failed run with the `inject` call that reproduces it.
    * It also throws if a handler keeps failing or a saga function is not deterministic, and warns about what it could not test.
+   * With `meanwhile`, it then runs that request in each gap between the calls, to find isolation bugs.
    *
    * @example
    * ```ts
@@ -122,13 +123,16 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
    * });
    * ```
    */
-  async underEveryFault<Result>(scenario: Scenario<Result>): Promise<ScenarioReport> {
+  async underEveryFault<Result>(scenario: Scenario<Result> | OverlapScenario<Result>): Promise<ScenarioReport> {
     if (this.mistakes !== undefined)
       throw new Error('This TestCoordinator is already running a scenario. Await it, or use another coordinator.');
     this.mistakes = new Mistakes(scenario);
     const stage: Stage = {
       services: this.services,
+      clock: this.clock,
       mistakes: this.mistakes,
+      rows: () => this.database.transactions,
+      flushOutboxes: () => this.flushOutboxes(),
       reset: () => this.reset(),
       inject: (fault) => this.inject(fault),
       settle: (withinMs) => this.settle(withinMs),

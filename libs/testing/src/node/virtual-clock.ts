@@ -35,6 +35,8 @@ interface Work {
 interface Wait {
   readonly untilMs: number;
   readonly isOver: () => boolean;
+  /** True if time passes for this wait even during a pause. */
+  readonly isExempt: boolean;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
@@ -59,12 +61,18 @@ export class VirtualClock implements Clock {
   private order = 0;
   private isRunning = false;
   private watch: NodeJS.Timeout | undefined;
+  /** Set during a pause. */
+  private isExempt: (() => boolean) | undefined;
 
   constructor(private readonly parts: ClockParts) {}
 
   /** True while the clock is paused, because real work is running or the engine has not received its result yet. */
   get isHeld(): boolean {
     return this.works.size > 0;
+  }
+
+  get maxWorkMs(): number {
+    return this.parts.maxWorkMs;
   }
 
   monotonicMs(): number {
@@ -99,9 +107,19 @@ export class VirtualClock implements Clock {
   /** Advances the clock until `isOver` returns true, but by at most `withinMs`. `isOver` is checked whenever the engine is idle. */
   until(isOver: () => boolean, withinMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.waits.add({ untilMs: this.nowMs + withinMs, isOver, resolve, reject });
+      this.waits.add({ untilMs: this.nowMs + withinMs, isOver, isExempt: this.isExempt?.() === true, resolve, reject });
       this.wake();
     });
+  }
+
+  /** Until `resume`, time passes only for new waits, and only if `isExempt` returns true when they begin. Results are still delivered. */
+  pauseExceptFor(isExempt: () => boolean): void {
+    this.isExempt = isExempt;
+  }
+
+  resume(): void {
+    this.isExempt = undefined;
+    this.wake();
   }
 
   /** Drops all timers, ends all waits, and sets the clock back to the real time. */
@@ -125,7 +143,8 @@ export class VirtualClock implements Clock {
   }
 
   private get standsStill(): boolean {
-    return this.isHeld && !this.parts.isWorkWaiting();
+    const isPaused = this.isExempt !== undefined && ![...this.waits].some(({ isExempt }) => isExempt);
+    return isPaused || (this.isHeld && !this.parts.isWorkWaiting());
   }
 
   private async run(): Promise<void> {

@@ -1,0 +1,152 @@
+/** Runs a scenario's `meanwhile` in each gap between the calls of its `run`, and judges the outcomes (docs/test-kit.md#overlaps). */
+import { errorOf } from '@assent/context';
+import { OptionError } from '@assent/protocol';
+import { StuckError } from '../node/index.js';
+import { quoted } from './failed-runs.js';
+import { ABORTED_BY_TEST } from './operator.js';
+import { OverlapRun } from './overlap-run.js';
+import { describeOverlap, gapsOf, nameOfScript, otherThan, type Played, type Script, SIDES, type Side, stepsOf } from './overlap-script.js';
+import { DOUBTS, describeStates, imitationsOf, verdictOn } from './overlap-verdicts.js';
+import type { Stage } from './runs.js';
+import type { OverlapScenario } from './scenario.js';
+import { SerialRuns } from './serial-runs.js';
+
+const ADVICE = [
+  'This usually reveals a compensation that restores an old value, a check that is stale by the time of its effect, or the use of data that is undone later.',
+  'Change data by increments, reserve it with saga.try, or take a lock. If this outcome is acceptable, leave that data out of "state", or use "check" instead.',
+];
+
+export class Overlaps {
+  readonly all: Played[] = [];
+  private readonly serial = new SerialRuns((script) => this.play(script));
+  /** The runs without overlap with which every overlap is compared. */
+  private readonly references: Played[] = [];
+  /** The first example of each warning. */
+  private readonly examples = new Map<string, string>();
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly scenario: OverlapScenario<unknown>,
+  ) {}
+
+  get warnings(): string[] {
+    const found = [...this.examples].map(([warning, example]) => `${warning}\n${example}`);
+    return this.hasState ? [...found, ...this.serial.warnings] : found;
+  }
+
+  get ignored(): string[] | undefined {
+    return this.hasState ? this.serial.ignored : undefined;
+  }
+
+  private get hasState(): boolean {
+    return this.scenario.state !== undefined;
+  }
+
+  /** Throws at the first overlap that fails. */
+  async playAll(): Promise<void> {
+    const alone = { run: await this.playAlone('run'), meanwhile: this.hasState ? await this.playAlone('meanwhile') : [] };
+    const scripts = this.selected(SIDES.flatMap((side) => overlapsOf(side, alone)));
+    if (this.hasState) await this.playReferences([...alone.run, ...alone.meanwhile]);
+    for (const script of scripts) {
+      const played = await this.playOverlap(script);
+      if (this.hasState && played.gap !== undefined) await this.compare(played);
+    }
+    const tried = this.all.filter(({ meanwhile }) => meanwhile.end !== undefined);
+    if (tried.length > 0 && tried.every(({ meanwhile }) => meanwhile.end?.hasThrown))
+      this.warn(
+        '"meanwhile" has thrown in every gap, so it may have tested nothing.',
+        tried[0]!,
+        quoted(errorOf(tried[0]!.meanwhile.end?.error)),
+      );
+  }
+
+  private selected(scripts: readonly Script[]): readonly Script[] {
+    const { only } = this.scenario;
+    if (scripts.length === 0) throw new Error('"run" did not make the coordinator call a branch, so there is no gap for "meanwhile".');
+    const selected = scripts.filter((script) => only === undefined || nameOfScript(script) === only);
+    if (selected.length === 0)
+      throw new OptionError(`underEveryFault: the scenario has no overlap "${only}". Remove "only" to run them all.`);
+    return selected;
+  }
+
+  /** Plays one side without an abort, and then with an abort at each step at which it can still abort. */
+  private async playAlone(side: Side): Promise<Played[]> {
+    const plain = passed(await this.serial.get({ sides: [side] }));
+    const runs = [plain];
+    for (const step of this.scenario.without?.includes('abort') ? [] : stepsOf(plain[side])) {
+      const played = await this.serial.get({ sides: [side], aborts: { [side]: step } });
+      if (played.failure !== undefined)
+        this.warn('An abort was not combined with overlaps, because it fails even without them.', played, quoted(played.failure));
+      else if (played[side].transactions.some(({ rejection }) => rejection?.message === ABORTED_BY_TEST)) runs.push(played);
+      if (played.failure instanceof StuckError) break;
+    }
+    return runs;
+  }
+
+  private async playReferences(alone: readonly Played[]): Promise<void> {
+    const orders = alone.flatMap(({ script }) => SIDES.map((side) => ({ ...script, sides: [side, otherThan(side)] })));
+    for (const script of [...orders, { sides: [] }]) this.references.push(passed(await this.serial.get(script)));
+    this.references.push(...alone);
+    this.serial.requireMeanwhile();
+    await this.serial.repeat();
+  }
+
+  private async playOverlap(script: Script): Promise<Played> {
+    const played = passed(await this.play(script));
+    if (played.gap === undefined) this.warn('A gap was not tested, because the calls differ between identical runs.', played, []);
+    const [lasting] = this.stage.mistakes.lastingIn(played.calls);
+    if (lasting !== undefined && this.all[0]!.calls.every(({ error }) => error === undefined))
+      this.warn('After an overlap, a call fails until the coordinator gives up.', played, [`  ${lasting}`]);
+    return played;
+  }
+
+  private async compare(played: Played): Promise<void> {
+    const references = [...this.references];
+    const verdict = (run: Played) => verdictOn(run, references, this.serial);
+    const isNews = (run: Played) => {
+      const found = verdict(run);
+      return found === 'different' || (found !== 'equal' && !this.examples.has(DOUBTS[found]));
+    };
+    if (!isNews(played)) return;
+    for (const script of imitationsOf(played, references)) references.push(await this.serial.get(script));
+    if (!isNews(played)) return;
+    // A time in whole seconds shows as generated only if the overlap lies between two runs of each reference.
+    const again = await this.playOverlap(played.script);
+    await this.serial.repeat();
+    const found = verdict(played);
+    // A generated value may have equalled a fixed one by chance.
+    if (found === 'equal' || (this.serial.ignored.length > 0 && !isNews(again))) return;
+    const states = describeStates(played, references, this.serial);
+    if (found !== 'different') return this.warn(DOUBTS[found], played, states);
+    const summary = '"run" and "meanwhile" are not isolated: the data is wrong after an overlap.';
+    throw new Error([summary, describeOverlap(played, states), ADVICE.join('\n')].join('\n\n'));
+  }
+
+  private warn(warning: string, played: Played, findings: readonly string[]): void {
+    if (!this.examples.has(warning)) this.examples.set(warning, describeOverlap(played, findings));
+  }
+
+  private async play(script: Script): Promise<Played> {
+    const played = await new OverlapRun(this.stage, this.scenario, script).play();
+    this.all.push(played);
+    return played;
+  }
+}
+
+/** The scripts in which the other side runs in a gap of `side`. `alone` has the results of `playAlone`. */
+function overlapsOf(side: Side, alone: Readonly<Record<Side, readonly Played[]>>): Script[] {
+  const sides = [side, otherThan(side)];
+  const scripts = alone[side].flatMap((played) => gapsOf(played[side]).map((gap) => ({ ...played.script, sides, gap })));
+  // The last abort of the other side runs all its compensations inside the gap.
+  const aborts = alone[otherThan(side)].at(-1)?.script.aborts;
+  if (aborts === undefined) return scripts;
+  return [...scripts, ...scripts.filter((script) => script.aborts === undefined).map((script) => ({ ...script, aborts }))];
+}
+
+function passed(played: Played): Played {
+  const { failure, script } = played;
+  if (failure === undefined) return played;
+  const summary =
+    script.gap === undefined ? 'The scenario fails without any overlap.' : 'The scenario fails if "run" and "meanwhile" overlap.';
+  throw new Error(`${summary}\n\n${describeOverlap(played, quoted(failure))}`, { cause: failure });
+}
