@@ -1,6 +1,7 @@
 /**
  * For tests of operator actions: the saga `g` and its descendants, whose payloads are their plans. A step whose id starts with `broken` is
- * parked at its first call, and one that starts with `sticky` at its compensation. No function catches a failure.
+ * parked at its first call, one that starts with `sticky` at its compensation, and a try that starts with `unsold` at its confirm. No
+ * function catches a failure.
  */
 import { childGidOf, type Definition, type Policy, type Transaction } from '@assent/protocol';
 import type { ActionResult, ActionSpec } from '../src/commands/index.js';
@@ -23,6 +24,8 @@ export interface Plan {
 export const gidAt = (...path: readonly string[]) => path.reduce(childGidOf, 'g');
 
 function answerOf({ branch, op, payload }: { readonly branch: string; readonly op: string; readonly payload: string }): Answer {
+  if (op === 'confirm' && branch.startsWith('unsold')) return { kind: 'fails' };
+  if (op === 'cancel') return { kind: 'succeeds' };
   if (op !== 'next') return { kind: branch.startsWith(op === 'compensate' || op === 'undo' ? 'sticky' : 'broken') ? 'fails' : 'succeeds' };
   const body = JSON.parse(payload) as { readonly history?: unknown };
   const history = (body.history ?? body) as History & { readonly payload: Plan };

@@ -88,7 +88,9 @@ function branchRows(view: TransactionView, definition: Definition, showsPayloads
     definition.dialect?.type === WORKFLOW
       ? progressOf(definition).progresses.map((step) => (showsPayloads ? step : { ...step, bin_data: undefined }))
       : view.branches.flatMap((branch) =>
-          opsByPattern[view.pattern].map((op) => branchRow(branch, op, definitions.get(branch.id), showsPayloads)),
+          opsByPattern[branch.kind === 'tcc' ? 'tcc' : view.pattern].map((op) =>
+            branchRow(branch, op, definitions.get(branch.id), showsPayloads),
+          ),
         );
   const gid = definition.dialect?.gid ?? view.gid;
   return rows.map((row, index) => ({ id: index + 1, gid, create_time: isoTime(view.createdAtMs), ...row }));

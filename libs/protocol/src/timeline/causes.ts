@@ -85,10 +85,11 @@ function troubleOf(who: string, answer: string): string {
 /** The code with which the participant library reports that a handler has thrown an error. */
 export const HANDLER_THREW = 'internal';
 
-/** Names the function or step of a saga as code. Older nodes store no function. Returns `null` for other transactions. */
+/** Names the function, step or TCC operation of a saga as code. Older nodes store no function. Returns `null` for other transactions. */
 function subjectOf({ saga, step, op, participant }: Cause): string | null {
   if (saga === undefined) return op === 'next' ? `The saga function of ${participant}` : null;
   if (step === undefined) return `The saga function ${saga}`;
+  if (op === 'try' || op === 'confirm' || op === 'cancel') return `The ${op} of ${step} in ${saga}`;
   return `${op === 'compensate' || op === 'undo' ? 'The compensation of the step' : 'The step'} ${step} in ${saga}`;
 }
 

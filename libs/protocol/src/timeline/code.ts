@@ -51,7 +51,7 @@ function lockEventsOf({ lock, createdAtMs }: TransactionView): readonly PlacedEv
   ];
 }
 
-function namingInWords({ createdAtMs }: TransactionView, { id, kind, signal, step, namedAtMs, untilMs }: NoteView): string {
+function namingInWords({ createdAtMs, branches }: TransactionView, { id, kind, signal, step, namedAtMs, untilMs }: NoteView): string {
   const until = untilMs === undefined ? '' : ` until ${timeInWords(untilMs, createdAtMs)}`;
   switch (kind) {
     case 'value':
@@ -60,8 +60,10 @@ function namingInWords({ createdAtMs }: TransactionView, { id, kind, signal, ste
       return namedAtMs === undefined && until === '' ? `slept in "${id}"` : `sleeps in "${id}"${until}`;
     case 'signal':
       return `waits for the signal "${signal}"${until}`;
-    case 'undo':
-      return `the function undoes ${step}`;
+    case 'undo': {
+      const isTry = branches.some((branch) => branch.id === step && branch.kind === 'tcc');
+      return `the function ${isTry ? 'cancels' : 'undoes'} ${step}`;
+    }
   }
 }
 
@@ -91,6 +93,11 @@ export function isHandledRejection({ code, decision }: TransactionView, { id, fo
   const reason = decision?.reason;
   if (reason?.step !== undefined) return reason.step !== id;
   return reason?.branch !== id && !(reason?.branch === initiatorBranch && reason.code === forward.problem?.code);
+}
+
+/** True for a try, and for a child saga that has returned with a reservation. */
+export function isReservation({ kind, holdsTries }: BranchView): boolean {
+  return kind === 'tcc' || holdsTries === true;
 }
 
 /** An intentional wait of a saga: a sleep, or a wait for a signal, a child saga or its parent. Ordinary steps are not included. */

@@ -11,7 +11,7 @@ import { patterns } from '../patterns.js';
 import { type BranchView, type OpView } from '../view/branch.js';
 import { heldMsOf, type TransactionView } from '../view/transaction.js';
 import { HANDLER_THREW, thrownInWords } from './causes.js';
-import { type CodeEvent, codeEventsOf, isHandledRejection, notBeforeMs } from './code.js';
+import { type CodeEvent, codeEventsOf, isHandledRejection, isReservation, notBeforeMs } from './code.js';
 import { durationInWords } from './times.js';
 
 export type Moment = {
@@ -148,14 +148,8 @@ function timeOfDecision(view: TransactionView, calls: readonly TimelineCall[]): 
 }
 
 function unloggedCalls(view: TransactionView, decidedAtMs: EpochMs, calls: readonly TimelineCall[]): readonly UnloggedCall[] {
-  // A saga function returns last, so its final call is placed at the end of the transaction.
   const check = unloggedCall(initiatorBranch, view.checkBack?.call ?? null, decidedAtMs, calls);
-  const returned = unloggedCall(
-    initiatorBranch,
-    view.code?.call ?? null,
-    view.finishedAtMs ?? Math.max(decidedAtMs, notBeforeMs(view, view.code?.journal?.length)),
-    calls,
-  );
+  const returned = unloggedCall(initiatorBranch, view.code?.call ?? null, timeOfReturn(view, decidedAtMs), calls);
   let namedAtMs = view.createdAtMs;
   const forwards = view.branches.flatMap(({ id, forward, namedAfter }, index) => {
     const named = naming(view, index, calls);
@@ -163,8 +157,9 @@ function unloggedCalls(view: TransactionView, decidedAtMs: EpochMs, calls: reado
     if (namedAfter !== undefined) namedAtMs = named[0]?.call.startedAtMs ?? namedAtMs;
     return [...named, ...unloggedCall(id, forward, namedAtMs, calls)];
   });
-  const endFromMs = ({ id, undone, namedAfter }: BranchView) => {
-    if (!undone) return Math.max(decidedAtMs, notBeforeMs(view, namedAfter));
+  const confirmedAtMs = timeOfLastConfirm(view, decidedAtMs, calls);
+  const endFromMs = ({ id, undone, namedAfter, forward }: BranchView) => {
+    if (!undone) return Math.max(forward === null ? confirmedAtMs : decidedAtMs, notBeforeMs(view, namedAfter));
     const undo = view.code?.notes?.find(({ step }) => step === id);
     return undo?.namedAtMs ?? notBeforeMs(view, view.code?.journal?.indexOf(id));
   };
@@ -172,6 +167,20 @@ function unloggedCalls(view: TransactionView, decidedAtMs: EpochMs, calls: reado
   // Ordered branches are rolled back in reverse. Fast calls can have equal times, and then keep this order when they are sorted.
   if (view.decision?.kind === 'abort' && view.branches.some(({ after }) => after.length > 0)) ends.reverse();
   return [...check, ...forwards, ...ends.flat(), ...returned];
+}
+
+/** Estimates when a saga function has returned. That is the last event, unless the return itself has caused the confirms. */
+function timeOfReturn(view: TransactionView, decidedAtMs: EpochMs): EpochMs {
+  const hasPivot = view.branches.some(({ pivot, forward }) => pivot && forward?.outcome !== 'rejected');
+  if (!hasPivot && view.decision?.kind === 'commit' && view.branches.some(isReservation)) return decidedAtMs;
+  return view.finishedAtMs ?? Math.max(decidedAtMs, notBeforeMs(view, view.code?.journal?.length));
+}
+
+/** The latest known start of a try's confirm, or else the time of the decision. No step after the pivot can have started earlier. */
+function timeOfLastConfirm({ branches }: TransactionView, decidedAtMs: EpochMs, calls: readonly TimelineCall[]): EpochMs {
+  const stored = branches.filter(isReservation).flatMap(({ end }) => (end?.op === 'confirm' ? (end.times ?? []) : []));
+  const logged = calls.filter(({ op }) => op === 'confirm');
+  return Math.max(decidedAtMs, ...[...stored, ...logged].map(({ startedAtMs }) => startedAtMs));
 }
 
 interface UnloggedCall {
@@ -205,7 +214,7 @@ function naming(view: TransactionView, index: number, calls: readonly TimelineCa
   const startedAtMs = namedAtMs ?? notBeforeMs(view, namedAfter);
   const message = branches
     .slice(index, beside < 0 ? undefined : index + beside)
-    .map((step) => labelOf(view, step.id))
+    .map((step) => `${step.kind === 'tcc' ? 'the try of ' : ''}${labelOf(view, step.id)}`)
     .join(', ');
   const call = { branch: initiatorBranch, op: 'next', attempt: null, startedAtMs, durationMs: null, outcome: NAMED, message, named: id };
   return [{ call, hasTimes: namedAtMs !== undefined }];
@@ -352,7 +361,7 @@ export function problemInWords({ code, message, error }: Partial<Refusal>): stri
 export function labelOf(view: TransactionView, branch: string): string {
   if (branch === initiatorBranch) return view.code?.contract ?? branch;
   const { contract, kind } = view.branches.find(({ id }) => id === branch) ?? {};
-  if (kind !== undefined) return kind === 'child' ? `child saga ${branch}` : branch;
+  if (kind !== undefined && kind !== 'tcc') return kind === 'child' ? `child saga ${branch}` : branch;
   const isShared = view.code !== undefined && view.branches.some((other) => other.id !== branch && other.contract === contract);
   if (contract === undefined || !isShared) return contract ?? branch;
   return branch.startsWith(contract) ? branch : `${contract} (${branch})`;

@@ -11,7 +11,7 @@ import type { Attention } from '../view/attention.js';
 import { type BranchView, type OpView } from '../view/branch.js';
 import { type TransactionView } from '../view/transaction.js';
 import { causeInWords } from './causes.js';
-import { intendedWaitsOf } from './code.js';
+import { intendedWaitsOf, isReservation } from './code.js';
 import { problemInWords, reasonInWords, type TimelineCall } from './history.js';
 import { durationInWords, timeInWords } from './times.js';
 
@@ -229,7 +229,8 @@ export function progressOf(view: TransactionView): { readonly needed: readonly B
   if (view.code !== undefined && view.decision?.kind !== 'abort') {
     // The saga function has been told about rejected and undone steps, so the saga no longer needs them.
     const standing = view.branches.filter(({ forward, undone }) => forward?.outcome !== 'rejected' && !undone);
-    return { needed: standing, done: standing.filter(({ forward, end }) => DONE.has((forward ?? end)?.outcome ?? 'none')) };
+    const lastOp = (one: BranchView) => (isReservation(one) ? (one.end ?? one.forward) : (one.forward ?? one.end));
+    return { needed: standing, done: standing.filter((branch) => DONE.has(lastOp(branch)?.outcome ?? 'none')) };
   }
   const outcomeOf = (branch: BranchView) => presentOp(view, branch)?.outcome ?? 'skipped';
   const needed =
@@ -239,7 +240,7 @@ export function progressOf(view: TransactionView): { readonly needed: readonly B
   return { needed, done: needed.filter((branch) => DONE.has(outcomeOf(branch))) };
 }
 
-/** The maximum number of waits that the headline lists. Any further ones are only counted. */
+/** The maximum number of waits, or of reservations, that the headline lists. Any further ones are only counted. */
 const MAX_NAMES = 3;
 
 /** Maps a branch id to the reason why calls to its participant are held back, such as an open circuit breaker. */
@@ -251,11 +252,21 @@ type Holds = ReadonlyMap<string, Attention>;
  */
 export function headlineOf(view: TransactionView, nowMs: EpochMs, attention: readonly Attention[] = []): string {
   const holds = new Map(attention.filter(({ kind }) => kind === 'waiting').map((row) => [row.branch, row]));
-  const parts = [statusInWords(view), countOf(view), ...waitsInWords(view, nowMs, holds)];
+  const parts = [statusInWords(view), countOf(view), ...waitsInWords(view, nowMs, holds), reservationsInWords(view)];
   if (view.continuedAs !== undefined) parts.push(`CONTINUED as ${view.code?.latest ?? view.continuedAs}`);
   if (view.paused) parts.push('PAUSED by an operator');
   if (view.mixed) parts.push('ended MIXED: a branch does not match the decision');
   return parts.filter((part) => part !== '').join('; ');
+}
+
+/** Names the reservations of a saga whose confirm or cancel has not ended. */
+function reservationsInWords({ branches }: TransactionView): string {
+  const tried = branches.filter(isReservation).filter(({ forward }) => forward !== null && DONE.has(forward.outcome));
+  const held = tried.filter(({ end }) => end === null || !(DONE.has(end.outcome) || end.outcome === 'failed'));
+  if (held.length === 0) return '';
+  const more = held.length > MAX_NAMES ? ` and ${held.length - MAX_NAMES} more` : '';
+  const names = held.slice(0, MAX_NAMES).map(({ id, kind }) => (kind === 'child' ? `child saga ${id}` : id));
+  return `holds reservations: ${names.join(', ')}${more}`;
 }
 
 function statusInWords(view: TransactionView): string {

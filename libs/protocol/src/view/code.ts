@@ -40,6 +40,8 @@ export interface SignalView {
 /** Something that has to end before the saga can continue. */
 export interface WaitView {
   readonly kind: 'step' | 'child' | 'sleep' | 'signal' | 'undo' | 'parent' | 'held';
+  /** Set if the step is the try of a TCC branch. */
+  readonly tcc?: true;
   /** Why the function holds back a step of the kind `held`, which it has reached but not requested yet. */
   readonly reason?: string;
   /** The id of the step, sleep or wait. For `parent`, the id of this saga among the steps of its parent. */
@@ -91,6 +93,8 @@ export interface CodeStepView {
   readonly kind?: 'inline' | 'tcc' | 'child' | 'successor';
   /** Set for a child saga that the step only starts. */
   readonly detached?: true;
+  /** Set for a child saga that has returned with reservations, which are confirmed or cancelled together with this step. */
+  readonly holdsTries?: true;
   readonly childGid?: Gid;
   /** The length of the journal when the function requested this step. The step ran in parallel with all steps that were unfinished then. */
   readonly namedAfter?: number;
@@ -168,7 +172,9 @@ export function waitsOf(tx: Transaction): readonly WaitView[] {
   const running = steps.filter((index) => !hasStepEnded(tx, index)).map((index) => branches[index]!);
   const waits = notes.filter(({ untilMs }) => tx.journal !== null || untilMs !== undefined);
   return [
-    ...running.map(({ id, child, untilMs }): WaitView => ({ kind: child === undefined ? 'step' : 'child', id, gid: child, untilMs })),
+    ...running.map(
+      ({ id, child, untilMs, tcc }): WaitView => ({ kind: child === undefined ? 'step' : 'child', id, gid: child, untilMs, tcc }),
+    ),
     ...waits.map((note): WaitView => ({ kind: kindOf(note) as WaitView['kind'], id: note.id, name: note.signal, untilMs: note.untilMs })),
     ...(tx.journal?.held ?? []).map((held): WaitView => ({ kind: 'held', ...held })),
   ];
@@ -182,11 +188,11 @@ function kindOfStep({ inline, tcc, child, successor }: BranchDefinition): CodeSt
 }
 
 export function codeStepOf(tx: Transaction, index: number): CodeStepView {
-  const { id, child, isDetached, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
+  const { id, child, isDetached, holdsTries, namedAfter, atMs: namedAtMs, untilMs } = tx.definition.branches[index]!;
   const undone = tx.branches[index]!.isUndone;
   const failure = undone && tx.journal?.ended.find((entry) => entry.id === id)?.failed;
   const kind = kindOfStep(tx.definition.branches[index]!);
-  return { kind, childGid: child, detached: isDetached, namedAfter, namedAtMs, undone, failure, timeoutAtMs: untilMs };
+  return { kind, childGid: child, detached: isDetached, holdsTries, namedAfter, namedAtMs, undone, failure, timeoutAtMs: untilMs };
 }
 
 /** Returns the ids of the steps that ran in parallel with this one, meaning that each was requested before the other had finished. */

@@ -74,8 +74,9 @@ export class Aborts {
     for (const { step } of failed.filter((point) => point.rollback === undefined && !point.isRefused && !canMoveBack(point.step))) {
       const remedy = step.handler === 'fake' ? 'Give its stub one' : 'If that must not happen, make it the pivot or run it after one';
       const isStep = ({ call }: LoggedCall) => call.contract === step.call.contract && call.branch === step.call.branch;
+      const rollback = step.call.op === 'try' ? 'cancel' : 'compensation';
       for (const { run } of failed.filter((point) => point.run.calls.some(isStep)))
-        run.doubt ??= `${nameOf(step.call)} has no compensation, so it stays in effect after an abort. ${remedy}.`;
+        run.doubt ??= `${nameOf(step.call)} has no ${rollback}, so it stays in effect after an abort. ${remedy}.`;
     }
     // Of two orders for the last item, one commits. That no longer holds if the winner is aborted after the other has been rejected.
     const accepted = Math.max(1, ...this.runs.all.filter(({ failure }) => failure === undefined).map(abortsIn));

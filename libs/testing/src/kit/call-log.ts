@@ -94,9 +94,10 @@ export function requestOf({ call: { gid, branch } }: LoggedCall, log: readonly L
   return stepIn(log.findLast((logged) => logged.call.gid === gid && logged.call.op === 'next' && stepIn(logged) !== undefined));
 }
 
-/** True if the saga function has prepared for the failure of this step. */
+/** True if the saga function has prepared for the failure of this call. The limits of a try do not apply to its confirm. */
 export function hasOwnLimit(logged: LoggedCall, log: readonly LoggedCall[]): boolean {
-  const step = ROLLBACKS.has(logged.call.op) ? undefined : requestOf(logged, log);
+  const { op } = logged.call;
+  const step = ROLLBACKS.has(op) || op === 'confirm' ? undefined : requestOf(logged, log);
   return (step?.attempts ?? step?.timeoutMs) !== undefined;
 }
 

@@ -61,7 +61,12 @@ function revealedBy({ faults, calls }: Run): string {
   // An outage matters mostly because it makes the transaction abort.
   const hasAborted = forMs !== undefined && kind !== 'rolled_back' && calls.some(({ call }) => ROLLBACKS.has(call.op));
   const hidesOutcome = kind === 'response_lost' && calls.some((call) => call.faults.length > 1);
-  return hidesOutcome ? 'a compensation that misses an action whose outcome is unknown' : REVEALS[hasAborted ? 'abort' : kind];
+  if (hidesOutcome) return 'a compensation that misses an action whose outcome is unknown';
+  if (!hasAborted && kind !== 'abort') return REVEALS[kind];
+  if (!calls.some(({ call }) => call.op === 'cancel')) return REVEALS.abort;
+  const ofCancel = 'a cancel that does not release exactly what its try reserved';
+  const hasSteps = calls.some(({ call }) => call.op === 'action' || call.op === 'run');
+  return hasSteps ? `${REVEALS.abort}, or ${ofCancel}` : ofCancel;
 }
 
 function codeOf(faults: readonly Fault[]): string {

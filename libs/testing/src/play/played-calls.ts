@@ -17,6 +17,10 @@ export interface PlayedCall {
   readonly end: (end: CallEnd) => void;
 }
 
+export function isRollback(op: BranchCall['op']): boolean {
+  return op === 'compensate' || op === 'undo' || op === 'cancel';
+}
+
 export class PlayedCalls implements BranchInvoker {
   private readonly queued: PlayedCall[] = [];
   /** The first calls of child sagas. Starting a child takes a round, like any other step. */

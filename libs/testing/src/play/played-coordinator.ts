@@ -6,7 +6,7 @@ import { type BranchCall, EngineError, type EngineOptions } from '@assent/engine
 import { type Definition, MAX_BRANCHES, type Transaction } from '@assent/protocol';
 import { NOT_REPEATABLE } from '@assent/transport/api';
 import { FATAL_ALARMS, TestNode, VirtualClock } from '../node/index.js';
-import { PlayedCalls, type Reply } from './played-calls.js';
+import { isRollback, PlayedCalls, type Reply } from './played-calls.js';
 import { PlayedSagas } from './played-sagas.js';
 
 export interface PlayedSignal<Name extends string = string> {
@@ -48,7 +48,7 @@ const OPTIONS: Partial<EngineOptions> = {
 
 export class PlayedCoordinator {
   readonly sagas = new PlayedSagas(() => this.clock.nowMs);
-  /** The steps that were compensated, in order. */
+  /** The steps that were compensated and the tries that were cancelled, in order. */
   readonly undone: Step[] = [];
   // Nothing waits for this clock to move, because `moveClock` sets it.
   private readonly clock = new VirtualClock({ idleUntilMs: () => Promise.resolve(0), isWorkWaiting: () => false, maxWorkMs: 0 });
@@ -133,7 +133,7 @@ export class PlayedCoordinator {
     // With a single saga, there are neither successors nor children to look for.
     const changed = this.sagas.transactions.size > 1 ? this.sagas.takeChanged().map((gid) => this.sagas.get(gid)) : [];
     for (const tx of changed) this.follow(tx);
-    const rollbacks = round.map(({ call }) => call).filter(({ op, attempt }) => (op === 'compensate' || op === 'undo') && attempt === 1);
+    const rollbacks = round.map(({ call }) => call).filter(({ op, attempt }) => isRollback(op) && attempt === 1);
     this.noteUndone([...rollbacks.map(({ gid, branch }) => ({ gid, id: branch })), ...changed.flatMap((tx) => this.newlyUndoneIn(tx))]);
     for (const played of round.toSorted((a, b) => this.sagas.positionOf(a.call.gid) - this.sagas.positionOf(b.call.gid))) {
       const reply = await this.services.answer(played.call);

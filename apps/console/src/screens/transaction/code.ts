@@ -1,11 +1,15 @@
 /** Labels and status indicators for everything that a saga function can request: steps, values, sleeps, waits and compensations. */
 import type { Branch, Note, Transaction } from '../../data/types.js';
 import { handledSign, outcomeSigns, type Sign } from '../../parts/tones.js';
+import { hasUnfinishedEnd } from './undo-order.js';
 
 /** Steps and notes (values, sleeps and waits) that the function requested at the same journal position, and that thus started together. */
 export type Stage = readonly (Branch | Note)[];
 
 export const isNote = (named: Branch | Note): named is Note => 'state' in named;
+
+/** True for a try, and for a child saga that has returned with a reservation. */
+export const isReservation = ({ kind, holdsTries }: Branch) => kind === 'tcc' || holdsTries === true;
 
 /** Groups everything that the function has requested into stages, in order. A value takes no time, so it gets its own stage. */
 export function stagesOf({ code, branches }: Transaction): readonly Stage[] {
@@ -53,6 +57,8 @@ export function stepSign(step: Branch, tx: Transaction): Sign | null {
   const { id, failure, forward, attention } = step;
   if (isHandled(step, tx)) return handledSign;
   if (failure !== undefined) return { tone: 'none', shape: 'refused', word: FAILURES[failure.code] ?? failure.code };
+  const isConfirming = (other: Branch) => isReservation(other) && other.end?.op === 'confirm' && hasUnfinishedEnd(other);
+  if (forward === null && tx.branches.some(isConfirming)) return { tone: 'none', shape: 'wait', word: 'after the confirms' };
   const isAwaited = tx.waitsFor?.some((wait) => wait.kind === 'child' && wait.id === id);
   return isAwaited && attention !== 'parked' && forward?.problem === undefined ? { ...outcomeSigns.in_flight, word: 'running' } : null;
 }

@@ -33,7 +33,7 @@ export function Lane({ branch, ...row }: RowProps & { readonly branch: Branch })
         endpointName(branch, branch.forward?.op) ??
         endpointName(branch, branch.end?.op)
       }
-      never={branch.forward?.outcome === 'none' ? never : null}
+      never={(branch.forward ?? (row.tx.code && branch.end))?.outcome === 'none' ? never : null}
       presentState={childSign === null ? stateSinceLastCall(branch, row.tx) : { tone: childSign.tone, words: childSign.word }}
     />
   );
@@ -122,7 +122,7 @@ function stateSinceLastCall(branch: Branch, tx: Transaction): { readonly tone: T
   // The rejection was passed to the saga function, so the saga is not waiting for this step.
   if (tx.code !== undefined && call.outcome === 'rejected') return null;
   const blocker = blockerOf(branch, tx);
-  if (blocker !== null) return { tone: 'none', words: `undone after ${blocker}` };
+  if (blocker !== null) return { tone: 'none', words: `${branch.kind === 'tcc' ? 'cancelled' : 'undone'} after ${blocker}` };
   const { tone, word } = (call === branch.forward ? stepSign(branch, tx) : null) ?? outcomeSigns[call.outcome];
   return { tone, words: word };
 }

@@ -64,9 +64,10 @@ export function End(props: { readonly branch: Branch; readonly end: Call; readon
   const { branch, end, tx, place } = props;
   const childSign = useChildSign(branch.id);
   const sign = (end.outcome === 'pending' || end.outcome === 'in_flight' ? childSign : null) ?? endSign(branch, end, tx);
-  // A compensation is labelled with its position in the rollback order. Other operations show their name, such as `confirm`.
-  const isUndo = end.op === 'compensate' || end.op === 'undo';
-  const label = isUndo ? `undo ${place ?? ''}` : end.op;
+  // A saga's rollbacks are labelled with their position in the rollback order. Other operations show only their name, such as `confirm`.
+  const isCancel = branch.kind === 'tcc' && end.op === 'cancel';
+  const isUndo = isCancel || end.op === 'compensate' || end.op === 'undo';
+  const label = isUndo ? `${isCancel ? 'cancel' : 'undo'} ${place ?? ''}` : end.op;
   return (
     <Step name={nameOf(branch, end)} label={label} sign={sign} outcome={end.outcome} isBack={isUndo}>
       <RejectionDetails call={end} />

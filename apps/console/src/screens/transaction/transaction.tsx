@@ -18,6 +18,7 @@ import { History } from './history.js';
 import { LastErrorPanel } from './last-error.js';
 import { LockPanel } from './lock.js';
 import { Plan } from './plan.js';
+import { Reservations } from './reservations.js';
 import { StateSummary } from './state-summary.js';
 import { Urls } from './urls.js';
 
@@ -41,6 +42,7 @@ export function TransactionScreen({ gid }: { readonly gid: string }) {
             </Answer>
             <div className="stack">
               <LockPanel tx={tx} />
+              <Reservations tx={tx} />
               <Answer query={timeline}>{(found) => <TimelinePanels tx={tx} timeline={found} />}</Answer>
             </div>
             <aside className="stack">

@@ -37,7 +37,11 @@ export function printCode(terminal: Terminal, tx: Transaction): void {
     ...waitsFor.map(({ kind, id, reason }) => kind === 'held' && `Held back: ${id}: ${reason}`),
   ].filter((fact) => typeof fact === 'string');
   if (facts.length > 0) for (const line of ['', ...facts]) terminal.print(line);
-  printSection(terminal, ['NAMED', 'KIND', 'STATE', 'UNTIL'], notes.map(noteRow));
+  printSection(
+    terminal,
+    ['NAMED', 'KIND', 'STATE', 'UNTIL'],
+    notes.map((note) => noteRow(note, tx)),
+  );
   const others = continuedAs === undefined ? 'yes' : 'yes, or passed on';
   const rows = signals.map(({ id, name, by, at }) => [name, id, by, at, unreadSignals.some((unread) => unread.id === id) ? 'no' : others]);
   printSection(terminal, ['SIGNAL', 'ID', 'FROM', 'AT', 'READ'], rows);
@@ -52,8 +56,9 @@ export function printFamily(terminal: Terminal, { root, summary }: Pick<Response
   printSection(terminal, ['CHILD SAGA', 'GID', 'STATE', 'CAUSE'], rows);
 }
 
-function noteRow({ id, kind, state, signal, step, until = '' }: NonNullable<Code['notes']>[number]): string[] {
-  const kinds = { value: 'value', sleep: 'sleep', signal: `wait for ${signal}`, undo: `undo of ${step}` };
+function noteRow({ id, kind, state, signal, step, until = '' }: NonNullable<Code['notes']>[number], { branches }: Transaction): string[] {
+  const isTry = branches.some((branch) => branch.id === step && branch.kind === 'tcc');
+  const kinds = { value: 'value', sleep: 'sleep', signal: `wait for ${signal}`, undo: `${isTry ? 'cancel' : 'undo'} of ${step}` };
   return [id, kinds[kind], kind === 'value' ? 'recorded' : state.replace('_', ' '), until];
 }
 

@@ -43,8 +43,9 @@ const signal = {
 
 const wait = {
   title: 'Wait',
-  ...partialObject(['reason', 'name', 'gid', 'until'], {
+  ...partialObject(['tcc', 'reason', 'name', 'gid', 'until'], {
     kind: { type: 'string', enum: ['step', 'child', 'sleep', 'signal', 'undo', 'parent', 'held'] },
+    tcc: { type: 'boolean', enum: [true], description: 'The step is the try of a TCC branch.' },
     reason: { ...text, description: 'Why the saga function holds back a step of the kind `held`.' },
     id: text,
     name: { ...text, description: 'Name of the signal.' },
@@ -111,6 +112,11 @@ export const codeStepProperties = {
       'Only for sagas as code. `inline`: the saga function runs the step itself, as a callback. `tcc`: the step is a TCC branch, which is confirmed or cancelled. `child`: the step is a child saga. `successor`: the step starts the saga `continuedAs`.',
   },
   detached: { type: 'boolean', enum: [true], description: 'The step only starts its child saga, and does not wait for it.' },
+  holdsTries: {
+    type: 'boolean',
+    enum: [true],
+    description: 'The child saga has returned with reservations, which are confirmed or cancelled together with this step.',
+  },
   childGid: { ...text, description: 'Gid of the child saga.' },
   namedAfter,
   undone: {
