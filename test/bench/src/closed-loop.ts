@@ -11,10 +11,13 @@ export interface Measured {
   readonly p99Ms: number;
 }
 
-/** Runs `work` with `inFlight` workers for `durationMs` or `times` times, and says how fast and how slow. A throw counts as a failure. */
+/**
+ * Runs `work` with `inFlight` workers until `end`, which is a duration in milliseconds or a signal, and at most `times` times. A throw
+ * counts as a failure.
+ */
 export async function closedLoop(
   inFlight: number,
-  durationMs: number,
+  end: number | AbortSignal,
   work: () => Promise<void>,
   times = Number.POSITIVE_INFINITY,
 ): Promise<Measured> {
@@ -22,9 +25,9 @@ export async function closedLoop(
   const latencies: number[] = [];
   let failures = 0;
   const startedAt = performance.now();
-  const endsAt = startedAt + durationMs;
+  const hasEnded = () => (typeof end === 'number' ? performance.now() >= startedAt + end : end.aborted);
   const worker = async () => {
-    while (left > 0 && performance.now() < endsAt) {
+    while (left > 0 && !hasEnded()) {
       left -= 1;
       const from = performance.now();
       try {

@@ -16,6 +16,16 @@ export function looping(work: Work): Contender {
   return (inFlight, durationMs, count) => closedLoop(inFlight, durationMs, work, count);
 }
 
+/** Appends the CPU time of a transaction in each round to `rounds`. `cpuUs` returns the microseconds that have been used so far. */
+export function noteCpu(run: Contender, cpuUs: () => number, rounds: number[]): Contender {
+  return async (inFlight, durationMs) => {
+    const beforeUs = cpuUs();
+    const measured = await run(inFlight, durationMs);
+    rounds.push((cpuUs() - beforeUs) / measured.count);
+    return measured;
+  };
+}
+
 /**
  * Warms up the contenders in short turns. Of two identical coordinators that are warmed up one after the other, the one that has to wait
  * can stay up to 17 % slower in all later rounds.

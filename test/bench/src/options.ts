@@ -24,7 +24,7 @@ export const help = `Usage: npm run bench -- [options]
 
 /** The scenarios of `--page`, by server. The comparison with dtm is not among them, because it needs `--target`. */
 const pageScenarios: Readonly<Record<string, readonly string[]>> = {
-  mariadb: ['restate', 'embedded', 'checkout', 'overload', 'scaling', 'takeover', 'memory', 'other-code'],
+  mariadb: ['restate', 'restate-long', 'long-sagas', 'embedded', 'checkout', 'overload', 'scaling', 'takeover', 'memory', 'other-code'],
   mysql: ['checkout-by-pattern'],
   postgres: ['growth', 'scaling'],
 };

@@ -2,7 +2,7 @@
 import { type Contenders, looping } from './contest.js';
 import type { Ground } from './ground.js';
 import { sagaOf, serviceSaga, transactionWork, twoBranchTcc, twoStepSaga } from './load/index.js';
-import { startProgram } from './processes.js';
+import { type Running, startProgram } from './processes.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
 const SLOW_CALL_MS = 200;
@@ -14,14 +14,24 @@ export const SLOW_LOAD = 1_000;
  */
 export type Form = 'inline' | 'ten' | 'remote' | 'listed' | 'tcc' | 'slow';
 
-/** `calls` says whether the services opt in to batches. `build` is the folder `dist` of the coordinator and the library. */
-export async function startSagaForms(ground: Ground, calls: 'batches' | 'single', build?: string): Promise<Contenders<Form>> {
-  const noop = ground.started(await startProgram('no-op-participant', (port) => [port, calls], build));
+/** Whether the services opt in to batches. */
+export type Calls = 'batches' | 'single';
+
+/** The variables of a coordinator that calls `saga-service.ts`. */
+export const SAGA_SERVICE_ENV = { ASSENT_PARTICIPANT_KEYS: `sagas=${KEY}`, ASSENT_LOG_LEVEL: 'warn' };
+
+export async function startSagaService(ground: Ground, calls: Calls, build?: string): Promise<Running> {
   const { url } = await ground.mariadbDatabase();
-  const sagas = ground.started(await startProgram('saga-service', (port) => [port, KEY, url, calls], build));
+  return ground.started(await startProgram('saga-service', (port) => [port, KEY, url, calls], build));
+}
+
+/** `build` is the folder `dist` of the coordinator and the library. */
+export async function startSagaForms(ground: Ground, calls: Calls, build?: string): Promise<Contenders<Form>> {
+  const noop = ground.started(await startProgram('no-op-participant', (port) => [port, calls], build));
+  const sagas = await startSagaService(ground, calls, build);
   const slow = await ground.scriptedParticipant();
   await slow.behave({ status: 204, delayMs: SLOW_CALL_MS });
-  const env = { ASSENT_PARTICIPANT_KEYS: `sagas=${KEY}`, ASSENT_PARTICIPANT_CONCURRENCY: `slow=${SLOW_LOAD}`, ASSENT_LOG_LEVEL: 'warn' };
+  const env = { ...SAGA_SERVICE_ENV, ASSENT_PARTICIPANT_CONCURRENCY: `slow=${SLOW_LOAD}` };
   const participants = { noop: noop.baseUrl, sagas: sagas.baseUrl, slow: slow.baseUrl };
   const { baseUrl } = await ground.coordinator((await ground.database()).url, participants, { env, build });
   const sending = (body: string) => looping(transactionWork(ground.pool(baseUrl), body));

@@ -5,6 +5,7 @@
 import { createServer } from 'node:http';
 import { createParticipant, guardPool, poolDatabase, type SagaContext } from 'assent/participant/standalone';
 import mysql from 'mysql2/promise';
+import { resultOf, type Shape } from './long/shapes.js';
 
 const [port, keys = '', uri = '', calls] = process.argv.slice(2);
 const database = poolDatabase(guardPool(mysql.createPool({ uri })));
@@ -27,6 +28,19 @@ service.saga('inline', async (_order, saga) => {
 service.saga('ten', async (_order, saga) => {
   for (let number = 1; number < 10; number += 1) await inline(saga, `step-${number}`);
   return inline(saga, 'charge');
+});
+
+async function long(shape: Shape, saga: SagaContext): Promise<string> {
+  for (let step = 0; step < shape.steps; step += 1)
+    await saga.run(`step-${step}`, async () => resultOf(shape, step), { undo: async () => undefined });
+  return 'done';
+}
+
+service.saga('long', long);
+
+service.saga('listening', async (shape: Shape, saga) => {
+  await long(shape, saga);
+  while (saga.entriesLeft > 0) await saga.signal('go');
 });
 
 await service.start();

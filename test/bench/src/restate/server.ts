@@ -15,6 +15,7 @@ const READY_WITHIN_MS = 60_000;
 
 export const INLINE_PATH = '/sagas/inline';
 export const TEN_PATH = '/sagas/ten';
+export const LONG_PATH = '/sagas/long';
 
 /** Installs and starts Restate and its service. Returns the URL of its ingress, once an invocation has succeeded there. */
 export async function startRestate(ground: Ground): Promise<string> {

@@ -5,6 +5,7 @@
 import { createServer } from 'node:http2';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { resultOf, type Shape } from '../long/shapes.js';
 
 interface Context {
   run<Result>(name: string, action: () => Promise<Result>): Promise<Result>;
@@ -25,6 +26,11 @@ async function ten(context: Context): Promise<string> {
   return context.run('charge', async () => 'done');
 }
 
+async function long(context: Context, shape: Shape): Promise<string> {
+  for (let step = 0; step < shape.steps; step += 1) await context.run(`step-${step}`, async () => resultOf(shape, step));
+  return 'done';
+}
+
 function withResolvers(): object {
   let settlers = {};
   const promise = new Promise((resolve, reject) => {
@@ -39,5 +45,5 @@ if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers });
 const [folder = '', port] = process.argv.slice(2);
 process.env.RESTATE_LOGGING = 'ERROR';
 const sdk = createRequire(join(folder, 'index.js'))('@restatedev/restate-sdk') as Sdk;
-const handler = sdk.createEndpointHandler({ services: [sdk.service({ name: 'sagas', handlers: { inline, ten } })] });
+const handler = sdk.createEndpointHandler({ services: [sdk.service({ name: 'sagas', handlers: { inline, ten, long } })] });
 createServer(handler).listen(Number(port), '127.0.0.1', () => process.send?.('listening'));

@@ -65,7 +65,7 @@ export const baselineCheckout: Scenario = {
 };
 
 /** Returns a temporary `dist` that has the product of the baseline and the programs of this benchmark. */
-function buildOfBaseline({ ground, baseline: checkout }: Bench): string {
+export function buildOfBaseline({ ground, baseline: checkout }: Bench): string {
   if (checkout === null || !existsSync(join(checkout, 'dist/apps/coordinator')))
     throw new Error('the scenario baseline needs --baseline DIR, a checkout in which "npm ci && npm run build:fast" has been run');
   const folder = ground.folder();

@@ -2,6 +2,7 @@
 import type { Options } from '../options.js';
 import { atRest } from './at-rest.js';
 import { baseline, baselineCheckout } from './baseline.js';
+import { baselineLong } from './baseline-long.js';
 import { batches } from './batches.js';
 import { brokers } from './brokers.js';
 import { checkout } from './checkout.js';
@@ -14,6 +15,7 @@ import { embedded } from './embedded.js';
 import { growth } from './growth.js';
 import { latency } from './latency.js';
 import { locks } from './locks.js';
+import { longSagas } from './long-sagas.js';
 import { memory } from './memory.js';
 import { nats } from './nats.js';
 import { open } from './open.js';
@@ -26,7 +28,7 @@ import { postgres } from './postgres.js';
 import { protection } from './protection.js';
 import { raw } from './raw.js';
 import { reconciliation } from './reconciliation.js';
-import { restate } from './restate.js';
+import { restate, restateLong } from './restate.js';
 import { saga } from './saga.js';
 import { scaling } from './scaling.js';
 import type { Scenario } from './scenario.js';
@@ -41,9 +43,12 @@ export type { Bench, Scenario } from './scenario.js';
 
 export const scenarios: readonly Scenario[] = [
   restate,
+  restateLong,
+  longSagas,
   embedded,
   batches,
   baseline,
+  baselineLong,
   baselineCheckout,
   saga,
   target,
