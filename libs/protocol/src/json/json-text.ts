@@ -71,11 +71,14 @@ export function harmfulContentIn(text: string): string | null {
 /** Longer literals count as unsafe: no double needs 400 digits. */
 const MAX_LITERAL_LENGTH = 400;
 
-/**
- * A fast pre-check: text that does not match contains only safe numbers, because numbers with up to 15 digits and no exponent are always
- * safe (DBL_DIG). A false match inside a string only triggers the full search.
- */
-const MAY_BE_UNSAFE = /(?:^|[:,[\s])-?(?:\d[\d.]{15}|\d[\d.]{0,14}[eE])/;
+/** Numbers with up to this many digits and no exponent are always safe (DBL_DIG). */
+const SAFE_DIGITS = 15;
+
+const QUOTE = 0x22;
+const MINUS = 0x2d;
+const POINT = 0x2e;
+const isDigit = (code: number) => code >= 0x30 && code <= 0x39;
+const isExponentMark = (code: number) => code === 0x45 || code === 0x65;
 
 const NUMBER_CHARACTERS = '0123456789+-.eE';
 
@@ -84,13 +87,12 @@ const NUMBER_CHARACTERS = '0123456789+-.eE';
  * example, 0.1, 1.0 and 1e3 are safe, but 9007199254740993 is not. Runs in linear time.
  */
 export function firstUnsafeNumber(text: string): string | null {
-  const found = MAY_BE_UNSAFE.test(text) ? nextUnsafeNumber(text, 0) : null;
+  const found = nextUnsafeNumber(text, 0);
   return found === null ? null : text.slice(found.at, found.end);
 }
 
 /** The text with every unsafe number written as a string of the same characters. */
 export function quoteUnsafeNumbers(text: string, isToQuote: (literal: string) => boolean = () => true): string {
-  if (!MAY_BE_UNSAFE.test(text)) return text;
   let quoted = '';
   let from = 0;
   for (let found = nextUnsafeNumber(text, 0); found !== null; found = nextUnsafeNumber(text, from)) {
@@ -101,22 +103,35 @@ export function quoteUnsafeNumbers(text: string, isToQuote: (literal: string) =>
   return quoted + text.slice(from);
 }
 
-/** Finds the next number that would lose precision. The start position `from` must not be inside a string. */
+/**
+ * Finds the next number that would lose precision. The start position `from` must not be inside a string. Every replay of a saga scans its
+ * whole history, and jumping over the strings is much faster than testing them with a regular expression.
+ */
 function nextUnsafeNumber(text: string, from: number): { readonly at: number; readonly end: number } | null {
   let at = from;
   while (at < text.length) {
-    const character = text.charAt(at);
-    if (character === '"') {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) {
       at = endOfString(text, at + 1);
-    } else if (character === '-' || (character >= '0' && character <= '9')) {
-      const end = endOfNumber(text, at);
-      if (!keepsItsValue(text.slice(at, end))) return { at, end };
+      // The string has no end, which the caller's parser reports.
+      if (at === 0) return null;
+    } else if (code === MINUS || isDigit(code)) {
+      const digitsEnd = endOfDigits(text, at + 1);
+      const isShort = digitsEnd - at <= SAFE_DIGITS && !isExponentMark(text.charCodeAt(digitsEnd));
+      const end = isShort ? digitsEnd : endOfNumber(text, at);
+      if (!isShort && !keepsItsValue(text.slice(at, end))) return { at, end };
       at = end;
     } else {
       at += 1;
     }
   }
   return null;
+}
+
+function endOfDigits(text: string, from: number): number {
+  let end = from;
+  while (isDigit(text.charCodeAt(end)) || text.charCodeAt(end) === POINT) end += 1;
+  return end;
 }
 
 function endOfNumber(text: string, from: number): number {

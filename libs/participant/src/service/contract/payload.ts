@@ -12,12 +12,12 @@ export type CheckedPayload =
   | { readonly kind: 'fits'; readonly value: unknown }
   | { readonly kind: 'refused'; readonly rejection: BusinessRejection; readonly value: unknown };
 
-/** Matches text that may contain the key `__proto__`, literally or with JSON escapes. Other payloads need not be searched for it. */
-const SUSPICIOUS = /__proto__|\\u00/i;
+/** True if the text may contain the key `__proto__`, literally or with JSON escapes. Other payloads need not be searched for it. */
+const isSuspicious = (text: string) => text.includes('__proto__') || text.includes('\\u00');
 
 /** Parses a body. If it has keys named `__proto__`, removes them and marks the payload as rejected. Throws SyntaxError for invalid JSON. */
 export function parsePayload(text: string): CheckedPayload {
-  if (!SUSPICIOUS.test(text)) return { kind: 'fits', value: JSON.parse(text) };
+  if (!isSuspicious(text)) return { kind: 'fits', value: JSON.parse(text) };
   let found = 0;
   const value: unknown = JSON.parse(text, (key, inner: unknown) => {
     if (key !== '__proto__') return inner;

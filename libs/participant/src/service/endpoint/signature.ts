@@ -71,7 +71,7 @@ export class SignatureVerifier {
     const signature = headers[header.signature];
     if (typeof id !== 'string' || typeof timestamp !== 'string' || typeof signature !== 'string')
       throw new ProblemError('signature_invalid');
-    if (!this.isSigned(text, { id, timestamp }, signature)) throw new ProblemError('signature_invalid');
+    if (!this.isSigned(body, { id, timestamp }, signature)) throw new ProblemError('signature_invalid');
     const behindSeconds = secondsSince(timestamp);
     if (Math.abs(behindSeconds) > TOLERANCE_SECONDS) throw clockProblem(behindSeconds);
     return { id, timestamp, text };
@@ -109,7 +109,7 @@ export class SignatureVerifier {
     return typeof signature === 'string' && this.isSigned('', { id: header.development, timestamp: '0' }, signature);
   }
 
-  private isSigned(text: string, { id, timestamp }: SignedParts, signature: string): boolean {
+  private isSigned(text: string | Buffer, { id, timestamp }: SignedParts, signature: string): boolean {
     return TIMESTAMP.test(timestamp) && isSigned(this.keys, { id, timestamp: Number(timestamp) }, text, signature);
   }
 }
