@@ -149,15 +149,16 @@ export class PromiseGraph {
   endTurn(cause: Request | undefined): void {
     this.judgeRaces(cause);
     const created = this.nodes.slice(this.turnStart);
-    const pending = created.filter(isPending);
-    const followsEarlier = ({ parent }: PromiseNode) => parent?.isSettled === false && parent.position < this.turnStart;
-    const isInSaga = created.some(({ request }) => request !== undefined) || pending.some(followsEarlier);
-    if (!isInSaga) this.foreign = this.foreign.concat(pending);
+    const followsEarlier = ({ parent, isSettled }: PromiseNode) =>
+      !isSettled && parent?.isSettled === false && parent.position < this.turnStart;
+    const isInSaga = created.some(({ request }) => request !== undefined) || created.some(followsEarlier);
+    if (!isInSaga) this.foreign = this.foreign.concat(created.filter(isPending));
     else if (cause === undefined) this.foreign = [];
     this.turnStart = this.nodes.length;
     this.opening = undefined;
     this.sources = [];
-    this.returnedBy.clear();
+    // Clearing allocates a new table, even if the map is empty.
+    if (this.returnedBy.size > 0) this.returnedBy.clear();
   }
 
   /** True if the function appears to await external I/O, such as a database query: a turn only created promises that are still pending. */
@@ -243,6 +244,7 @@ export class PromiseGraph {
       if (cause !== undefined && isStep(cause)) loser.step ??= cause.id;
       if (cause?.kind === 'signal') loser.wait = cause.id;
     }
+    if (this.races.length === 0) return;
     this.markLosers();
     for (const race of this.races.filter(({ isSettled }) => isSettled)) {
       const arms = this.rules.separatesCallersFromArms ? withoutCallers(race) : race.arms;

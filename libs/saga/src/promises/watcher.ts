@@ -80,7 +80,10 @@ function onInit(promise: Promise<unknown>, parent: Promise<unknown> | undefined)
 }
 
 function onSettled(promise: Promise<unknown>): void {
-  if (hooks.activeRuns > 0) Watched.nodeOf(promise)?.settle();
+  const node = hooks.activeRuns > 0 ? Watched.nodeOf(promise) : undefined;
+  node?.settle();
+  // The reaction to an entry has ended. The next microtask may come from `queueMicrotask`, which `onBefore` does not see.
+  if (node?.parent?.request !== undefined) hooks.microtasks += 1;
 }
 
 function onBefore(): void {
@@ -110,6 +113,8 @@ function muted(work: () => void): void {
 
 function guard(promise: Promise<unknown>): void {
   const node = Watched.nodeOf(promise);
+  // An entry that is awaited passes its rejection on to a promise that has a guard of its own.
+  if (node?.request !== undefined && node.isAwaited) return;
   try {
     void Promise.prototype.then.call(promise, undefined, (error: unknown) => {
       if (node !== undefined) node.rejection = { error };
