@@ -157,6 +157,12 @@ describe('a limit', () => {
       expect(request(extra)).toContain('at most 200');
   });
 
+  it('of entries or steps names the recipe for long loops', () => {
+    const pointer = 'See "Loop over hundreds of items" in docs/recipes.md.';
+    expect(saga().request(many(201, 'v', { value: 1 })).verdict).toContain(`sleeps and waits. ${pointer}`);
+    expect(saga().respond({ steps }, { maxBranches: 1 }).verdict).toContain(`at most 1 steps. ${pointer}`);
+  });
+
   it('of 1,000 records bounds the markers', () => {
     const request = (markers: number) => saga().request({ a: STEP, ...many(markers, '_mark.', { value: true }) }).verdict;
     expect([request(999), request(1_000)]).toEqual(['accepted', expect.stringContaining('at most 1000 entries')]);

@@ -9,6 +9,9 @@ export const MAX_SIGNALS = 200;
 /** Bounds the markers and the compensations of races, which do not count as entries. */
 const MAX_RECORDS = 1_000;
 
+/** The messages about the limit of entries end with this sentence. */
+export const SEE_LONG_LOOPS = 'See "Loop over hundreds of items" in docs/recipes.md.';
+
 function isCounted({ id, value, isLoser }: CodeNote): boolean {
   return !isLoser && (value === undefined || !/^_(patch|mark)\./.test(id));
 }

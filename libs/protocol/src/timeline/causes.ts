@@ -1,5 +1,7 @@
 /** Says why transactions need attention, and what an operator can do about it (docs/design.md#causes). */
+
 import { STRICT_REFUSAL, type ThrownError } from '../model/outcome.js';
+import { SEE_LONG_LOOPS } from '../step/index.js';
 import { type Attention, recoveryOf } from '../view/attention.js';
 
 /** An attention row, or a group of such rows. */
@@ -111,7 +113,7 @@ function sagaWords(subject: string, answer: string, group: Cause): Words {
   if (step === undefined && LIMITS.has(code))
     return {
       title: `${subject} has reached a limit: ${code}`,
-      advice: `Deploy a function that calls saga.continueWith earlier, or with less data${then}.`,
+      advice: `Deploy a function that calls saga.continueWith earlier, or with less data${then}.${code === 'too_many_branches' ? ` ${SEE_LONG_LOOPS}` : ''}`,
     };
   if (code === 'result_invalid')
     return {
