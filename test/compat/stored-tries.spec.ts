@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { childGidOf, expectedBranches, type Loaded, load, view } from '@assent/protocol';
 import type { SagaContext } from '@assent/saga';
-import { patient, saga as newSaga } from '../../libs/protocol/test/driven.js';
+import { saga as newSaga, patient } from '../../libs/protocol/test/driven.js';
 import { Exchange } from '../../libs/saga/test/exchange.js';
 
 const rows = JSON.parse(gunzipSync(readFileSync(join(__dirname, 'stored-tries.json.gz'))).toString()) as Omit<Loaded, 'policy'>[];
