@@ -57,7 +57,7 @@ export async function bundleCoordinator(folder, entryPoints = { assent: CLI }) {
     logLevel: 'error',
     // Only `assent/testing` needs Ajv as a dependency. Bundling it saves the coordinator from loading many files at its start.
     external: [...SQLITE, 'pg-native', ...Object.keys(monorepo.dependencies).filter((name) => name !== 'ajv')],
-    plugins: [withoutNestExtensions, leaveOptionalPackages],
+    plugins: [withoutNestExtensions, withoutTranslations, leaveOptionalPackages],
   });
   mkdirSync(folder, { recursive: true });
   const texts = withNamesOfClassesOnly(outputFiles.map(({ text }) => text));
@@ -82,14 +82,28 @@ function copySwaggerUi(folder) {
   for (const file of SWAGGER_UI) cpSync(join(root, 'node_modules/swagger-ui-dist', file), join(folder, 'swagger-ui', file));
 }
 
-/** Nest loads these if it finds them. In an application that has them, they would load a second copy of Nest into the coordinator. */
+/**
+ * Nest loads these if it finds them. In an application that has them, they would load a second copy of Nest into the coordinator.
+ * Express is only Nest's default, and the coordinator always chooses Fastify.
+ */
 const withoutNestExtensions = {
   name: 'without-nest-extensions',
   setup(build) {
-    build.onResolve({ filter: /^@nestjs\/(?:microservices|websockets)(?:\/|$)/ }, () => ({ path: 'absent', namespace: 'absent' }));
+    build.onResolve({ filter: /^@nestjs\/(?:microservices|websockets|platform-express)(?:\/|$)/ }, () => ({
+      path: 'absent',
+      namespace: 'absent',
+    }));
     build.onLoad({ filter: /./, namespace: 'absent' }, () => ({
       contents: "throw new Error('The coordinator does not use this package');",
     }));
+  },
+};
+
+/** zod exports its messages in dozens of languages as `z.locales`. The coordinator uses the English ones, which zod imports directly. */
+const withoutTranslations = {
+  name: 'without-translations',
+  setup(build) {
+    build.onLoad({ filter: /node_modules.zod.v4.locales.index\.js$/ }, () => ({ contents: "export { default as en } from './en.js';" }));
   },
 };
 
