@@ -19,17 +19,29 @@ const MAX_PER_SECOND = 20;
 /** The files of Swagger UI in the published package, which cannot load them from the package `swagger-ui-dist`. */
 const PACKAGED_PAGE = fileURLToPath(new URL('./swagger-ui', import.meta.url));
 
-/** Adds `/docs`, `/docs-json` and `/docs-yaml`. Call it before `app.init()`. */
-export function serveDocuments(app: NestFastifyApplication, document: OpenAPIObject): void {
+/**
+ * Adds `/docs`, `/docs-json` and `/docs-yaml`. Call it before `app.init()`.
+ * If `source` is a function, the document is generated at the first request, so that it does not delay the start.
+ */
+export function serveDocuments(app: NestFastifyApplication, source: OpenAPIObject | (() => OpenAPIObject)): void {
+  const document = once(typeof source === 'function' ? source : () => source);
   const server = app.getHttpAdapter().getInstance();
   limitRate(server);
   const packaged = existsSync(PACKAGED_PAGE) ? { customSwaggerUiPath: PACKAGED_PAGE } : {};
   const options = { raw: false as const, customSiteTitle: 'Assent coordinator', swaggerOptions: { showExtensions: true } };
   SwaggerModule.setup('docs', app, document, { ...options, ...packaged });
-  const text = JSON.stringify(document, null, 1);
+  const text = once(() => JSON.stringify(document(), null, 1));
   // `raw: false` leaves out the module's own routes for these. JSON is YAML, too (YAML 1.2, section 1.3).
   const types = { '/docs-json': 'application/json; charset=utf-8', '/docs-yaml': 'text/yaml; charset=utf-8' };
-  for (const [path, type] of Object.entries(types)) server.get(path, (_request, reply) => reply.header('content-type', type).send(text));
+  for (const [path, type] of Object.entries(types)) server.get(path, (_request, reply) => reply.header('content-type', type).send(text()));
+}
+
+function once<Value>(compute: () => Value): () => Value {
+  let value: Value | undefined;
+  return () => {
+    value ??= compute();
+    return value;
+  };
 }
 
 /** Adds the rate limit. It applies only to routes that are registered after this call. */
