@@ -2,8 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { startPostgres } from '../support/postgres.js';
 import { findProgram } from '../support/programs.js';
+import { captureWarnings } from '../support/warnings.js';
 import { canRunPython, preparePython } from './support/hotel-process.js';
 import { type Example, hotelSuite } from './support/hotel-suite.js';
+
+captureWarnings('does not serve');
 
 async function prepare(_folder: string, port: number): Promise<Example> {
   const [command, postgres] = await Promise.all([preparePython(port), startPostgres()]);

@@ -5,10 +5,13 @@ import { Test } from '@nestjs/testing';
 import { COORDINATOR, createSqliteDatabase, FakeCoordinator, type TemporaryDatabase, TestCoordinator } from 'assent/testing';
 import { DataSource } from 'typeorm';
 import { describeOnMysql } from '../../../test/support/databases.js';
+import { captureWarnings } from '../../../test/support/warnings.js';
 import { inventoryWith } from '../../inventory/src/inventory.module.js';
 import { paymentWith } from '../../payment/src/payment.module.js';
 import { keepRows } from '../test/support/kept-rows.js';
 import { orderWith } from './order.module.js';
+
+captureWarnings('These handlers never ran in the scenario');
 
 const key = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('base64')}`;
 

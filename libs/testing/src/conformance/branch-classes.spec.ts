@@ -4,11 +4,14 @@ import { ParticipantModule } from '@assent/participant';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { KEY } from '../../test/handwritten-hotel.js';
 import { Hotel, hotelBranches, hotelMigrations } from '../../test/hotel-branches.js';
 import { BranchCaller } from '../branch-caller.js';
 import { type ContractOptions, conformance } from '../index.js';
 import { createSqliteDatabase, type TemporaryDatabase } from '../sqlite-database.js';
+
+captureWarnings('"dry-run-confirm" was refused with FULL');
 
 describe('a branch class', () => {
   let database: TemporaryDatabase;

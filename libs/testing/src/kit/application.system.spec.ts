@@ -5,8 +5,11 @@ import { Engine } from '@assent/engine';
 import { LocalTransactions, Outbox } from '@assent/participant';
 import type { INestApplication } from '@nestjs/common';
 import { DataSource } from 'typeorm';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { DAY, Provider, Sagas, startStore } from '../../test/store-app.js';
 import { createSqliteDatabase, playSaga, refuses, type TemporaryDatabase, TestCoordinator } from '../index.js';
+
+captureWarnings('These handlers never ran in the scenario', 'Aborts were not tested');
 
 const fakes = { 'mail.send': ({ amount }: { readonly amount: number }) => (amount === 13 ? refuses('UNLUCKY') : undefined) };
 const coordinator = new TestCoordinator<{ 'mail.send': { payload: { amount: number }; result: undefined } }>(fakes);

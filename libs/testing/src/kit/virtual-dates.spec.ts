@@ -1,7 +1,10 @@
 /** The limit of 366 days for a sleep until a date is measured from the virtual time. */
 import { AssentClient } from 'assent/client';
 import { createParticipant } from 'assent/participant/standalone';
+import { captureConsole } from '../../../../test/support/warnings.js';
 import { TestCoordinator } from './test-coordinator.js';
+
+captureConsole('warn', '"day-1300" needs a valid date');
 
 const DAY_MS = 86_400_000;
 

@@ -1,6 +1,15 @@
 /** What a saga does when its code or its surroundings change between two replays. */
 import { answerNext, type SagaContext, type SagaOptions } from '@assent/client';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { playSaga, replaySaga } from '../index.js';
+
+captureWarnings(
+  'the function now asks for',
+  'reads the clock outside saga.value',
+  'the value "later" is undefined',
+  'has failed with NotFound',
+  'its result cannot be stored',
+);
 
 type Code = (saga: SagaContext) => Promise<unknown>;
 

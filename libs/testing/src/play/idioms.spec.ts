@@ -1,6 +1,9 @@
 /** Situations in which users of other workflow engines have reported lost signals, stuck runs or repeated steps. */
 import { BusinessRejection, type SagaContext } from '@assent/client';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { type PlayOptions, playSaga, refuses, replaySaga } from '../index.js';
+
+captureWarnings('has run after it lost a Promise.race', 'was dropped at the return');
 
 type Code = (saga: SagaContext) => Promise<unknown>;
 

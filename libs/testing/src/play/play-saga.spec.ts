@@ -1,6 +1,9 @@
 import type { Contract, SagaContext } from '@assent/client';
 import { StepRefusedError } from '@assent/client';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { playSaga, refuses } from '../index.js';
+
+captureWarnings('The saga takes 60000 ms', 'has used 150 of its 200 entries');
 
 type Shop = {
   'stock.take': Contract<{ n: number }>;

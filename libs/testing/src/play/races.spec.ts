@@ -1,6 +1,9 @@
 /** A race does not stop a step. These tables list the idioms that abandon a step, and the correct ones that must not be mistaken for them. */
 import type { SagaContext } from '@assent/client';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { playSaga } from '../index.js';
+
+captureWarnings('lost a race against a sleep or a signal', 'was dropped at the return');
 
 type Code = (saga: SagaContext) => Promise<unknown>;
 

@@ -1,6 +1,15 @@
 /** `saga.race` stops and compensates its losers, and `saga.continueWith` hands a saga over to a successor. */
 import { BusinessRejection, type SagaContext } from '@assent/client';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { type PlayOptions, playSaga, refuses } from '../index.js';
+
+captureWarnings(
+  'uses an outer saga context',
+  'lost a race against a sleep or a signal',
+  'was dropped at the return',
+  'was replaced by a later wait',
+  'which is not awaited yet',
+);
 
 type Code = (saga: SagaContext) => Promise<unknown>;
 

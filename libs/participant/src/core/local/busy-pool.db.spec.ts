@@ -1,12 +1,15 @@
 /** A pool whose connections are all in use for longer than the library waits for one. */
 
 import type { DataSource, DataSourceOptions, QueryRunner } from 'typeorm';
+import { captureConsole } from '../../../../../test/support/warnings.js';
 import { describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
 import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { runTeaShop, StockItem } from '../../../test/support/tea-shop.js';
 import type { RunnerDialect } from '../../databases/typeorm/runner-session.js';
 import { LocalTransactions } from '../../index.js';
+
+captureConsole('error', 'got packets out of order');
 
 const POOL_SIZE = 10;
 

@@ -2,6 +2,7 @@ import { RepeatableWorkError, refuseInRepeatableWork } from '@assent/context';
 import { sqliteDriver } from '@assent/database/sqlite';
 import { type DataSource, type EntityManager, EntitySchema, type QueryRunner } from 'typeorm';
 import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, answer, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { describeOnEachDatabase, openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch, until } from '../../../test/support/latch.js';
@@ -17,6 +18,8 @@ import {
   UnfinishedStatementsError,
   WorkTooLongError,
 } from '../../index.js';
+
+captureWarnings('tried to write after the rollback');
 
 const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name: { type: 'varchar', primary: true } } });
 

@@ -4,6 +4,7 @@ import type { Pool } from 'pg';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { BetterSqlite3QueryRunner } from 'typeorm/driver/better-sqlite3/BetterSqlite3QueryRunner.js';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
+import { captureConsole } from '../../../../../test/support/warnings.js';
 import { effectsOf } from '../../../test/support/barriers.js';
 import {
   describeOnEachDatabase,
@@ -14,6 +15,8 @@ import {
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { LocalTransactions, OutsideTransactionError, StatementForbiddenError } from '../../index.js';
+
+captureConsole('error', 'got packets out of order');
 
 type Hook = (runner: QueryRunner) => void;
 
