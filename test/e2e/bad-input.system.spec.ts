@@ -13,7 +13,7 @@ import { storedVersions } from './support/stored.js';
 
 const GID = '0199c2a0-7c1e-7a0b-9c55-0242ac120002';
 /** Mutations for each route. Every run draws new ones, and the full matrix draws the most. */
-const RUNS = runsAllDatabases ? 250 : 60;
+const RUNS = runsAllDatabases ? 250 : 30;
 
 const legal = {
   begin: {

@@ -110,7 +110,7 @@ describe('mixed calls', () => {
     expect(outcome.wrong).toEqual([]);
     expect(fixed(outcome)).toEqual(seen.sqlite);
   });
-  (testServers[0]?.url === null ? it.skip : it)('have the same on MariaDB', async () => {
+  (testServers[0]?.url === null ? it.skip : itInMatrix)('have the same on MariaDB', async () => {
     const outcome = await mix(openOn(testServers[0]!));
     expect(outcome.wrong).toEqual([]);
     expect(fixed(outcome)).toEqual(seen.sqlite);

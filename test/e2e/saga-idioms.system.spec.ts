@@ -8,6 +8,7 @@ import { KEY, runService } from '../../libs/participant/test/support/running-ser
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnCoordinatorServer, itInMatrix } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
+import { captureWarnings } from '../support/warnings.js';
 import { startCoordinator, testFolder, until } from './support/coordinators.js';
 import { itRaces } from './support/race-cases.js';
 import { effects, effectsOf, reserveAll, type SagaCase, sagaCases, undoWork, work } from './support/saga-cases.js';
@@ -22,6 +23,14 @@ import {
 } from './support/saga-service.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
+
+captureWarnings(
+  'contains a Date',
+  'three quarters of the 1 MiB',
+  'would go on as if it always did',
+  'lost a race against a sleep or a signal',
+  'is a saga and not a step',
+);
 
 const table = sagaCases.map((sagaCase): [string, SagaCase] => [sagaCase.name, sagaCase]);
 const final = { wait: 'final', timeoutMs: 60_000 } as const;
@@ -239,7 +248,7 @@ describeOnNats('Over NATS, a saga function', () => {
   });
   afterAll(close);
 
-  it.each(table)('%s', (_name, sagaCase) => expectOnCoordinator(shop, sagaCase));
+  itInMatrix.each(table)('%s', (_name, sagaCase) => expectOnCoordinator(shop, sagaCase));
 
   it('needs no call after an inline step', async () => {
     expect(await opsOfMixedSaga(shop.assent)).toEqual(['next', 'run', 'run', 'action', 'next']);

@@ -3,7 +3,7 @@
 import { runInContext } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, QueryRunner } from 'typeorm';
-import { describeOnEachDatabase, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { savepointsOf } from '../../databases/typeorm/runner-session.js';
 import { LocalTransactions, outboxMigrations } from '../../index.js';
@@ -24,7 +24,7 @@ async function until(what: string, condition: () => boolean | Promise<boolean>):
 
 const event = (id: string, key?: string): NewEvent => ({ topic: 'order.placed', id, payload: { id }, ...(key !== undefined && { key }) });
 
-describeOnEachDatabase('events in an outbox', (open) => {
+describeOnEachDialect('events in an outbox', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let transactions: LocalTransactions;

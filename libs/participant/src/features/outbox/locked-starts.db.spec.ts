@@ -3,7 +3,7 @@
  */
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
-import { describeOnEachDatabase, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import type { CoordinatorAnswer, CoordinatorLink } from '../../core/coordinator/link.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { LocalTransactions, outboxMigrations } from '../../index.js';
@@ -48,7 +48,7 @@ const start = (gid: string, lock: unknown = 'account/7') => ({
   transaction: { request: () => ({ gid, key: KEY, lock, code: { contract: `shop.${gid}` } }) },
 });
 
-describeOnEachDatabase('starts with a lock', (open) => {
+describeOnEachDialect('starts with a lock', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let transactions: LocalTransactions;

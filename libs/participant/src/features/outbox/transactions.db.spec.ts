@@ -2,7 +2,7 @@
 import { newId } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, EntityManager } from 'typeorm';
-import { describeOnEachDatabase, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import type { CoordinatorLink } from '../../core/coordinator/link.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { LocalTransactions, outboxMigrations } from '../../index.js';
@@ -22,7 +22,7 @@ async function until(what: string, condition: () => boolean | Promise<boolean>):
 
 const built = (gid: string) => ({ request: () => ({ gid, pattern: 'saga', branches: [] }) });
 
-describeOnEachDatabase('transactions in an outbox', (open) => {
+describeOnEachDialect('transactions in an outbox', (open) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let transactions: LocalTransactions;

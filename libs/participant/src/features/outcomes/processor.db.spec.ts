@@ -3,7 +3,7 @@
 import type { TransactionEvent } from '@assent/protocol';
 import { Registry } from 'prom-client';
 import type { DataSource, EntityManager } from 'typeorm';
-import { describeOnEachDatabase, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import { consumerOf } from '../../bindings/nest/on-event.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { withPromClient } from '../../core/metrics.js';
@@ -30,7 +30,7 @@ const deliveryOf = (event: TransactionEvent, attempt = 1): EventDelivery => ({
   streamPosition: 'ASSENT_TX:7',
 });
 
-describeOnEachDatabase('a consumer of events', (open, database) => {
+describeOnEachDialect('a consumer of events', (open, database) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let processor: OutcomeProcessor;

@@ -5,7 +5,7 @@ import { Test } from '@nestjs/testing';
 import { getDataSourceToken } from '@nestjs/typeorm';
 import { Registry } from 'prom-client';
 import { of } from 'rxjs';
-import { describeOnEachDatabase, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import { until } from '../../../test/support/latch.js';
 import { DeadLetterService, OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
 import {
@@ -46,7 +46,7 @@ const failOn =
   ({ id }: ServiceEvent) =>
     id === bad ? Promise.reject(new Error('closed')) : undefined;
 
-describeOnEachDatabase('events on any broker', (open) => {
+describeOnEachDialect('events on any broker', (open) => {
   let database: Awaited<ReturnType<typeof openDataSource>>;
   let app: INestApplication;
   let inbox: Inbox;

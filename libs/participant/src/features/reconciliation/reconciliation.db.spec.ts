@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { type ComparedBranch, type Digest, digestOf, type ListAnswer, type ListPosition } from '@assent/protocol';
-import { describeOnEachDatabase } from '../../../test/support/data-sources.js';
+import { describeOnEachDialect } from '../../../test/support/data-sources.js';
 import { type Answered, newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { LocalTransactions } from '../../index.js';
 
 const digest = (branches: readonly ComparedBranch[]): Digest => digestOf(branches, (text) => createHash('sha256').update(text).digest());
 
-describeOnEachDatabase('the reconciliation of a participant', (open) => {
+describeOnEachDialect('the reconciliation of a participant', (open) => {
   let service: RunningService;
   /** Each test has a range of time for its own transactions. */
   let fromMs = Date.now() - 1_000_000;
