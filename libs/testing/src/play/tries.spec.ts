@@ -37,6 +37,12 @@ describe('playSaga', () => {
     expect(calls.slice(3)).toEqual(['stock.hold cancel', 'pack compensate', 'tea cancel']);
   });
 
+  it('names the try for which the saga was waiting at its deadline', async () => {
+    const played = await playSaga(hold, {}, stubs, { deadlineMs: 1_000, takesMs: { 'stock.hold': 2_000 } });
+    expect(played.rejection?.message).toContain('it was waiting for the try "stock.hold"');
+    expect(played.undone).toEqual(['stock.hold']);
+  });
+
   it('cancels a try that times out, and confirms that of a child before the step after the pivot', async () => {
     async function order(_order: object, saga: SagaContext) {
       await saga.try('stock.hold', {}, { id: 'north', timeoutMs: 1_000 }).catch(() => saga.child('shop.part', {}));
