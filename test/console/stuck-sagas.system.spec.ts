@@ -2,7 +2,7 @@
  * An operator who searches for the key of a stuck order reaches a page that names the cause and repairs it. The sagas run in a real service.
  * With `SCREENSHOTS=folder`, the suite saves each page.
  */
-import { BusinessRejection, Saga, type SagaContext } from '@assent/participant';
+import { BusinessRejection, Cancel, Confirm, Saga, type SagaContext, TccBranch, Try } from '@assent/participant';
 import { Injectable } from '@nestjs/common';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
@@ -23,10 +23,33 @@ function failUntilCorrected({ key }: Order, message: string): { id: string } {
   return { id: 'by the provider' };
 }
 
+@TccBranch('shop.reserve')
+class Reserve {
+  @Try() reserve(_order: Order) {}
+  @Cancel() release() {}
+  @Confirm() sell(order: Order) {
+    failUntilCorrected(order, 'the ledger is closed');
+  }
+}
+
+async function reserveAndShip(order: Order, saga: SagaContext) {
+  await saga.try(Reserve, order, { id: 'tea' });
+  await saga.child('shop.extras', order, { id: 'extras' });
+  if (order.key === 'reserved') failUntilCorrected(order, 'the price is missing');
+  await saga.run('pay', () => null, { pivot: true });
+  await saga.run('ship', () => null, { undo: 'none' });
+}
+
 @Injectable()
 class Sagas {
+  @Saga('shop.extras')
+  extras(order: Order, saga: SagaContext) {
+    return saga.try(Reserve, order);
+  }
+
   @Saga('shop.order')
   async order(order: Order, saga: SagaContext) {
+    if (order.key === 'reserved' || order.key === 'unsold') return reserveAndShip(order, saga);
     if (order.key === 'inline')
       return (await saga.run('card', () => failUntilCorrected(order, 'PSP: 401 the API key has expired'), { undo: () => undefined })).id;
     if (order.key === 'fan-out')
@@ -57,7 +80,7 @@ describeInBrowser('The page of a stuck order', () => {
   let stage: Stage;
   let seat: Seat;
   beforeAll(async () => {
-    service = await runService(await openSqlite()(), { name: 'shop', errorDetails: 'sent' }, [Sagas]);
+    service = await runService(await openSqlite()(), { name: 'shop', errorDetails: 'sent' }, [Sagas, Reserve]);
     const url = await service.app.getUrl();
     stage = await Stage.start({ ASSENT_PARTICIPANTS: `shop=${url},payment=${url}`, ASSENT_PARTICIPANT_KEYS: `shop=${KEY}` });
     const limits = { forwardAttempts: 2, endAttempts: 2, forwardTimeoutMs: 60_000, endTimeoutMs: 60_000, initialIntervalMs: 50 };
@@ -122,5 +145,26 @@ describeInBrowser('The page of a stuck order', () => {
     await dialog.getByRole('textbox', { name: /^Result/ }).fill('{ "id": "by hand" }');
     await confirm('inline', 'committed');
     expect(await stage.shown('order-inline')).toMatchObject({ code: { call: { result: 'by hand' } } });
+  });
+
+  it('shows the reservations of a parked saga until an abort has cancelled them', async () => {
+    const { page } = seat;
+    await openStuck('reserved', /the price is missing/);
+    const held = page.getByText('held until the saga commits or aborts');
+    await held.filter({ hasText: 'child saga extras' }).waitFor();
+    expect(await held.first().innerText()).toContain('tea (shop.reserve)');
+    await save('reserved');
+    await stage.post('/v1/transactions/order-reserved/actions/abort', { reason: 'the customer has left' });
+    await page.getByRole('heading', { name: 'Reservations' }).waitFor({ state: 'detached' });
+    expect(await page.locator('.stages > li').first().innerText()).toMatch(/try\s+tea.*cancel 2\s+tea/s);
+    await save('cancelled');
+  });
+
+  it('shows that a later step waits for a parked confirm', async () => {
+    const { page } = seat;
+    await openStuck('unsold', /The confirm of .* throws an error/);
+    await page.getByText('held until its confirm succeeds').filter({ hasText: 'tea' }).waitFor();
+    await page.locator('.stages > li').filter({ hasText: 'ship' }).getByText('after the confirms').waitFor();
+    await save('unsold');
   });
 });
