@@ -38,6 +38,8 @@ describeEveryStore('a row with segments', (under) => {
       expect(items).toMatchObject([{ branchesLeftOut, definition: branchesLeftOut === null ? whole.definition : '' }]);
     }
     expect((await search.relativesOf(['g'])).get('g')?.children).toEqual([{ step: 'segment', gid: 'kid' }]);
+    const bare = store.readWithoutTexts === undefined ? row : (await store.readWithoutTexts('g'))!;
+    expect([bare.createdBy, JSON.parse(bare.definition).code.payload]).toEqual([row.createdBy, '{}']);
     expect(readTransaction(row)).not.toBeNull();
     expect(readTransaction(withSegments({ ...row, ...image }, texts.slice(0, -1)))).toBeNull();
   });

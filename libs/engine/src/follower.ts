@@ -28,6 +28,11 @@ export interface Stored {
   readonly finishedAtMs: number | null;
 }
 
+/** A state that this node has just stored, with its view. */
+interface Written extends Stored {
+  readonly shown: TransactionView;
+}
+
 interface FollowerPorts extends Pick<EnginePorts, 'store' | 'clock' | 'watch'> {
   readonly policies: PolicyCache;
   readonly waiters: Waiters;
@@ -151,17 +156,32 @@ export class Follower {
   }
 
   private async suspended(gid: string, left: Patience, signal: string | undefined): Promise<WaitedView> {
+    let written: Written | undefined;
     for (;;) {
-      const stored = (await this.stored(gid)) ?? notFound(gid);
+      const stored = written ?? (await this.stored(gid)) ?? notFound(gid);
       const { durable, version, finishedAtMs } = stored;
       const busy = await this.busyIn(stored);
       if (busy === null || left.timeoutMs <= 0) {
-        const shown = isFinal(durable.status) ? await this.get(gid) : view(durable, version, finishedAtMs);
+        const shown = isFinal(durable.status) ? await this.get(gid) : (written?.shown ?? view(durable, version, finishedAtMs));
         return { ...shown, isSuspended: busy === null, isSignalRead: signal === undefined ? undefined : isSignalRead(durable, signal) };
       }
       const patience = { timeoutMs: Math.min(left.timeoutMs, busy.recheckMs), onDisconnect: left.onDisconnect };
-      await this.until(busy.stored.durable.gid, (state) => state.version > busy.stored.version, patience);
+      const next = await this.nextVersion(busy.stored, patience);
+      // A saga leaves memory when it comes to rest. A state without the caller's signal may be older than the request, so it is read again.
+      const hasSignal = busy.stored === stored && next?.durable.definition.code?.signals?.some(({ id }) => id === signal);
+      written = hasSignal ? next : undefined;
     }
+  }
+
+  /** Waits for a later version of a transaction, and returns it if this node has written it. */
+  private async nextVersion({ durable, version }: Stored, patience: Patience): Promise<Written | undefined> {
+    let written: Transaction | undefined;
+    const isLater: Condition = (state) => {
+      if (state.version > version) written = state.written;
+      return state.version > version;
+    };
+    const shown = await this.until(durable.gid, isLater, patience);
+    return written && { durable: written, version: shown.version, finishedAtMs: null, shown };
   }
 
   /** Finds a transaction that keeps this one from being suspended: itself, or one of its descendants. */

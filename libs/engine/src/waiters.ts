@@ -2,14 +2,18 @@
  * Requests that wait until a transaction meets a condition in the store (long polling). If this node drives the transaction, the driver
  * calls `notify` after each write. Transactions of other nodes are read together, in one query every 50 ms.
  */
-import { type TransactionView } from '@assent/protocol';
+import { type Transaction, type TransactionView } from '@assent/protocol';
 import { EngineError, type OnDisconnect } from './api.js';
 import { ChurnMap } from './churn-map.js';
 import type { Timer } from './ports.js';
 import { Loop, type Scheduler, type TimerTarget } from './time.js';
 import type { StoredTransaction } from './transaction-store.js';
 
-export type StoredState = Pick<StoredTransaction, 'status' | 'version'>;
+export interface StoredState extends Pick<StoredTransaction, 'status' | 'version'> {
+  /** Set if this node has just written the state, and the transaction has not finished. */
+  readonly written?: Transaction;
+}
+
 export type Condition = (state: StoredState) => boolean;
 
 /** Provided by `Engine`. */

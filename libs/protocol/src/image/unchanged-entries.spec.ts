@@ -18,6 +18,7 @@ import {
 } from '../index.js';
 import { isHistoryTooLarge } from '../step/history.js';
 
+/** Set `ASSENT_TEST_SEEDS` for a longer search. */
 const SEEDS = Array.from({ length: Number(process.env.ASSENT_TEST_SEEDS ?? 3) }, (_, at) => 1_000_003 * (at + 1));
 
 /** A change in place would go unnoticed by what is remembered. On a frozen state, it throws. */
