@@ -111,7 +111,8 @@ export class LongRun {
     const entries: object[] = [step, step, { ...step, contract: `p${this.count}.step` }, { value: this.content() }, { sleepMs: 500 }];
     if (journal === null) return this.pick(entries);
     entries.push({ inline: true }, { inline: true }, { signal: `s${this.count}`, timeoutMs: 1_000 }, { child: 'shop.part' });
-    if (graph.pivot < 0 && branches.length > 0) entries.push({ undo: this.pick(branches).id }, { ...step, attempts: 1 }, { ...step, tcc: true });
+    if (graph.pivot < 0 && branches.length > 0)
+      entries.push({ undo: this.pick(branches).id }, { ...step, attempts: 1 }, { ...step, tcc: true });
     if (graph.pivot < 0 && this.count > ENTRIES * 0.7) entries.push(PIVOT);
     return this.pick(entries);
   }

@@ -52,7 +52,9 @@ export function successWith(body: string, { op, isExact }: Pick<BranchCall, 'op'
 
 /** Adds a continuation to a step's success, provided that the coordinator keeps the very `result` that the function was given. */
 export function withContinuation(outcome: Outcome, result: string | undefined, continuation: string | undefined): Outcome {
-  return outcome.kind === 'succeeded' && outcome.result === result && continuation !== undefined ? { ...outcome, continuation } : outcome;
+  return outcome.kind === 'succeeded' && outcome.result === result && continuation !== undefined
+    ? Object.assign({}, outcome, { continuation })
+    : outcome;
 }
 
 /** The outcome of a success whose result cannot be stored. A forward op is retried, because the initiator needs its result. */

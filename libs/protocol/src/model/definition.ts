@@ -225,6 +225,9 @@ export interface Definition {
   readonly branches: readonly BranchDefinition[];
 }
 
+/** An object that is still being built. */
+export type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
 /** The id of a global transaction: 1 to 64 characters from `[A-Za-z0-9._-]`. The client library generates UUIDv7s. */
 export type Gid = string;
 

@@ -1,5 +1,5 @@
 /** Turns the entries that a saga function requests into the steps and notes of its saga's definition (docs/design/sagas.md#code-sagas). */
-import { type BranchDefinition, type Code, type CodeNote, type EpochMs, momentAfter } from '../model/definition.js';
+import { type BranchDefinition, type Code, type CodeNote, type EpochMs, momentAfter, type Writable } from '../model/definition.js';
 import { lockOf } from '../model/lock.js';
 import type { Transaction } from '../model/transaction.js';
 import { childGidOf } from './children.js';
@@ -13,8 +13,6 @@ interface Naming {
   readonly after: readonly string[];
   readonly namedAfter: number | undefined;
 }
-
-type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 export function stepOf({ id, json, content }: Named, { tx, code, atMs, after, namedAfter }: Naming): BranchDefinition {
   const contract = json.contract ?? json.child;
@@ -74,7 +72,7 @@ export function codeAfter({ named, wait, input, rules }: FunctionResponse, namin
   const earlier = tx.journal === null ? code.notes.map(({ untilMs: _ended, ...note }) => note) : code.notes;
   const notes = [...earlier, ...named.filter((one) => !isStep(one)).map((one) => noteOf(one, naming))];
   const isFirst = tx.journal !== null && tx.branches.length + code.notes.length === 0;
-  const next: Writable<Code> = { ...code, notes };
+  const next: Writable<Code> = Object.assign({}, code, { notes });
   if (isFirst && input !== undefined) next.input = input;
   else if (wait === undefined && code.input !== undefined) next.input = undefined;
   if (isFirst && rules === 2) next.rules = rules;

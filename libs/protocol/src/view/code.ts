@@ -1,6 +1,6 @@
 /** The parts of a transaction's view that only a saga as code has: its values, sleeps, waits, signals, progress and current waits. */
 import { readExactly } from '../json/exact-json.js';
-import type { BranchDefinition, BranchId, CodeNote, EpochMs, Gid, Signal } from '../model/definition.js';
+import type { BranchDefinition, BranchId, CodeNote, EpochMs, Gid, Signal, Writable } from '../model/definition.js';
 import { awaitsParent, continuedAs, hasReturned } from '../model/facts.js';
 import { hasStepEnded, isRecording, openOf, unreadSignals } from '../model/journal.js';
 import type { Refusal } from '../model/outcome.js';
@@ -113,15 +113,16 @@ type Includes = (id: string, text: string) => boolean;
 export function codeRecordOf(tx: Transaction, includes: Includes): CodeRecord {
   const { notes = [], signals = [], parent, rules, version, latest } = tx.definition.code ?? {};
   const entries = new Map(notes.length === 0 ? [] : tx.journal?.ended.map((entry) => [entry.id, entry]));
-  return {
-    ...(latest !== undefined && { latest: latest.gid }),
-    ...(rules !== undefined && { rules }),
-    ...(version !== undefined && { version }),
-    ...(tx.journal !== null && { journal: tx.journal.ended.map(({ id }) => id) }),
-    ...(notes.length > 0 && { notes: notes.map((note) => noteView(tx, note, entries.get(note.id), includes)) }),
-    ...(signals.length > 0 && { signals: signals.map((signal) => signalView(signal, includes)) }),
-    ...(parent !== undefined && { parent: { gid: parent.gid, step: parent.step, held: awaitsParent(tx) } }),
-  };
+  // Members are assigned, because adding them to a literal that begins with a spread is many times slower.
+  const record: Writable<CodeRecord> = {};
+  if (latest !== undefined) record.latest = latest.gid;
+  if (rules !== undefined) record.rules = rules;
+  if (version !== undefined) record.version = version;
+  if (tx.journal !== null) record.journal = tx.journal.ended.map(({ id }) => id);
+  if (notes.length > 0) record.notes = notes.map((note) => noteView(tx, note, entries.get(note.id), includes));
+  if (signals.length > 0) record.signals = signals.map((signal) => signalView(signal, includes));
+  if (parent !== undefined) record.parent = { gid: parent.gid, step: parent.step, held: awaitsParent(tx) };
+  return record;
 }
 
 function kindOf({ value, signal, undo }: CodeNote): NoteView['kind'] {
