@@ -5,13 +5,13 @@
 import { executeSql } from '@assent/service';
 import { Injectable } from '@nestjs/common';
 import { LocalTransactions, Outbox } from 'assent/participant';
-import { DataSource } from 'typeorm';
+import { DataSource, type EntityManager, Not } from 'typeorm';
 import type { ReturnOrder } from '../contracts/index.js';
 import { OrderTransactions } from '../order-transactions.js';
 import { Order, type OrderLine, refundFor } from '../orders/order.js';
 import { databaseNowMs, Orders } from '../orders/orders.js';
 import { type Objection, objectionToCancel, objectionToPayment, objectionToReturn, orderExpired, unitsLeft } from './objections.js';
-import { type IsSameRequest, OrderRequests, type RequestOutcome } from './order-requests.js';
+import { type IsSameRequest, OrderRequest, OrderRequests, type RequestOutcome } from './order-requests.js';
 
 /** Carries out `POST /orders/{id}/payments`, by which a customer pays an order that was placed with `pay: later`. */
 @Injectable()
@@ -129,11 +129,24 @@ export class Cancels {
     const present = await this.requests.find(order.id, id, isCancel);
     if (present?.content.kind === 'cancel') return { outcome: await this.requests.outcome(present), lines: present.content.lines };
     if (order.shippedAtMs !== null) return { outcome: { status: 'refused', ...handedOver }, lines: [] };
-    const lines = await unitsLeft(this.dataSource.manager, order);
-    // All remaining units are covered by other returns that are still in progress.
+    // A return in progress may still abort, and its units would then be shipped although the order was reported as cancelled.
+    await Promise.all((await returnsInProgress(this.dataSource.manager, order)).map((other) => this.requests.outcome(other)));
+    const lines = await this.unitsToCancel(order);
     if (lines.length === 0) return { outcome: { status: 'under_way' }, lines };
     return { outcome: await this.returns.begin(order, { id, lines, kind: 'cancel', isSame: isCancel }), lines };
   }
+
+  /** The units that have not been returned, or none while a return is in progress. The steps of returns take the same row lock. */
+  private unitsToCancel(order: Order): Promise<OrderLine[]> {
+    return LocalTransactions.of(this.dataSource).run(async (manager) => {
+      await executeSql(manager, 'UPDATE customer_order SET status = status WHERE id = ?', [order.id]);
+      return (await returnsInProgress(manager, order)).length > 0 ? [] : unitsLeft(manager, order);
+    });
+  }
+}
+
+function returnsInProgress(manager: EntityManager, order: Order): Promise<OrderRequest[]> {
+  return manager.findBy(OrderRequest, { orderId: order.id, kind: Not('payment'), state: 'begun' });
 }
 
 const setCancelled = `UPDATE customer_order SET status = 'cancelled', updated_at = ? WHERE id = ? AND status = 'awaiting_payment'`;
