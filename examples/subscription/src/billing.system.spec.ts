@@ -81,6 +81,23 @@ it('bills each month and applies each command once under every fault', () =>
     without: ['abort'],
   }));
 
+it('applies a command once, whenever it arrives', async () => {
+  const report = await coordinator.underEveryFault({
+    run: async () => {
+      await subscribe();
+      await billing.command('ada', 'cancel', { type: 'cancel' });
+    },
+    meanwhile: () => billing.command('ada', 'add', { type: 'change', addSeats: 1 }),
+    check: ({ transactions: [{ result }], meanwhile }) => {
+      const { read = false } = (meanwhile?.result ?? {}) as { read?: boolean };
+      expect(result).toMatchObject({ status: 'cancelled', seats: read ? 2 : 1 });
+      expect(charges()).toHaveLength(1);
+    },
+    without: ['abort', 'request_lost', 'response_lost', 'duplicate', 'late', 'crash'],
+  });
+  expect(report.warnings).toEqual([]);
+});
+
 it('bills each month once for 100 years, and its stored row does not grow', async () => {
   // The stored rows are not part of the public API.
   const { transactions } = Reflect.get(coordinator, 'database') as { transactions: Map<string, { finishedAtMs: number | null }> };

@@ -80,6 +80,26 @@ it.each([
   expect(seen).toContain(possible.at(-1));
 });
 
+it('keeps a room that the hotel adds during a booking', async () => {
+  const { manager } = suppliers.get('hotel')!.get(DataSource);
+  const report = await coordinator.underEveryFault({
+    before: restore,
+    run: async () => {
+      const id = `trip-${trips++}`;
+      await agency.book(id, trip);
+      await agency.approve(id, { approved: true });
+    },
+    meanwhile: () => manager.increment(Offer, { id: 'harbour' }, 'available', 1),
+    state: async () => ({
+      rooms: await manager.find(Offer),
+      charges: [...payments.charges.values()].map(({ amount, isRefunded }) => ({ amount, isRefunded })),
+    }),
+    // The test above covers these faults.
+    without: ['request_lost', 'response_lost', 'rolled_back', 'duplicate', 'late', 'crash', 'rejected'],
+  });
+  expect(report.warnings).toEqual([]);
+});
+
 it('acknowledges a webhook that arrives after the trip has aborted, but rejects a late approval', async () => {
   await coordinator.reset();
   await restore();

@@ -1,6 +1,7 @@
 /** `meanwhile` and `state` on the classic anomalies of sagas and TCC, and on the programs that avoid them. */
 import { randomUUID } from 'node:crypto';
 import { type SagaContext, StepRefusedError } from '@assent/client';
+import { itInMatrix } from '../../../../test/support/databases.js';
 import {
   assent,
   change,
@@ -42,6 +43,15 @@ const recorded = (start: ReturnType<typeof listed>) => async () => {
   data.rows.push({ id: randomUUID(), at: new Date(), status, ...(rejection?.code === 'TOO_FEW' && { isSoldOut: true }) });
 };
 
+/** Reserves, waits for a payment that takes a while, and charges. */
+const reserving = (name: string) => async (saga: SagaContext) => {
+  await saga.try(`market.${name}`, { count: 4 });
+  await saga.sleep(500);
+  await saga.step('market.charge', {}, { pivot: true });
+};
+
+const initiated = (name: string) => () => assent.globalTransaction('order', (tx) => tx.try(`market.${name}`, { count: 4 }));
+const reservingChild = payloadFor((saga) => saga.try('market.reserve', { count: 4 }));
 const successor = payloadFor(checkThenTake);
 
 const BUGS: Record<string, Program> = {
@@ -100,6 +110,8 @@ const BUGS: Record<string, Program> = {
     meanwhile: () => data.rows.push({ isUnbacked: data.status === 'approved' && data.stock === 5 }),
   },
   'a try that reserves nothing': twice(tcc({ reserveNothing: 4 })),
+  'such a try in a saga': { run: code(reserving('reserveNothing')), meanwhile: buyAll },
+  'such a try of an initiator': twice(initiated('reserveNothing')),
   'a cancel that releases all reservations': twice(tcc({ reserveAndReleaseAll: 2 })),
   'a confirm that writes what its try has read': { run: tcc({ reserveAndOverwrite: 2 }), meanwhile: restock },
 };
@@ -133,6 +145,9 @@ const CORRECT: Record<string, Program> = {
     meanwhile: () => set({ price: 3 }),
   },
   'requests that do not wait': twice(() => assent.saga('order').step('market.take', { count: 4 }).run()),
+  'a reservation in a saga': { run: code(reserving('reserve')), meanwhile: buyAll },
+  'reservations in children': twice(code((saga) => saga.child('flows.main', reservingChild))),
+  'reservations of initiators': twice(initiated('reserve')),
   reservations: twice(tcc({ reserve: 4, charge: 1 })),
   'a credit that waits for the confirm': { run: tcc({ creditOnConfirm: 5, reserve: 1 }), meanwhile: spend },
 };
@@ -150,15 +165,23 @@ const DOUBTFUL: Record<string, Program> = {
   },
 };
 
-it.each(Object.entries(BUGS))('finds %s', async (_name, program) => {
-  await expect(overlap(program)).rejects.toThrow('To repeat this run');
-});
+/** Each of these needs a rule of the kit that no other test covers. The others run only in the matrix. */
+const ESSENTIAL =
+  /other request$|inline|both have|swallowed|is spent|order of parallel|releases all|in a saga|record their|lock that rejects|lock is taken|fractions/;
+const itFor = (name: string) => (ESSENTIAL.test(name) ? it : itInMatrix);
 
-it.each(Object.entries(CORRECT))('accepts %s', async (_name, program) => {
-  expect((await overlap(program)).warnings).toEqual([]);
-});
+for (const [name, program] of Object.entries(BUGS)) {
+  itFor(name)(`finds ${name}`, () => expect(overlap(program)).rejects.toThrow('To repeat this run'));
+}
 
-it.each(Object.entries(DOUBTFUL))('only warns with "%s", unless it is strict', async (text, program) => {
+for (const [name, program] of Object.entries(CORRECT)) {
+  itFor(name)(`accepts ${name}`, async () => expect((await overlap(program)).warnings).toEqual([]));
+}
+
+it.each(Object.entries(DOUBTFUL))('only warns with "%s"', async (text, program) => {
   expect((await overlap(program)).warnings).toEqual([expect.stringContaining(text)]);
-  await expect(overlap({ ...program, strict: true })).rejects.toThrow(text);
+});
+
+it('fails a strict scenario with such a warning', async () => {
+  await expect(overlap({ ...DOUBTFUL['has changed nothing']!, strict: true })).rejects.toThrow('has changed nothing');
 });
