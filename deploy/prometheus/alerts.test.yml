@@ -832,18 +832,19 @@ tests:
               runbook: docs/alerts.md#assentmanydifferences
               console: /participants/inventory
 
+  # The age grows by an hour each minute, because promtool would otherwise evaluate all rules for more than a day.
   - name: a participant that is not reconciled
-    interval: 1h
+    interval: 1m
     input_series:
       - series: 'assent_reconciliation_age_seconds{instance="a:4100",participant="payment"}'
         values: '0+3600x30'
       - series: 'assent_invariant_violations{instance="a:4100",participant="payment"}'
         values: '0x5 2x25'
     alert_rule_test:
-      - eval_time: 25h
+      - eval_time: 25m
         alertname: AssentReconciliationLate
         exp_alerts: []
-      - eval_time: 27h
+      - eval_time: 27m
         alertname: AssentReconciliationLate
         exp_alerts:
           - exp_labels: { participant: 'payment', severity: 'warning' }
@@ -851,10 +852,10 @@ tests:
               summary: 'payment was last reconciled 1d 3h 0m 0s ago'
               runbook: docs/alerts.md#assentreconciliationlate
               console: /participants/payment
-      - eval_time: 2h
+      - eval_time: 2m
         alertname: AssentInvariantViolated
         exp_alerts: []
-      - eval_time: 7h
+      - eval_time: 7m
         alertname: AssentInvariantViolated
         exp_alerts:
           - exp_labels: { participant: 'payment', severity: 'critical' }

@@ -5,6 +5,8 @@ import ts from 'typescript';
 
 /** The files that each file imports, with the time of its last change, because an editor keeps the linter running. */
 const known = new Map();
+/** Each linted file leads to hundreds of others, so asking for their times anew would take as many system calls. */
+const TRUSTED_MS = 1_000;
 
 export const noCycle = {
   meta: {
@@ -45,11 +47,14 @@ function wayTo(goal, file, visited, resolve) {
 }
 
 function filesImportedBy(file, resolve) {
+  const nowMs = performance.now();
+  if (nowMs < known.get(file)?.trustedUntilMs) return known.get(file).files;
   const { mtimeMs } = statSync(file);
   if (known.get(file)?.mtimeMs !== mtimeMs) {
     const files = importsIn(readFileSync(file, 'utf8')).map(({ fileName }) => resolve(file, fileName));
     known.set(file, { mtimeMs, files });
   }
+  known.get(file).trustedUntilMs = nowMs + TRUSTED_MS;
   return known.get(file).files;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Follows docs/two-services.md: compiles its files, and runs its commands in order, from the sources instead of an installed package.
+ * Follows docs/two-services.md: compiles its files, and runs its commands in order, from this repository instead of an installed package.
  * Only the full matrix uses MySQL itself and starts Prometheus.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
@@ -14,6 +14,7 @@ import { programOf } from '../compat/promises.js';
 import { describeOnFurtherServersInMatrix, runsAllDatabases, type TestServer } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
 import { findProgram } from '../support/programs.js';
+import { cli } from './support/built.js';
 import { testFolder, until } from './support/coordinators.js';
 
 const PORTS_OF_PAGE = ['3000', '3001', '4100', '9091'];
@@ -130,7 +131,7 @@ class Terminals {
   private scriptOf(command: string): string {
     const variables = command.includes('npx assent') ? `${this.exported}export ASSENT_HTTP_PORT=${this.portFor('4100')}\n` : '';
     const fromSources = command
-      .replace('npx assent', `${NODE} '${resolve('apps/coordinator/src/cli.ts')}'`)
+      .replace('npx assent', `'${process.execPath}' '${cli}'`)
       .replace(/node dist\/(\w+)\.js/, `${NODE} $1.ts`)
       .replace('exec prometheus', `exec '${prometheus}'`);
     return variables + fromSources;

@@ -39,6 +39,8 @@ class Explorer {
   readonly #ends: number[] = [];
   readonly #broken: string[] = [];
   readonly #frontier: (World | null)[] = [];
+  /** The states that have been given late replies. Many worlds share one. */
+  readonly #repliedLate = new Set<Transaction>();
   readonly #keys: Keys;
   readonly #moves: Moves;
   #moveCount = 0;
@@ -108,6 +110,8 @@ class Explorer {
 
   /** In every state a reply that is no longer awaited must change nothing. */
   #lateReplies(memory: Transaction): readonly string[] {
+    if (this.#repliedLate.has(memory)) return [];
+    this.#repliedLate.add(memory);
     return memory.branches.flatMap(({ id, forward }) => {
       const attempt = forward.inFlight === null ? forward.calls : forward.calls - 1;
       if (attempt < 1) return [];

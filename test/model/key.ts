@@ -10,6 +10,8 @@ type OpState = Transaction['branches'][number]['forward'];
 
 export class Keys {
   readonly #states = new Map<Transaction, string>();
+  /** A number for each description of a state keeps the millions of keys short. */
+  readonly #numbers = new Map<string, string>();
 
   constructor(
     private readonly reloads: Reloads,
@@ -49,8 +51,10 @@ export class Keys {
     const named =
       code === undefined ? '' : [...branches.map(({ id, after }) => `${id}<${after.join()}`), ...code.notes.map(({ id }) => id)].join(' ');
     const text = `${named}${journalOf(tx)}${tx.status}${tx.paused === null ? '' : '!'} ${opStates.join(' ')} ${check}`;
-    this.#states.set(tx, text);
-    return text;
+    const number = this.#numbers.get(text) ?? String(this.#numbers.size);
+    this.#numbers.set(text, number);
+    this.#states.set(tx, number);
+    return number;
   }
 
   #opState({ state, sent, inFlight, attempts }: OpState): string {

@@ -57,7 +57,7 @@ describe('the package assent', () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  const npm = (...args: readonly string[]) => runCommand('npm', [...args, '--no-audit', '--no-fund'], { cwd: folder });
+  const npm = (...args: readonly string[]) => runCommand('npm', [...args, '--prefer-offline', '--no-audit', '--no-fund'], { cwd: folder });
   const assent = (...args: readonly string[]) => runCommand(join(folder, 'node_modules/.bin/assent'), args, { cwd: folder });
 
   it(

@@ -1,5 +1,6 @@
 /** A clock that advances only when a test says so. Before each timer all pending promises run, so that every run is the same. */
 import type { Uptime } from '@assent/protocol';
+import { Heap } from 'heap-js';
 import type { Clock, Timer } from '../src/ports.js';
 
 /** Database time when the virtual clock starts. */
@@ -15,6 +16,8 @@ export class VirtualClock implements Clock {
   private nowMs = 1_000;
   private order = 0;
   private readonly timers = new Set<PendingTimer>();
+  /** The timers in the order in which they run. A cancelled one stays here until its turn. */
+  private readonly queue = new Heap<PendingTimer>((one, other) => one.atMs - other.atMs || one.order - other.order);
   private immediates: Array<() => void> = [];
 
   monotonicMs(): number {
@@ -30,6 +33,7 @@ export class VirtualClock implements Clock {
     this.order += 1;
     const timer: PendingTimer = { atMs: this.nowMs + delayMs, order: this.order, run, cancel: () => this.timers.delete(timer) };
     this.timers.add(timer);
+    this.queue.push(timer);
     return timer;
   }
 
@@ -76,17 +80,21 @@ export class VirtualClock implements Clock {
 
   /** Advances to the next timer and runs all that are due. False if there is none before `untilMs`. */
   private async next(untilMs: number): Promise<boolean> {
-    let atMs = Number.POSITIVE_INFINITY;
-    for (const timer of this.timers) if (timer.atMs < atMs) atMs = timer.atMs;
+    const atMs = this.nextAtMs();
     if (atMs === Number.POSITIVE_INFINITY || atMs > untilMs) return false;
     this.nowMs = Math.max(this.nowMs, atMs);
     const due: PendingTimer[] = [];
-    for (const timer of this.timers) if (timer.atMs <= this.nowMs) due.push(timer);
-    for (const timer of due.sort((one, other) => one.atMs - other.atMs || one.order - other.order)) {
+    while (this.nextAtMs() <= this.nowMs) due.push(this.queue.pop()!);
+    for (const timer of due) {
       // An earlier callback may have cancelled it.
       if (this.timers.delete(timer)) timer.run();
     }
     return true;
+  }
+
+  private nextAtMs(): number {
+    while (this.queue.length > 0 && !this.timers.has(this.queue.peek()!)) this.queue.pop();
+    return this.queue.peek()?.atMs ?? Number.POSITIVE_INFINITY;
   }
 }
 

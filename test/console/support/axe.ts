@@ -10,7 +10,13 @@ export const WIDTHS = [1440, 1280, 390] as const;
 /** A window in which axe can run: the policy of the console forbids its script. */
 export const windowFor = (width: number): BrowserContextOptions => ({ viewport: { width, height: 900 }, bypassCSP: true });
 
-const findProblemsIn = (part: string) => `axe.run(${JSON.stringify(part)}).then(({ violations }) => [
+/** The dark scheme changes only colours. Without `resultTypes`, axe would also describe every element that passes. */
+const OPTIONS = {
+  light: "{ resultTypes: ['violations'] }",
+  dark: "{ resultTypes: ['violations'], runOnly: ['color-contrast', 'link-in-text-block'] }",
+};
+
+const findProblemsIn = (part: string, options: string) => `axe.run(${JSON.stringify(part)}, ${options}).then(({ violations }) => [
   ...violations.map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html.slice(0, 160)).join(' ')),
   ...(document.documentElement.scrollWidth > innerWidth
     ? [...document.querySelectorAll('body *')].filter((element) => element.getBoundingClientRect().right > innerWidth).slice(-3)
@@ -23,7 +29,7 @@ export async function expectAccessible(page: Page, name: string, part = 'html'):
   if (!(await page.evaluate<boolean>("'axe' in window"))) await page.addScriptTag({ path: SCRIPT });
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme });
-    const found = await page.evaluate<readonly string[]>(findProblemsIn(part));
+    const found = await page.evaluate<readonly string[]>(findProblemsIn(part, OPTIONS[colorScheme]));
     expect([name, colorScheme, found]).toEqual([name, colorScheme, []]);
   }
 }
