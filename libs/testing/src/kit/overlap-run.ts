@@ -129,7 +129,7 @@ export class OverlapRun {
     this.held.push(send);
     this.stage.clock.after(Math.min(MAX_GAP_MS, call.timeoutMs / 2), () => this.closeGap());
     if (!opensGap) return;
-    this.second = acting.run(() => this.fillGap(sides[1]!), sides[1]!);
+    this.second = acting.run(() => this.fillGap(sides[1]!), sides[1]);
     // `playSides` awaits it later.
     this.second.catch(() => undefined);
   }
