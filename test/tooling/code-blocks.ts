@@ -30,7 +30,7 @@ const OTHER_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   '@nestjs/microservices': ['MessagePattern', 'Payload', 'RpcException'],
   '@nestjs/testing': ['Test'],
   '@nestjs/typeorm': ['TypeOrmModule'],
-  typeorm: ['Column', 'DataSource', 'Entity', 'EntityManager', 'MoreThan', 'MoreThanOrEqual', 'PrimaryColumn'],
+  typeorm: ['Column', 'DataSource', 'Entity', 'EntityManager', 'In', 'MoreThan', 'MoreThanOrEqual', 'PrimaryColumn'],
   zod: ['z'],
 };
 

@@ -1,5 +1,6 @@
 /** What the seats service does in transactions. */
 import { Action, BarrierBusy, type BranchContext, BusinessRejection, Cancel, Confirm, SagaStep, TccBranch, Try } from 'assent/participant';
+import { In } from 'typeorm';
 import { z } from 'zod';
 import { Booking, Mail, Seat } from './tables.js';
 
@@ -37,7 +38,8 @@ export class ExpireBooking {
   async expire({ booking }: BookingRef, { manager }: BranchContext) {
     const { affected } = await manager.update(Booking, { id: booking, status: 'held' }, { status: 'expired' });
     if (affected === 1) await manager.update(Seat, { booking }, { booking: null });
-    // The payment may still fail, so the coordinator asks again later.
-    else if (await manager.existsBy(Booking, { id: booking, status: 'paying' })) throw new BarrierBusy(`booking ${booking} is being paid`);
+    // The payment may still fail, or has failed since the update, so the coordinator asks again later.
+    else if (await manager.existsBy(Booking, { id: booking, status: In(['paying', 'held']) }))
+      throw new BarrierBusy(`booking ${booking} is being paid`);
   }
 }
