@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BusinessRejection } from '@assent/client';
 import { type Program, type Step, TICK_MS } from './programs.js';
+import { Reservations } from './reservations.js';
 
 /** The payload of a step. `path` names its effect, and `seen` and `price` are the data that have flowed into it. */
 export interface Work {
@@ -10,7 +11,7 @@ export interface Work {
   readonly price?: number;
 }
 
-export type Invariant = 'outage' | 'error' | 'signals' | 'effects' | 'successor' | 'race' | 'release' | 'strict' | 'slip' | 'end';
+export type Invariant = 'outage' | 'error' | 'signals' | 'effects' | 'successor' | 'race' | 'release' | 'strict' | 'slip' | 'tries' | 'end';
 
 export interface Fault {
   readonly invariant: Invariant;
@@ -57,9 +58,12 @@ export class Books {
   hasMissedDate = false;
   /** The signals that an arm has received although they came after the date of its race. */
   readonly lateSignals = new Set<number>();
+  /** True if an older node has found that it cannot read a saga. */
+  wasLeftAlone = false;
   served: Served = { by: '', op: '' };
   /** How the steps that the function has requested behave, by path. */
   readonly steps = new Map<string, Step>();
+  readonly reservations = new Reservations((detail) => this.report('tries', detail));
   private readonly attempts = new Map<string, Attempt>();
   /** The attempts whose effects stand, by path. */
   private readonly standing = new Map<string, Attempt>();
@@ -142,6 +146,7 @@ export class Books {
   began(state: { readonly round: number }): void {
     const { round } = state;
     const { deadline } = this.program;
+    this.reservations.began(round);
     if (deadline !== undefined && round > 1) this.timer(`deadline ${round}`, deadline);
     for (const [name, given] of Object.entries(JSON.parse(this.given.get(round) ?? '{}') as object)) {
       const seen: unknown = Reflect.get(state, name);
@@ -170,6 +175,7 @@ export class Books {
     if (this.standing.has(path)) this.report('end', `${path} has taken effect twice`);
     if (new Set(seen).size < seen.length) this.report('signals', `${path} has counted a signal twice: ${seen.join()}`);
     this.standing.set(path, attempt);
+    this.reservations.tookEffect(path, attempt.step, this.served.op);
     return path;
   }
 
@@ -186,6 +192,7 @@ export class Books {
     if (holder !== attempt && holder.undo === undefined) this.report('error', `the first compensation of ${path} has undone its retry`);
     attempt.state = 'compensated';
     this.standing.delete(path);
+    this.reservations.undone(path, this.served.op);
   }
 
   private attemptOf(work: Work): Attempt {
@@ -197,6 +204,7 @@ export class Books {
     const attempt: Attempt = { work, step, readyAt: this.tick() + (isRetry ? 0 : step.ticks), state: 'running' };
     if (step.timeout !== undefined && !isRetry) this.timer(`${work.path} timeout`, step.timeout);
     attempts.set(served.by, attempt);
+    if (['action', 'try', 'run', 'deliver'].includes(served.op)) this.reservations.started(work.path, step);
     return attempt;
   }
 

@@ -9,7 +9,7 @@ import { EPOCH_MS, type Program } from './programs.js';
 
 /** Longer than any run. It switches off periodic work, which would take most of the time. */
 const NEVER_MS = 10 * 366 * 86_400_000;
-const FATAL: ReadonlySet<string> = new Set(['protocol_bug', 'poison_row', 'cannot_enter', 'loop_failed']);
+const FATAL: ReadonlySet<string> = new Set(['protocol_bug', 'poison_row', 'unreadable_row', 'cannot_enter', 'loop_failed']);
 const OPTIONS = { nodeName: 'only', restAfterMs: NEVER_MS, ordersEveryMs: NEVER_MS, commandsEveryMs: NEVER_MS };
 
 export interface Delivery {
@@ -23,7 +23,7 @@ export class Coordinator {
   readonly policy: Policy;
   /** The calls that the service has not received yet. */
   readonly deliveries: Delivery[] = [];
-  readonly alarms: string[] = [];
+  readonly alarms: { readonly build: Build; readonly code: string; readonly detail: string }[] = [];
   engine!: Engine;
   build: Build | undefined;
   private readonly random = new SimRandom(1);
@@ -52,7 +52,7 @@ export class Coordinator {
     };
     const invoker = new build.LocalBranchInvoker({ name: 'shop', link, clock, limits: { maxRetryAfterMs: MAX_TIMER_MS } });
     const localParticipants = this.program.isEmbedded ? ['shop'] : [];
-    const ports = { store, invoker, clock, random: this.random, monitor: this.newMonitor(), localParticipants };
+    const ports = { store, invoker, clock, random: this.random, monitor: this.newMonitor(build), localParticipants };
     this.engine = new build.Engine(ports, { ...OPTIONS, ...lease });
     this.build = build;
     this.disconnect = () => {
@@ -99,9 +99,9 @@ export class Coordinator {
     return { monotonicMs: () => this.nowMs, after, soon: (run) => void after(0, run) };
   }
 
-  private newMonitor(): Monitor {
+  private newMonitor(build: Build): Monitor {
     const ignore = () => undefined;
-    const alarm = (code: string, detail: string) => void (FATAL.has(code) && this.alarms.push(`${code}: ${detail}`));
+    const alarm = (code: string, detail: string) => void (FATAL.has(code) && this.alarms.push({ build, code, detail }));
     return {
       alarm,
       started: ignore,

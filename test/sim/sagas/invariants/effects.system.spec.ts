@@ -1,7 +1,8 @@
-/** Generated programs that act on each signal or make a mistake, and the programs of the other invariants beside version 0.4.0. */
+/** Generated programs that act on each signal, reserve or make a mistake, and the programs of the other invariants beside version 0.4.0. */
 import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { checkEffects } from './effects.js';
 import { Invariants } from './invariants.js';
+import { checkTries } from './tries.js';
 
 const RELEASE = '30150dad';
 const seeds = Array.from({ length: 40 }, (_, index) => index + 1);
@@ -31,6 +32,17 @@ it('gives the same result after a mistake has parked the saga and has been corre
   for (const seed of seeds) await totals.checkSlip(seed);
   expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
   expect(Object.keys(totals.counts).filter((verdict) => verdict.startsWith('slip: parked'))).toHaveLength(3);
+});
+
+it('confirms or cancels each try as its saga decides, through errors, crashes and downgrades', async () => {
+  const totals = new Invariants(currentBuild, undefined);
+  for (const seed of seeds.slice(0, 20)) await checkTries(totals, seed, released);
+  const { violations, counts } = totals;
+  expect(violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
+  expect(counts['tries: confirmed']).toBeGreaterThan(50);
+  expect(counts['tries: cancelled']).toBeGreaterThan(2);
+  expect(counts['tries: the same result as with steps']).toBeGreaterThan(30);
+  expect(counts['tries: left alone by an older node'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : 10);
 });
 
 describeWithRelease('version 0.4.0', () => {

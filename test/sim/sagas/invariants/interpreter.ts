@@ -157,11 +157,15 @@ export class Interpreter {
     const { books } = this;
     books.steps.set(path, step);
     const work: Work = { path, seen: seen.toSorted(ascending), price: this.state.price };
-    if (step.mode === 'pivot') return saga.step('shop.work', work, { pivot: true }).then(() => (this.isCommitted = true));
+    if (step.mode === 'pivot') {
+      const pivot = step.via === 'child' ? saga.child('shop.child', work, { pivot: true }) : saga.step('shop.work', work, { pivot: true });
+      return pivot.then(() => (this.isCommitted = true));
+    }
     if (step.via === 'detached') return saga.child('shop.child', work, { detached: true, lock: 'account' });
     const isFinal = step.mode === 'irreversible';
     const limit = step.timeout === undefined ? {} : { timeoutMs: step.timeout * TICK_MS };
     if (step.via === 'child') return saga.child('shop.child', work, this.idOption(path));
+    if (step.confirmFailures !== undefined) return saga.try('shop.work', work, { ...this.idOption(path), ...limit });
     if (step.via === 'step') return saga.step('shop.work', work, { ...this.idOption(path), ...(isFinal ? { compensate: 'none' } : limit) });
     return saga.run(this.idOf(path), () => books.perform(work), { ...limit, undo: isFinal ? 'none' : () => books.compensate(work) });
   }

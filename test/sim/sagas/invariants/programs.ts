@@ -19,6 +19,8 @@ export interface Step {
   readonly timeout?: number;
   /** The second attempt to book a seat succeeds at once, and the compensation of either attempt frees the seat. */
   readonly isSeat?: true;
+  /** Makes the step, or that of its child, a try, whose confirm fails so often at first. */
+  readonly confirmFailures?: number;
 }
 
 export interface Timer {
@@ -103,6 +105,8 @@ export interface Program {
   readonly deadline?: number;
   /** Another saga holds this saga's lock until then. */
   readonly lockedUntil?: number;
+  /** Makes the step of that saga a try. */
+  readonly rival?: Pick<Step, 'confirmFailures'>;
 }
 
 /** Returns the parts and all their descendants. */

@@ -2,6 +2,7 @@
 import type { EngineError } from '@assent/engine';
 import { type Definition, lockOf, type TransactionView } from '@assent/protocol';
 import type { Books, Fault } from './books.js';
+import type { Build } from './builds.js';
 import { Coordinator } from './coordinator.js';
 import { firstState, type State } from './interpreter.js';
 import { type Program, TICK_MS } from './programs.js';
@@ -16,6 +17,8 @@ const REFUSAL_STRIDE_MS = 151_000;
 const RECOVERY_MS = 12_000;
 /** A crash may lose the notice that a child has ended. Its parent then learns of it by a poll within this time. */
 const CHILD_POLL_MS = 65_000;
+/** Long enough to take over and to retry some calls, but not to use up their attempts. */
+const STAND_IN_MS = 25_000;
 /** A run that needs more strides or calls never ends. */
 const MAX_TURNS = 2_000;
 /** The causes of an abort that a program or its caller has asked for. */
@@ -45,6 +48,7 @@ export class Run {
   private turns = 0;
   private busyUntilMs = 0;
   private hasCrashed = false;
+  private standInUntilMs = 0;
 
   constructor(
     private readonly program: Program,
@@ -67,6 +71,7 @@ export class Run {
         ticks: lockedUntil,
         undoTicks: 0,
         undoFailures: 0,
+        ...program.rival,
       });
       await this.begin('rival', 'shop.child', { path: 'rival', seen: [] }, lock);
     }
@@ -140,6 +145,7 @@ export class Run {
     for (let { writes } = coordinator; this.isGoingOn; this.turns += 1) {
       await coordinator.work();
       if (await this.serveCall()) continue;
+      if (coordinator.build !== this.build && (await this.replaceCoordinator())) continue;
       if (service.isRefusing && (await this.repair())) continue;
       const isQuiet = writes === coordinator.writes && coordinator.nowMs >= this.busyUntilMs;
       if (isQuiet || service.isDown) return;
@@ -154,13 +160,26 @@ export class Run {
     const delivery = coordinator.deliveries.shift();
     if (delivery === undefined) return false;
     const response = await service.answer(delivery.call);
-    const build = service.current(this.conditions.coordinators);
+    const isStandInDue = service.calls === this.conditions.standIn?.afterCalls;
+    if (isStandInDue) {
+      this.standInUntilMs = coordinator.nowMs + STAND_IN_MS;
+      this.stayBusy(STAND_IN_MS);
+    }
     const isRetried = response === undefined || response.status === 500;
     this.stayBusy(isRetried ? RECOVERY_MS : 1);
-    if (build === coordinator.build) {
-      if (response !== undefined) delivery.answered(response);
-      return true;
-    }
+    if (isStandInDue || this.build !== coordinator.build) return this.replaceCoordinator();
+    if (response !== undefined) delivery.answered(response);
+    return true;
+  }
+
+  /** The build that the coordinator should have now. */
+  private get build(): Build {
+    const { standIn, coordinators } = this.conditions;
+    return this.coordinator.nowMs < this.standInUntilMs ? standIn!.build : this.service.current(coordinators);
+  }
+
+  private replaceCoordinator(): Promise<boolean> {
+    const { coordinator, service, build } = this;
     service.trace.push(`${service.tick} the coordinator is replaced`);
     this.hasCrashed = true;
     this.stayBusy(coordinator.open().length > 1 ? CHILD_POLL_MS : RECOVERY_MS);
@@ -188,7 +207,12 @@ export class Run {
     const { books } = this.service;
     const { coordinator } = this;
     const { effects } = books;
-    for (const alarm of coordinator.alarms) books.report('end', `the engine has reported ${alarm}`);
+    books.reservations.ended();
+    for (const { build, code: alarm, detail } of coordinator.alarms) {
+      const isOlder = !this.conditions.coordinators.includes(build);
+      if (isOlder && alarm === 'unreadable_row') books.wasLeftAlone = true;
+      else books.report('end', `the engine has reported ${alarm}: ${detail}`);
+    }
     if (coordinator.open().length > 0) books.report('end', coordinator.parked() === undefined ? 'the saga hangs' : 'the saga is parked');
     const cause = decision?.reason?.code;
     if (cause !== undefined && !INTENDED.has(cause)) books.report('end', `the saga has aborted with ${cause}`);

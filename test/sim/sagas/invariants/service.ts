@@ -12,6 +12,8 @@ import { EPOCH_MS, type Program, TICK_MS } from './programs.js';
 export interface Conditions {
   readonly coordinators: readonly Build[];
   readonly services: readonly Build[];
+  /** After so many calls, a node of this build replaces the coordinator for a while, whether or not it makes any call. */
+  readonly standIn?: { readonly build: Build; readonly afterCalls: number };
   readonly versions?: readonly number[];
   readonly error?: InjectedError | undefined;
   readonly outage?: { readonly from: number; readonly to: number };
@@ -28,7 +30,6 @@ export interface Conditions {
 const REMAINING_MS = 500;
 
 const json = (status: number, body: unknown): LocalResponse => ({ status, headers: {}, body: JSON.stringify(body) });
-const child = (work: Work, saga: SagaContext) => saga.step('shop.work', work);
 
 export class Service {
   readonly books: Books;
@@ -80,6 +81,9 @@ export class Service {
     return new Interpreter(this.program, code, this.books, state).run(saga);
   };
 
+  private readonly child = (work: Work, saga: SagaContext) =>
+    this.books.steps.get(work.path)?.confirmFailures === undefined ? saga.step('shop.work', work) : saga.try('shop.work', work);
+
   private get version(): number {
     return this.current(this.conditions.versions ?? [1]);
   }
@@ -102,7 +106,7 @@ export class Service {
   private async step(call: LocalCall): Promise<LocalResponse> {
     const { contract, op, text, branch, next } = call;
     try {
-      if (contract === 'shop.work') this.books[op === 'compensate' ? 'compensate' : 'perform'](JSON.parse(text) as Work);
+      if (contract === 'shop.work') this.work(op, JSON.parse(text) as Work);
     } catch (error) {
       const { name, code, message } = error as Error & { readonly code?: string };
       return json(name === 'BusinessRejection' ? 409 : 500, { code, message });
@@ -116,12 +120,18 @@ export class Service {
     return answer.kind === 'continued' ? { ...success, status: CONTINUATION_STATUS, body: continuedBody(answer) } : success;
   }
 
+  private work(op: string, work: Work): void {
+    if (op === 'confirm') this.books.reservations.confirm(work.path);
+    else if (op === 'compensate' || op === 'cancel') this.books.compensate(work);
+    else this.books.perform(work);
+  }
+
   private get build(): Build {
     return this.current(this.conditions.services);
   }
 
   private codeOf(contract: string): SagaFunction {
-    return contract === 'shop.saga' ? this.code : child;
+    return contract === 'shop.saga' ? this.code : this.child;
   }
 
   private callOf(contract: string, { gid, branch, op, begunAtMs }: LocalCall) {
