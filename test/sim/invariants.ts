@@ -123,7 +123,7 @@ export function calledTooEarly(
   if (call.needs === 'decision') {
     if (!durable.graph.indexOf.has(call.branch)) return [violation('D', call.branch, `${name} left before its branch was durable`)];
     const isUndone = durable.branches[durable.graph.indexOf.get(call.branch)!]!.isUndone;
-    if (isUndone && (call.op === 'compensate' || call.op === 'undo')) return [];
+    if (isUndone && ['compensate', 'undo', 'cancel'].includes(call.op)) return [];
     const decided = durable.decision !== null && durable.decision.kind === present.decision?.kind;
     return decided ? [] : [violation('D', call.branch, `${name} left before the decision was durable`)];
   }

@@ -3,7 +3,7 @@ import { Backends } from './backends.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
 import { type Finding, runSeed } from './simulator/index.js';
-import { trafficOf } from './traffic.js';
+import { trafficOf, withTrySeed } from './traffic.js';
 
 export interface Kill {
   readonly seed: number;
@@ -14,7 +14,7 @@ export interface Kill {
 /** Returns `null` if no seed up to `max` has a finding. */
 export async function firstKill(max: number): Promise<Kill | null> {
   const backends = await Backends.prepare();
-  const seeds = [...knownSeeds.map(({ seed }) => seed), ...Array.from({ length: max }, (_, index) => index + 1)];
+  const seeds = [...knownSeeds.map(({ seed }) => seed), ...Array.from({ length: max }, (_, index) => index + 1).flatMap(withTrySeed)];
   let run = 0;
   for (const seed of seeds) {
     run += 1;

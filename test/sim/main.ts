@@ -10,7 +10,7 @@ import { checkInvariants } from './sagas/invariants/campaign.js';
 import { commandFor, shrink } from './shrink.js';
 import { faultClasses, type Report, runSeed, type WorldOptions } from './simulator/index.js';
 import { Totals } from './totals.js';
-import { trafficOf } from './traffic.js';
+import { trafficOf, withTrySeed } from './traffic.js';
 
 const PROGRESS_EVERY_MS = 5_000;
 const DEFAULT_PROGRAMS = 20_000;
@@ -78,7 +78,7 @@ function* seedsOf(options: Options, minutesPassed: () => number): Iterable<numbe
   for (let index = 0; ; index += 1) {
     const isOver = options.minutes === null ? index >= options.seeds : minutesPassed() >= options.minutes;
     if (isOver) return;
-    yield options.from + index;
+    yield* options.seed === null ? withTrySeed(options.from + index) : [options.seed];
   }
 }
 

@@ -8,7 +8,7 @@ import { readOptions } from './options.js';
 import { commandFor, shrink } from './shrink.js';
 import { faultNames, marks, type OpenBackend, openMemory, type Report, runSeed, type WorldOptions } from './simulator/index.js';
 import { Totals } from './totals.js';
-import { trafficOf } from './traffic.js';
+import { TRY_SEEDS, trafficOf } from './traffic.js';
 
 const SEEDS = 200;
 
@@ -83,6 +83,17 @@ describe('a simulated installation', () => {
       reached = report.marks.get(mark) ?? 0;
     }
     expect(reached).toBeGreaterThan(0);
+  });
+
+  it('confirms or cancels each try of a saga as that saga was decided, before it goes on', async () => {
+    const own = new Totals();
+    const unreached = () => own.unreached.filter((mark) => /^(try|tries|went on) /.test(mark));
+    for (let seed = TRY_SEEDS + 1; own.seeds < (unreached().length === 0 ? 15 : 60); seed += 1) {
+      const report = await runSeed(world(seed));
+      own.add(report, backends.isOnSqlite(seed) ? 'sqlite' : 'maps');
+      expect(brokenIn(report)).toEqual([]);
+    }
+    expect(unreached()).toEqual([]);
   });
 
   it('has called saga functions before the first write, also for repeated starts', () => {

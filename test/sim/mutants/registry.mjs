@@ -15,6 +15,7 @@ import { lockMutants } from './locks.mjs';
 import { machineMutants } from './machine.mjs';
 import { reconciliationMutants } from './reconciliation.mjs';
 import { storeMutants } from './store.mjs';
+import { tryMutants } from './tries.mjs';
 import { xaMutants } from './xa.mjs';
 
 /**
@@ -39,6 +40,7 @@ export const mutants = [
   ...barrierMutants,
   ...storeMutants,
   ...byHandMutants,
+  ...tryMutants,
   ...xaMutants,
   ...reconciliationMutants,
 ];

@@ -3,5 +3,5 @@ export { type OpenBackend, openMemory, prepareSqlite } from './database/backend.
 export type { JudgeSeal } from './initiator/index.js';
 export { type FaultClass, faultClasses, faultNames, marks } from './kernel/index.js';
 export { type Report, runSeed } from './run-seed.js';
+export type { WorldOptions } from './size.js';
 export type { Finding } from './truth/index.js';
-export type { WorldOptions } from './world.js';

@@ -1,4 +1,4 @@
-/** Backups of one database of a shop, restored after all orders have ended. The shop's books must then be as before. */
+/** Backups of one database that are restored after all transactions have ended. The books must then be as before. */
 import type { SimDatabase } from './database/sim-database.js';
 import { setBack } from './reconciliation/index.js';
 import type { World } from './world.js';
@@ -16,7 +16,7 @@ export function planRestore(world: World): () => Promise<void> {
     timeline.after(atMs, () => {
       restore = database.snapshot();
     });
-    return async () => restoreCoordinators(world, restore);
+    return () => restoreCoordinators(world, restore);
   }
   const service = random.pick([...services.values()]);
   let restore: () => void = () => undefined;
@@ -27,11 +27,12 @@ export function planRestore(world: World): () => Promise<void> {
 }
 
 /** As the runbook says: no coordinator runs, undecided transactions are deleted, and each service begins its transactions again. */
-function restoreCoordinators({ nodes, database, durable, marks, shop }: World, restore: ReturnType<SimDatabase['snapshot']>): void {
+function restoreCoordinators(world: World, restore: ReturnType<SimDatabase['snapshot']>): Promise<void> {
+  const { nodes, database, durable, marks } = world;
   for (const node of nodes) node.crash();
   restore();
   const undecided = durable.gids.filter((gid) => durable.row(gid)!.status === 'active');
   if (undecided.length > 0) marks.reach('undecided transactions deleted');
   database.delete(undecided);
-  shop?.sendAgain();
+  return world.sendAgain();
 }

@@ -3,9 +3,10 @@ import { isFinal } from '@assent/protocol';
 import { mixedEffects } from '../invariants.js';
 import type { SimNode } from './coordinator/index.js';
 import { planRestore } from './restores.js';
+import type { WorldOptions } from './size.js';
 import { stirUp } from './troubles.js';
 import { type Finding, faultOfBatch } from './truth/index.js';
-import { World, type WorldOptions } from './world.js';
+import { World } from './world.js';
 
 export interface Report {
   readonly seed: number;
@@ -58,6 +59,9 @@ export async function runSeed(options: WorldOptions): Promise<Report> {
 }
 
 async function restoreAndJudge(world: World, restore: () => Promise<void>): Promise<void> {
+  // Reconciliation compares only finished transactions, and a second start would not park like the first.
+  if (world.shop === null && world.durable.unfinished > 0) return;
+  const before = quantitiesIn(world);
   world.durable.distrust();
   let isRestored = false;
   const restoring = restore().finally(() => {
@@ -68,6 +72,22 @@ async function restoreAndJudge(world: World, restore: () => Promise<void>): Prom
   await restoring;
   await untilSettled(world);
   world.shop?.judge();
+  if (world.shop === null) judgeRestoredTries(world, before);
+}
+
+/** A saga that had aborted before its first call may commit at its second start, so only a repair must restore the same quantities. */
+function judgeRestoredTries(world: World, before: string): void {
+  const { durable, findings, marks, size, stock, tries } = world;
+  marks.reach(`tries after a restore of the ${size.restores}`);
+  tries.judge();
+  for (const gid of unfinished(durable)) findings.add('V', gid, 'it does not end after the restore');
+  for (const { pool, cells } of world.pools()) stock.judgeEnd(cells, pool);
+  const after = quantitiesIn(world);
+  if (size.restores === 'participant' && after !== before) findings.add('R', '', `the repair has left ${after} instead of ${before}`);
+}
+
+function quantitiesIn(world: World): string {
+  return [...world.pools()].map(({ pool, cells }) => `${cells.get(`${pool} free`)} of ${pool}`).join(', ');
 }
 
 async function untilSettled(world: World): Promise<void> {
@@ -103,6 +123,7 @@ async function judge(world: World): Promise<void> {
       findings.add('L', gid, isParked ? 'it is parked, but not listed as parked' : 'it is listed as parked, but is not');
   }
   promises.judge();
+  world.tries.judge();
   for (const gid of durable.gids) {
     const tx = durable.state(gid)!;
     if (tx.definition.code !== undefined && tx.status === 'committed' && tx.next?.state.kind !== 'succeeded')

@@ -2,81 +2,19 @@
  * A whole installation in one process, derived from one seed: coordinators, their database, participants, initiators, a network, and
  * faults. First anything may fail; then everything heals, and all transactions that need no operator must become final.
  */
-import { type Difference, defaultBreakerPolicy, type EngineOptions } from '@assent/engine';
+import type { Difference } from '@assent/engine';
 import { Network, SimNode } from './coordinator/index.js';
-import type { OpenBackend } from './database/backend.js';
 import { SimDatabase } from './database/sim-database.js';
-import {
-  Api,
-  type AttendantContext,
-  Initiator,
-  type JudgeSeal,
-  policies,
-  RequestMaker,
-  type Shelves,
-  shortestRetryMs,
-} from './initiator/index.js';
+import { Api, type AttendantContext, Initiator, policies, RequestMaker, type Shelves, shortestRetryMs } from './initiator/index.js';
 import { Faults, Journal, Marks, SimRandom, Timeline } from './kernel/index.js';
 import { type Handlers, Shop, shopServices } from './orders/index.js';
 import { LocalDatabase } from './participant/local-database.js';
 import { Service } from './participant/service.js';
 import { Stock } from './participant/shop.js';
 import { Reconciler } from './reconciliation/index.js';
-import { ByHand, CallLedger, Durable, Effects, Fences, Findings, Outages, Pauses, Payloads, Promises } from './truth/index.js';
+import { engineOptions, sizeOf, type WorldOptions } from './size.js';
+import { ByHand, CallLedger, Durable, Effects, Fences, Findings, Outages, Pauses, Payloads, Promises, Tries } from './truth/index.js';
 
-export interface WorldOptions {
-  readonly seed: number;
-  /**
-   * `pools`: transactions of every shape that move quantities. `orders`: a shop whose orders are paid later, shipped and returned.
-   * `batches`: sagas that race bursts of signals against a timer. `crowd`: more sagas than their lock can serve.
-   * `waited`: like `pools`, but sagas as code whose start requests wait, so that their functions run before the first write.
-   */
-  readonly traffic: 'pools' | 'orders' | 'batches' | 'crowd' | 'waited' | 'batched calls';
-  /** Fault classes that are always off. */
-  readonly without: readonly string[];
-  /** `null`: derived from the seed. */
-  readonly transactions: number | null;
-  readonly troubleMs: number | null;
-  readonly journal: 'digest' | 'text';
-  readonly openBackend: OpenBackend;
-  /** The coordinator's check of a participant's answer to a seal. */
-  readonly judgeSeal: JudgeSeal;
-}
-
-interface Size {
-  readonly nodes: number;
-  readonly transactions: number;
-  readonly troubleMs: number;
-  readonly losesCommits: boolean;
-  /** The share of messages among its transactions. */
-  readonly messages: number;
-  /** The share of XA transactions. */
-  readonly xa: number;
-  /** The share of sagas as code. A shop has them all as code, or none. */
-  readonly code: number;
-  /** Whether the services embed the coordinators, and add the next response of a saga function to the results of its steps. */
-  readonly continuations: boolean;
-  /** The share of sagas and TCC transactions that take one of two locks. */
-  readonly locks: number;
-  /** Whether it compares the records of coordinators and participants meanwhile. */
-  readonly reconciles: boolean;
-  /** What is restored from a backup after all transactions have ended. Only a shop can tell whether that is right. */
-  readonly restores: 'nothing' | 'participant' | 'coordinators';
-}
-
-const LEASE_MS = 2_000;
-/** The share of worlds that lose commits. They only have to notice it. */
-const LOST_COMMITS_SHARE = 0.03;
-/** The share of worlds with messages; the others keep what their seeds have shown. */
-const MESSAGES_SHARE = 0.25;
-const XA_SHARE = 0.25;
-const CODE_SHARE = 0.25;
-/** Of the worlds with sagas as code. */
-const CONTINUATIONS_SHARE = 0.4;
-const LOCKS_SHARE = 0.2;
-const RECONCILING_SHARE = 0.25;
-/** The number of sagas that overload a lock. */
-const CROWD = 40;
 const MAX_CALLS = 500;
 /** A node knows the database's clock to the accuracy of a flush. */
 const SLOWEST_STORE_MS = 3_500;
@@ -100,7 +38,7 @@ export class World {
   readonly marks = new Marks();
   readonly journal = new Journal(() => this.timeline.nowMs, this.options.journal);
   readonly findings = new Findings(() => this.timeline.nowMs, this.journal);
-  readonly faults = new Faults(this.random, this.timeline, this.journal, new Set(this.options.without));
+  readonly faults = new Faults(this.random, this.timeline, this.journal, new Set([...this.options.without, ...(this.size.without ?? [])]));
   readonly fences = new Fences(this.findings);
   readonly durable = new Durable(policies, this.fences, this.findings, this.marks);
   private readonly engineOptions = engineOptions(this.random.fork('options'));
@@ -110,7 +48,8 @@ export class World {
     this.isTimeSteady ? this.engineOptions.breaker.probeEveryMs : null,
   );
   readonly ledger = new CallLedger(this.durable, this.findings, this.outages, this.isTimeSteady ? () => this.database.nowMs() : null);
-  readonly effects = new Effects(this.durable, this.findings);
+  readonly tries = new Tries(this.durable, this.findings, this.marks, () => this.size.olderNode?.fromMs === 0 && this.hasOlderNode);
+  readonly effects = new Effects(this.durable, this.findings, this.tries);
   readonly pauses = new Pauses(this.findings);
   readonly promises = new Promises(this.durable, this.findings);
   readonly byHand = new ByHand(this.durable, this.findings);
@@ -123,6 +62,7 @@ export class World {
   readonly shop: Shop | null;
   readonly reconciler: Reconciler;
   private readonly api: Api;
+  private readonly initiators: Initiator[] = [];
   private initiatorsAtWork = 0;
 
   constructor(readonly options: WorldOptions) {
@@ -156,6 +96,11 @@ export class World {
     return this.initiatorsAtWork === 0 && (this.shop?.isQuiet ?? true);
   }
 
+  private get hasOlderNode(): boolean {
+    const { fromMs = 0, toMs = 0 } = this.size.olderNode ?? {};
+    return this.timeline.nowMs >= fromMs && this.timeline.nowMs < toMs;
+  }
+
   private shelves(): Shelves {
     return this.size.xa > 0 ? new Map([...shelves, ...xaShelves]) : shelves;
   }
@@ -181,7 +126,6 @@ export class World {
   private startInitiators(): void {
     const random = this.random.fork('initiators');
     const { api, timeline, faults, promises } = this;
-    const { traffic } = this.options;
     for (let index = 1; index <= this.size.transactions; index += 1) {
       const own = random.fork(`transaction ${index}`);
       const attendance = faults.strikes('by-hand') ? this.attendance() : null;
@@ -193,19 +137,31 @@ export class World {
         nowMs: () => this.database.nowMs(),
         messages: this.size.messages,
         code: this.size.code,
-        waitMs: traffic === 'waited' ? 1_000 : 0,
+        waitMs: this.size.calls === 'waited' ? 1_000 : 0,
         locks: this.size.locks,
         xa: { share: this.size.xa, maker: new RequestMaker(own.fork('xa requests'), xaShelves, null) },
         attendance,
       });
+      this.initiators.push(initiator);
       this.initiatorsAtWork += 1;
       timeline.after(own.between(0, this.size.troubleMs * 0.8), () => {
-        const work = traffic === 'batches' ? initiator.fillBatch() : traffic === 'crowd' ? initiator.queue() : initiator.run();
-        void work.finally(() => {
+        void this.workOf(initiator).finally(() => {
           this.initiatorsAtWork -= 1;
         });
       });
     }
+  }
+
+  private workOf(initiator: Initiator): Promise<void> {
+    const { traffic } = this.options;
+    if (traffic === 'tries') return initiator.reserve(this.size.restores === 'coordinators' ? 'repeatable' : 'any');
+    return traffic === 'batches' ? initiator.fillBatch() : traffic === 'crowd' ? initiator.queue() : initiator.run();
+  }
+
+  /** Starts all transactions again, as outboxes do after a restore. */
+  async sendAgain(): Promise<void> {
+    this.shop?.sendAgain();
+    await Promise.all(this.initiators.map((initiator) => initiator.sendAgain()));
   }
 
   /** Ends all faults, and restarts everything that is down. */
@@ -296,8 +252,9 @@ export class World {
       ...{ timeline, faults, journal, marks, findings, database, network, durable, ledger, effects, fences, outages, pauses, payloads },
       random: this.random.fork('nodes'),
       options: this.engineOptions,
-      sendsBatches: this.options.traffic === 'batched calls',
-      mayCallFirst: this.options.traffic === 'waited',
+      sendsBatches: this.size.calls === 'batched calls',
+      hasOlderNode: () => this.hasOlderNode,
+      mayCallFirst: this.size.calls === 'waited',
       bounds: {
         shortestRetryMs: this.isTimeSteady ? shortestRetryMs - 5 : 0,
         longWaitToleranceMs: (['clock-jump', 'operator', 'by-hand'] as const).some((name) => this.faults.isOn(name))
@@ -305,7 +262,7 @@ export class World {
           : SLOWEST_STORE_MS,
         maxCalls: MAX_CALLS,
       },
-      localParticipants: this.size.continuations && this.options.traffic !== 'batched calls' ? [...this.services.keys()] : [],
+      localParticipants: this.size.continuations && this.size.calls !== 'batched calls' ? [...this.services.keys()] : [],
       mayLoseCommits: this.size.losesCommits,
     });
   }
@@ -326,47 +283,4 @@ export class World {
     ] as const;
     return shaking.every((name) => !this.faults.isOn(name));
   }
-}
-
-function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: WorldOptions): Size {
-  const size = {
-    nodes: random.pick([1, 1, 1, 2, 2, 3]),
-    transactions: random.int(3, 12),
-    troubleMs: random.between(2_000, 6_000),
-    losesCommits: random.chance(LOST_COMMITS_SHARE),
-    messages: random.fork('messages').chance(MESSAGES_SHARE) ? 0.4 : 0,
-    xa: random.fork('xa').chance(XA_SHARE) ? 0.5 : 0,
-    code: traffic === 'waited' || traffic === 'batched calls' || random.fork('code').chance(CODE_SHARE) ? 0.6 : 0,
-    locks: random.fork('locks').chance(LOCKS_SHARE) ? 0.8 : 0,
-    reconciles: random.fork('reconciliation').chance(RECONCILING_SHARE),
-    restores: traffic === 'orders' ? random.fork('restores').pick(['nothing', 'participant', 'coordinators'] as const) : 'nothing',
-  };
-  return {
-    ...size,
-    continuations:
-      traffic === 'batched calls' || (size.code > 0 && traffic === 'pools' && random.fork('continuations').chance(CONTINUATIONS_SHARE)),
-    // After lost commits the records differ already, so it is unknown what a restore has changed.
-    restores: size.losesCommits ? 'nothing' : size.restores,
-    transactions: transactions ?? (traffic === 'crowd' ? CROWD : size.transactions),
-    troubleMs: troubleMs ?? size.troubleMs,
-  };
-}
-
-function engineOptions(random: SimRandom): Partial<EngineOptions> & Pick<EngineOptions, 'leaseMs' | 'breaker'> {
-  return {
-    leaseMs: LEASE_MS,
-    maxInMemory: random.pick([5, 20_000, 20_000]),
-    maxFlushRows: random.pick([1, 4, 512, 512]),
-    lazyFlushMs: random.pick([100, 1_000]),
-    restAfterMs: random.pick([200, 1_000, 10_000]),
-    acknowledgeWithinMs: 1_500,
-    claimEveryMs: 500,
-    firstChunk: random.pick([2, 32]),
-    pollEveryMs: 200,
-    ordersEveryMs: 300,
-    participantShare: random.pick([0.25, 1]),
-    breaker: { ...defaultBreakerPolicy, silenceMs: random.pick([100, 500]), probeEveryMs: random.pick([200, 1_000]) },
-    minPacedTransactions: 1,
-    maxFlushPauseMs: random.pick([0, 0, 0, 0, 0, 100]),
-  };
 }

@@ -111,7 +111,7 @@ export class Attendant {
       if (!('view' in done) || done.kind === 'recorded') return;
       if (done.kind === 'done') byHand.acknowledged(this.gid, action);
       else byHand.acknowledgedBefore(this.gid, action);
-      if (spec.kind === 'abort') promises.decided(this.gid, 'abort', done.view);
+      if (spec.kind === 'abort') promises.decided(done.view.gid, 'abort', done.view);
     };
     const reply = await untilDone(api, random, { name: `${this.gid} ${spec.kind}`, ask, onAnswer });
     if (reply.kind !== 'answered') return;

@@ -13,6 +13,7 @@ import { Attendant, type AttendantContext } from './attendant.js';
 import { FamilyOperator } from './family-operator.js';
 import { Operator } from './operator.js';
 import type { RequestMaker } from './requests.js';
+import type { Variety } from './reservations.js';
 import { SIGNALS } from './workflows.js';
 
 /** How often an initiator repeats a request. */
@@ -58,6 +59,8 @@ export interface InitiatorContext {
 }
 
 export class Initiator {
+  private reservation: BeginRequest | undefined;
+
   constructor(
     private readonly gid: string,
     private readonly context: InitiatorContext,
@@ -81,6 +84,22 @@ export class Initiator {
     else await (isLying ? this.lie() : isXa ? this.leaveItToTheCoordinator(xa.maker.xa(this.gid)) : this.act());
     await operator;
     await attendants;
+  }
+
+  /** Starts a saga with tries, on which operators may act. */
+  async reserve(variety: Variety): Promise<void> {
+    const { api, maker, random, attendance } = this.context;
+    this.reservation = this.perhapsLocked(maker.reservation(this.gid, variety));
+    const operators = attendance === null ? this.operate('family') : this.attend();
+    await this.begin(this.reservation);
+    await api.pause(random.between(0, 300));
+    await (random.chance(0.15) ? this.abort() : this.wait());
+    await operators;
+  }
+
+  /** Repeats the start of that saga until a node accepts it. */
+  async sendAgain(): Promise<void> {
+    for (let time = 0; this.reservation !== undefined && time < BEGIN_TIMES; time += 1) if (await this.begin(this.reservation)) return;
   }
 
   /** Joins the queue of an overloaded lock. */
@@ -320,7 +339,7 @@ export class Initiator {
         ask: (engine) => engine.abort(this.gid, why),
         // The initiator of an undecided message is asked first.
         onAnswer: ({ view }) =>
-          view.pattern === 'message' && !isDecided ? promises.shown(view) : promises.decided(this.gid, 'abort', view),
+          view.pattern === 'message' && !isDecided ? promises.shown(view) : promises.decided(view.gid, 'abort', view),
       },
       COMMAND_TIMES,
     );

@@ -4,6 +4,7 @@ import type { BranchDefinition, Definition } from '@assent/protocol';
 import type { SimRandom } from '../kernel/index.js';
 import type { CheckoutPlan, Steps } from '../participant/checkout.js';
 import type { Order } from '../participant/shop.js';
+import { ReservationMaker, type Variety } from './reservations.js';
 import type { Shelves } from './workflows.js';
 import { WorkflowMaker } from './workflows.js';
 
@@ -65,7 +66,16 @@ export class RequestMaker {
   /** A saga with parallel chains, timeouts, undos, waits, inline steps and children, one that races and continues, or a batch. */
   workflow(gid: string, kind: 'plan' | 'subscription' | 'batch' = 'plan'): BeginRequest {
     const service = this.random.pick([...this.shelves.keys()]);
-    const plan = new WorkflowMaker(this.random, this.shelves)[kind](service);
+    return this.planned(gid, service, new WorkflowMaker(this.random, this.shelves)[kind](service));
+  }
+
+  /** A saga that reserves with tries. */
+  reservation(gid: string, variety: Variety): BeginRequest {
+    const service = this.random.pick([...this.shelves.keys()]);
+    return this.planned(gid, service, new ReservationMaker(this.random, this.shelves, `${service}.checkout`, variety).plan());
+  }
+
+  private planned(gid: string, service: string, plan: object): BeginRequest {
     return requestOf(gid, {
       ...{ pattern: 'saga', driver: 'coordinator', policy: this.policy(['quick', 'hasty', 'slow', 'endless', 'parking']), stepwise: false },
       code: { endpoint: { contract: `${service}.checkout` }, payload: JSON.stringify(plan), notes: [] },

@@ -108,6 +108,13 @@ const reached = {
   'continuation sent': 'the response of a step carried the next response of its saga function',
   'engine unused_continuation': 'a continuation was dropped',
   'steps named': 'the function of a saga named further steps',
+  // Tries in sagas.
+  'try confirmed': 'a saga confirmed a reservation',
+  'try cancelled': 'a saga cancelled a reservation',
+  'went on after a confirm': 'a step after the pivot, or a successor, followed a confirm',
+  "went on after a grandchild's confirm": 'such a confirm belonged to the child of a child',
+  'tries after a restore of the participant': 'a participant with reservations was restored and repaired',
+  'tries after a restore of the coordinators': 'sagas with tries were started again after a restore',
 };
 
 /**

@@ -5,6 +5,7 @@
 import type { Outcome } from '@assent/protocol';
 import type { SimRandom } from '../kernel/index.js';
 import { type BatchHistory, collect } from './batch.js';
+import { type ReservationHistory, reserve } from './reservation.js';
 import { type SubscriptionHistory, subscribe } from './subscription.js';
 import { runChains, type WorkflowHistory } from './workflow.js';
 
@@ -25,7 +26,7 @@ interface History {
   readonly steps: Readonly<Record<string, { readonly refused?: { readonly code: string; readonly message: string } }>>;
 }
 
-type AnyHistory = History | WorkflowHistory | SubscriptionHistory | BatchHistory;
+type AnyHistory = History | WorkflowHistory | SubscriptionHistory | BatchHistory | ReservationHistory;
 
 const MAX_RANDOM_STEPS = 5;
 
@@ -33,6 +34,7 @@ export function answerNext(body: string, random: SimRandom): Outcome {
   const parsed = JSON.parse(body) as AnyHistory & { readonly history?: AnyHistory };
   const history = parsed.history ?? parsed;
   if (isSubscription(history)) return subscribe(history, random);
+  if (isReservation(history)) return reserve(history);
   if (isBatch(history)) return collect(history);
   if (usesJournal(history)) return runChains(history);
   return history.payload.mood === 'follows its plan' ? follow(history) : improvise(history, random);
@@ -55,6 +57,10 @@ export function continuationOf(history: string, random: SimRandom): string | und
 
 function isSubscription(history: AnyHistory): history is SubscriptionHistory {
   return history.payload.mood === 'subscribes';
+}
+
+function isReservation(history: AnyHistory): history is ReservationHistory {
+  return history.payload.mood === 'reserves';
 }
 
 function isBatch(history: AnyHistory): history is BatchHistory {

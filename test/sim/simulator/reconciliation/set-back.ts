@@ -65,6 +65,6 @@ function statesIn(database: LocalDatabase): ReadonlyMap<string, string | null> {
 
 /** Branches whose effect differs. Without an effect it does not matter why there is none. */
 function changedBranches(before: ReadonlyMap<string, string | null>, after: ReadonlyMap<string, string | null>): readonly string[] {
-  const hasEffect = (state: string | null | undefined) => state === 'done' || state === 'held';
-  return [...before].filter(([place, state]) => hasEffect(state) !== hasEffect(after.get(place))).map(([place]) => place);
+  const effectOf = (state: string | null | undefined) => (state === 'done' || state === 'held' ? state : null);
+  return [...before].filter(([place, state]) => effectOf(state) !== effectOf(after.get(place))).map(([place]) => place);
 }

@@ -172,7 +172,7 @@ function isDone(tx: Transaction, spec: ActionSpec): boolean {
       return tx.policy.name === name && tx.policy.version === version;
     }
     case 'resolve':
-      return isSettledByHand(tx, spec.branch, effectOf(spec.op));
+      return spec.op === 'next' ? tx.next?.state.kind !== 'parked' : isSettledByHand(tx, spec.branch, effectOf(spec.op));
     case 'abort':
       return tx.decision?.kind === 'abort';
     case 'settle':
@@ -190,7 +190,7 @@ function isSettledByHand(tx: Transaction, id: string, kind: EffectKind | undefin
 function endedByHand(tx: Transaction, id: string, kind: EffectKind): 'no' | 'succeeded' | 'failed' {
   const branch = tx.branches[tx.graph.indexOf.get(id) ?? -1];
   if (branch === undefined) return 'no';
-  if (kind !== 'forward' && (tx.decision?.kind === 'commit') !== (kind === 'commit')) return 'no';
+  if (kind !== 'forward' && (tx.decision?.kind === 'commit' && !branch.isUndone) !== (kind === 'commit')) return 'no';
   const { state } = kind === 'forward' ? branch.forward : branch.end;
   if (state.kind === 'rejected') return state.refusal.code === 'resolved_by_hand' ? 'failed' : 'no';
   if (state.kind === 'failed') return 'failed';

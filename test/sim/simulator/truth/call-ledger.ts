@@ -50,7 +50,7 @@ export class CallLedger {
     const { gid, branch, op, attempt } = call;
     const tx = this.durable.state(gid);
     if (tx === null || this.durable.hasLostCommits || this.durable.row(gid)?.owner !== by) return;
-    const isForward = op === patterns[tx.definition.pattern].forwardOp || op === 'next';
+    const isForward = op === patterns[tx.definition.pattern].forwardOp || op === 'try' || op === 'next';
     const timeoutMs = isForward ? tx.policy.forwardTimeoutMs : tx.policy.endTimeoutMs;
     const longestMs = isForward ? timeoutMs : Math.max(timeoutMs, MAX_EXTENDED_MS);
     if (call.timeoutMs < timeoutMs || call.timeoutMs > longestMs)

@@ -5,6 +5,7 @@ import type { CheckoutPlan } from '../participant/checkout.js';
 import type { WorkflowPlan } from '../participant/workflow.js';
 import type { Durable } from './durable.js';
 import type { Findings } from './findings.js';
+import type { Tries } from './tries.js';
 
 /** Ops that wait for their predecessors. */
 const STARTS: ReadonlySet<string> = new Set(['action', 'try', 'deliver']);
@@ -41,6 +42,7 @@ export class Effects {
   constructor(
     private readonly durable: Durable,
     private readonly findings: Findings,
+    private readonly tries: Tries,
   ) {}
 
   get count(): number {
@@ -50,6 +52,7 @@ export class Effects {
   took(gid: string, branch: string, kind: EffectKind): void {
     const seen = this.seen(gid, branch);
     if (kind === 'rollback') this.judgeOrder(gid, branch);
+    this.tries.took(gid, branch, kind);
     seen[kind] += 1;
     this.effects += 1;
     if (kind === 'commit' && seen.forward === 0 && this.needsForward(gid, branch)) {
@@ -90,6 +93,7 @@ export class Effects {
 
   /** The predecessors of a forward call must have taken effect before it leaves. */
   callLeaves(gid: string, branch: string, op: string): void {
+    this.tries.callLeaves(gid, branch);
     const tx = this.durable.state(gid);
     const index = tx?.graph.indexOf.get(branch);
     if (tx === null || index === undefined || this.durable.hasLostCommits) return;
@@ -110,12 +114,11 @@ export class Effects {
     if (skipped !== undefined) this.findings.add('S', gid, `prepare of ${branches[index]!.id} left before ${skipped.id} had prepared`);
   }
 
-  observe(
-    gid: string,
-    branches: readonly Pick<BranchDefinition, 'id' | 'child' | 'isDetached' | 'successor'>[],
-  ): readonly BranchObservation[] {
-    return branches.map(({ id, child, isDetached, successor }) => {
+  observe(gid: string, branches: readonly (Pick<BranchDefinition, 'id'> & Partial<BranchDefinition>)[]): readonly BranchObservation[] {
+    return branches.map(({ id, child, isDetached, successor, compensate }) => {
       const started = isDetached ? child : successor;
+      // The commit of a child without a compensation is its own, and no op of its parent.
+      if (child !== undefined && !isDetached && compensate === 'none') return { ...this.observeChild(id, child), commit: 0 };
       if (started === undefined) return child === undefined ? observation(id, this.seen(gid, id)) : this.observeChild(id, child);
       const count = this.durable.state(started) === null ? 0 : 1;
       return { branch: id, forward: count, commit: isDetached ? 0 : count, rollback: 0, isRolledBack: false };

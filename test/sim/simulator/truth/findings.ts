@@ -1,7 +1,7 @@
 /** Violations of the invariants (docs/design.md#guarantees). */
 import type { Journal } from '../kernel/index.js';
 
-export type Letter = 'A' | 'I' | 'E' | 'L' | 'C' | 'V' | 'O' | 'D' | 'S' | 'M' | 'J' | 'X' | 'B' | 'R' | 'K';
+export type Letter = 'A' | 'I' | 'E' | 'L' | 'C' | 'V' | 'O' | 'D' | 'S' | 'M' | 'J' | 'X' | 'B' | 'R' | 'K' | 'T';
 
 export interface Finding {
   readonly invariant: Letter;

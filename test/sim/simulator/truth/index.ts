@@ -10,3 +10,4 @@ export { Outages } from './outages.js';
 export { Pauses } from './pauses.js';
 export { Payloads } from './payloads.js';
 export { Promises } from './promises.js';
+export { Tries } from './tries.js';

@@ -1,0 +1,54 @@
+/** Mutants of the tries in sagas. */
+const folder = 'libs/protocol/src';
+
+/** @type {readonly import('./registry.mjs').Mutant[]} */
+export const tryMutants = [
+  {
+    name: 'starts a step after the pivot before the tries are confirmed',
+    file: `${folder}/plan.ts`,
+    original: 'if (isConfirming && tx.graph.isAfterPivot[index]) continue;',
+    mutated: '',
+  },
+  {
+    name: 'does not wait for the tries of a child',
+    file: `${folder}/model/tries.ts`,
+    original: 'tcc === true || holdsTries === true',
+    mutated: 'tcc === true',
+  },
+  {
+    name: 'does not wait for the tries of a grandchild',
+    file: `${folder}/step/children.ts`,
+    original: 'hasTries(child)',
+    mutated: 'child.definition.branches.some(({ tcc }) => tcc)',
+  },
+  {
+    name: 'forgets at a takeover that a child holds tries',
+    file: `${folder}/step/children.ts`,
+    original: '{ definition, definitionText: definitionTextOf(definition) }',
+    mutated: '{ definition }',
+  },
+  {
+    name: 'commits a saga without confirming its tries',
+    file: `${folder}/model/facts.ts`,
+    original: 'const pattern = patternAt(tx, index);',
+    mutated: "const pattern = decision === 'commit' ? patternOf(tx) : patternAt(tx, index);",
+  },
+  {
+    name: 'aborts a saga without cancelling its tries',
+    file: `${folder}/model/facts.ts`,
+    original: 'return isIrreversible ? null',
+    mutated: 'return isIrreversible || branch.tcc ? null',
+  },
+  {
+    name: 'offers tries while an older node is alive',
+    file: 'libs/engine/src/driver/try-offer.ts',
+    original: '>= TRY_VERSION',
+    mutated: '>= TRY_VERSION - 1',
+  },
+  {
+    name: 'repairs lost tries without confirming them',
+    file: `${folder}/reconciliation/differences.ts`,
+    original: "const commit = endOpOf(tx, index, 'commit');",
+    mutated: "const commit = tx.definition.branches[index].tcc ? null : endOpOf(tx, index, 'commit');",
+  },
+];
