@@ -9,6 +9,7 @@ import { memoized } from './memoized.js';
 import { AFTER_WAITS_MS, Moves } from './moves.js';
 import { Reloads } from './reloads.js';
 import { observe, untouched } from './site.js';
+import { wrongReservations } from './tries.js';
 import type { Machine, Move, Scenario, World } from './world.js';
 
 /** More than any scenario has. Without a limit the search would never end if `Keys` contained attempt numbers. */
@@ -105,20 +106,21 @@ class Explorer {
     }
     if (plan.flush === 'no') violations.push(...stalled(memory, plan));
     const late = this.#lateReplies(memory);
-    return [...violations.map(({ invariant, branch, detail }) => `${invariant}: ${branch}: ${detail}`), ...late];
+    return [...violations.map(({ invariant, branch, detail }) => `${invariant}: ${branch}: ${detail}`), ...late, ...wrongReservations(world)];
   }
 
   /** In every state a reply that is no longer awaited must change nothing. */
   #lateReplies(memory: Transaction): readonly string[] {
     if (this.#repliedLate.has(memory)) return [];
     this.#repliedLate.add(memory);
-    return memory.branches.flatMap(({ id, forward }) => {
+    return memory.branches.flatMap(({ id, forward }, index) => {
       const attempt = forward.inFlight === null ? forward.calls : forward.calls - 1;
       if (attempt < 1) return [];
       const refusal = { code: 'LATE', message: '' };
       const outcome = { kind: 'rejected' as const, refusal };
       const op = { saga: 'action', tcc: 'try', xa: 'prepare', message: 'deliver' } as const;
-      const event = { kind: 'replied' as const, branch: id, op: op[memory.definition.pattern], attempt, outcome, atMs: 1_000, random: 0 };
+      const pattern = memory.definition.branches[index]!.tcc ? 'tcc' : memory.definition.pattern;
+      const event = { kind: 'replied' as const, branch: id, op: op[pattern], attempt, outcome, atMs: 1_000, random: 0 };
       const { tx, answer } = this.machine.step(memory, event);
       return tx === memory && answer.kind === 'ignored' ? [] : [`a late reply of ${id} changed something`];
     });

@@ -10,12 +10,12 @@ const limited = { ...step, timeoutMs: 4_000 };
 const wait = { signal: 's', check: 'wait' };
 const pivot = { ...step, pivot: true };
 
-const any = (steps: object = {}): Outcome[] => [{ kind: 'pending', named: JSON.stringify({ steps, wait: 'any' }) }];
-const hasEnded = (seen: Seen, id: string) => (seen.get(id) ?? 'open') !== 'open';
-const first = (seen: Seen, ...ids: string[]) => [...seen.keys()].find((id) => ids.includes(id) && hasEnded(seen, id));
+export const any = (steps: object = {}): Outcome[] => [{ kind: 'pending', named: JSON.stringify({ steps, wait: 'any' }) }];
+export const hasEnded = (seen: Seen, id: string) => (seen.get(id) ?? 'open') !== 'open';
+export const first = (seen: Seen, ...ids: string[]) => [...seen.keys()].find((id) => ids.includes(id) && hasEnded(seen, id));
 
 /** Names `id` once, refuses if it is refused, and otherwise continues with `rest` after it. */
-function awaiting(seen: Seen, id: string, named: object, rest: () => Outcome[] = () => [returned]): Outcome[] {
+export function awaiting(seen: Seen, id: string, named: object, rest: () => Outcome[] = () => [returned]): Outcome[] {
   if (!seen.has(id)) return any({ [id]: named });
   return seen.get(id) === 'open' ? any() : seen.get(id) === 'refused' ? [threw] : rest();
 }

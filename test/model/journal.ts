@@ -12,7 +12,8 @@ export function seenIn(tx: Transaction): Seen {
   const { branches, graph, definition, journal } = tx;
   const notes = definition.code?.notes ?? [];
   if (journal !== null) {
-    const { steps } = JSON.parse(historyOf(tx)) as History;
+    const body = JSON.parse(historyOf(tx)) as History & { readonly history?: History };
+    const { steps } = body.history ?? body;
     const isDone = (id: string) => steps[id]!.refused === undefined && (steps[id]!.check !== 'wait' || steps[id]!.result !== undefined);
     const seen = new Map<string, 'done' | 'refused' | 'open'>();
     for (const { id } of journal.ended.slice(0, journal.asked)) seen.set(id, isDone(id) ? 'done' : 'refused');

@@ -50,7 +50,8 @@ export class Keys {
     // Different answers of its function lead to different branches.
     const named =
       code === undefined ? '' : [...branches.map(({ id, after }) => `${id}<${after.join()}`), ...code.notes.map(({ id }) => id)].join(' ');
-    const text = `${named}${journalOf(tx)}${tx.status}${tx.paused === null ? '' : '!'} ${opStates.join(' ')} ${check}`;
+    const holders = branches.map(({ holdsTries }) => (holdsTries ? 't' : '')).join();
+    const text = `${named}${holders}${journalOf(tx)}${tx.status}${tx.paused === null ? '' : '!'} ${opStates.join(' ')} ${check}`;
     const number = this.#numbers.get(text) ?? String(this.#numbers.size);
     this.#numbers.set(text, number);
     this.#states.set(tx, number);

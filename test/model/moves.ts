@@ -20,6 +20,7 @@ import {
 import { besidePivot, compensatedTooEarly, seenIn } from './journal.js';
 import { Reloads } from './reloads.js';
 import { arriveCommit, arriveForward, arriveRollback, observe, type Site, untouched, type Visit, type Work, wouldUndo } from './site.js';
+import { reportedBy, startedBeforeConfirms } from './tries.js';
 import { type Machine, type Move, type Phase, type Scenario, strayBit, type World } from './world.js';
 
 /** The time of all moves that take none. */
@@ -78,7 +79,10 @@ export class Moves {
     const broken = [...calledTooEarly(call, memory, durable), ...(rollback ? rolledBackOutsideHorizon(durable, index) : [])];
     const stray = index === undefined ? world.stray : world.stray | strayBit(index, this.#phaseOf(memory, index, op));
     const to = this.#step({ ...world, stray }, { kind: 'sent', branch, op, attempt, atMs: NOW_MS });
-    return { ...fair(`${op} ${branch} leaves`, to), broken: [...detail(broken), ...besidePivot(memory, call)] };
+    return {
+      ...fair(`${op} ${branch} leaves`, to),
+      broken: [...detail(broken), ...besidePivot(memory, call), ...startedBeforeConfirms(world, call)],
+    };
   }
 
   /** A service that runs its own work starts once its registration is durable. */
@@ -110,7 +114,13 @@ export class Moves {
             : [];
         const answers = this.#visits(world, index, phase).map(({ label, visit, broken }) => {
           const sites = world.sites.with(index, visit.site);
-          const to = this.#reply({ ...world, sites }, branch.id, op, opState.calls, visit.outcome);
+          const to = this.#reply(
+            { ...world, sites },
+            branch.id,
+            op,
+            opState.calls,
+            phase === 0 ? reportedBy(branch.id, visit.outcome) : visit.outcome,
+          );
           return { ...fair(`${op} ${branch.id} is answered ${visit.outcome.kind} (${label})`, to), broken };
         });
         return [...answers, trouble(`${op} ${branch.id} times out`, gaveUp), ...withdrawal];
@@ -282,8 +292,8 @@ export class Moves {
 
   #opOf(tx: Transaction, index: number, which: 'forward' | 'end'): Op {
     const { definition, graph, decision, branches } = tx;
-    const pattern = patterns[definition.pattern];
-    const { inline, child } = definition.branches[index]!;
+    const { inline, child, tcc } = definition.branches[index]!;
+    const pattern = patterns[tcc ? 'tcc' : definition.pattern];
     if (which === 'forward') return inline ? 'run' : pattern.forwardOp!;
     if (decision?.kind === 'abort' || branches[index]!.isUndone) return inline ? 'undo' : pattern.rollbackOp!;
     if (graph.isAfterPivot[index]) return inline ? 'run' : pattern.afterPivotOp!;
@@ -291,7 +301,7 @@ export class Moves {
   }
 
   #phaseOf({ definition, graph }: Transaction, index: number, op: Op): Phase {
-    const { forwardOp, rollbackOp } = patterns[definition.pattern];
+    const { forwardOp, rollbackOp } = patterns[definition.branches[index]!.tcc ? 'tcc' : definition.pattern];
     if (op === forwardOp || (op === 'run' && !graph.isAfterPivot[index])) return 0;
     return op === rollbackOp || op === 'undo' ? 2 : 1;
   }

@@ -13,6 +13,16 @@ const sound: Machine = { step, planFor, imageOf, load };
 
 export const mutants: readonly Mutant[] = [
   {
+    breaks: 'a try is an ordinary step after a load',
+    scenario: 'tries: a try, a pivot and a later step',
+    machine: { ...sound, load: (loaded) => without('tcc', load(loaded)) },
+  },
+  {
+    breaks: "a load forgets a child's reservation",
+    scenario: 'tries: a child with a reservation, a pivot and a later step',
+    machine: { ...sound, load: (loaded) => without('holdsTries', load(loaded)) },
+  },
+  {
     breaks: 'the image forgets that a step is undone',
     scenario: 'journal: a step times out, and a second provider is the pivot',
     machine: { ...sound, imageOf: (tx) => imageOf({ ...tx, branches: tx.branches.map(({ isUndone: _mark, ...branch }) => branch) }) },
@@ -77,6 +87,11 @@ export const mutants: readonly Mutant[] = [
 ];
 
 type Branch = Transaction['branches'][number];
+
+function without(mark: 'tcc' | 'holdsTries', tx: Transaction): Transaction {
+  const branches = tx.definition.branches.map((branch) => ({ ...branch, [mark]: undefined }));
+  return { ...tx, definition: { ...tx.definition, branches } };
+}
 
 function withoutMaybe(tx: Transaction): Transaction {
   const forget = (branch: Branch): Branch => ({

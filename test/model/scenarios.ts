@@ -2,6 +2,7 @@
 import type { BranchDefinition, Outcome } from '@assent/protocol';
 import { code, define, endless, returned, scenario, step, threw } from './building.js';
 import { journalScenarios } from './journal-scenarios.js';
+import { tryScenarios } from './try-scenarios.js';
 import type { Scenario, Seen } from './world.js';
 
 const plain = { endpoint: { contract: 'shop.op' }, payload: '{}', compensate: 'default', pivot: false, run: 'coordinator' } as const;
@@ -91,6 +92,7 @@ const codeScenarios: readonly Scenario[] = [
 export const scenarios: readonly Scenario[] = [
   ...codeScenarios,
   ...journalScenarios,
+  ...tryScenarios,
   scenario('a saga of two steps, some of it pending', define('saga', chain(a, b)), { works: ['done', 'refused', 'working'] }),
   scenario('a saga of two steps, paused at any time', define('saga', chain(a, b)), { allows: ['abort', 'pause'] }),
   scenario('a saga of three steps', define('saga', chain(a, b, c))),
