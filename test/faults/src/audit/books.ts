@@ -25,18 +25,12 @@ const unitsMoved = 'SUM(ABS(available) + ABS(reserved) + ABS(sold) + ABS(inspect
 
 /** Sentences, one for each kind of disagreement, with a few gids each. */
 export async function checkBooks(stack: ShopFront): Promise<readonly string[]> {
-  const [transactions, orders, moved, paid] = await Promise.all([
+  const [transactions, orders, { stock, money }] = await Promise.all([
     stack.read('coordinator', 'SELECT gid, status FROM global_transaction'),
     stack.read('order', 'SELECT gid, status, mode, amount, order_lines FROM customer_order'),
-    stack.read('inventory', `SELECT gid, op, ${unitsMoved} AS n FROM stock_movement GROUP BY gid, op`),
-    stack.read(
-      'payment',
-      `SELECT gid, op, SUM(amount) AS n FROM ledger_entry WHERE amount > 0 AND place <> 'points' AND gid <> 'opening' GROUP BY gid, op`,
-    ),
+    readEffects(stack),
   ]);
   const statuses = new Map(transactions.map((row) => [String(row.gid), String(row.status)]));
-  const stock = effectsByGid(moved);
-  const money = effectsByGid(paid);
   const found = new Map<string, string[]>();
   for (const order of orders) {
     const gid = String(order.gid);
@@ -44,6 +38,18 @@ export async function checkBooks(stack: ShopFront): Promise<readonly string[]> {
     if (problem !== null) found.set(problem, [...(found.get(problem) ?? []), gid]);
   }
   return [...found].map(([problem, gids]) => `${problem}: ${gids.length} orders, such as ${gids.slice(0, maxShown).join(' ')}`);
+}
+
+/** What the inventory and the payment service have done, by gid. */
+export async function readEffects(stack: ShopFront): Promise<Record<'stock' | 'money', ReadonlyMap<string, Effects>>> {
+  const [moved, paid] = await Promise.all([
+    stack.read('inventory', `SELECT gid, op, ${unitsMoved} AS n FROM stock_movement GROUP BY gid, op`),
+    stack.read(
+      'payment',
+      `SELECT gid, op, SUM(amount) AS n FROM ledger_entry WHERE amount > 0 AND place <> 'points' AND gid <> 'opening' GROUP BY gid, op`,
+    ),
+  ]);
+  return { stock: effectsByGid(moved), money: effectsByGid(paid) };
 }
 
 function effectsByGid(rows: readonly Row[]): ReadonlyMap<string, Effects> {
@@ -63,25 +69,26 @@ function problemOf(order: Row, status: string | undefined, stock: Effects, money
   switch (status) {
     case 'committed':
       if (order.status !== 'confirmed') return `committed, but the order is ${String(order.status)}`;
-      if (!isExactly(stock, whole[mode].committed, units)) return `committed, but the inventory did ${describe(stock)}`;
-      if (!isExactly(money, whole[mode].committed, Number(order.amount))) return `committed, but the payment did ${describe(money)}`;
+      if (!isExactly(stock, whole[mode].committed, units)) return `committed, but the inventory did ${describeEffects(stock)}`;
+      if (!isExactly(money, whole[mode].committed, Number(order.amount))) return `committed, but the payment did ${describeEffects(money)}`;
       return null;
     case 'aborted':
       if (order.status !== 'refused') return `aborted, but the order is ${String(order.status)}`;
-      if (stock.size > 0 && !isExactly(stock, whole[mode].aborted, units)) return `aborted, but the inventory did ${describe(stock)}`;
+      if (stock.size > 0 && !isExactly(stock, whole[mode].aborted, units))
+        return `aborted, but the inventory did ${describeEffects(stock)}`;
       if (money.size > 0 && !isExactly(money, whole[mode].aborted, Number(order.amount)))
-        return `aborted, but the payment did ${describe(money)}`;
+        return `aborted, but the payment did ${describeEffects(money)}`;
       return null;
     default:
       return `an order without an ended transaction (${status ?? 'none at all'})`;
   }
 }
 
-function isExactly(effects: Effects, ops: string, amount: number): boolean {
+export function isExactly(effects: Effects, ops: string, amount: number): boolean {
   const expected = ops.split(' ');
   return effects.size === expected.length && expected.every((op) => effects.get(op) === amount);
 }
 
-function describe(effects: Effects): string {
+export function describeEffects(effects: Effects): string {
   return effects.size === 0 ? 'nothing' : [...effects.keys()].sort().join(' and ');
 }

@@ -30,6 +30,7 @@ import { databasePartition, participantPartition } from './partitions.js';
 import { previousBuild } from './previous-build.js';
 import { primaryKilled } from './primary-killed.js';
 import { prismaRestarts } from './prisma-restarts.js';
+import { reservations } from './reservations.js';
 import { restoredDatabases } from './restored-databases.js';
 import { rollingRestart } from './rolling-restart.js';
 import { rushScenarios } from './rush.js';
@@ -57,6 +58,7 @@ export const scenarios: readonly Scenario[] = [
   ...lockScenarios,
   ...galeraServiceScenarios,
   subscription,
+  reservations,
   ...brokerScenarios,
   databaseCluster,
   lastMoment,
