@@ -106,7 +106,11 @@ class Explorer {
     }
     if (plan.flush === 'no') violations.push(...stalled(memory, plan));
     const late = this.#lateReplies(memory);
-    return [...violations.map(({ invariant, branch, detail }) => `${invariant}: ${branch}: ${detail}`), ...late, ...wrongReservations(world)];
+    return [
+      ...violations.map(({ invariant, branch, detail }) => `${invariant}: ${branch}: ${detail}`),
+      ...late,
+      ...wrongReservations(world),
+    ];
   }
 
   /** In every state a reply that is no longer awaited must change nothing. */

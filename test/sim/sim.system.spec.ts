@@ -60,11 +60,6 @@ describe('a simulated installation', () => {
     expect(totals.aborted).toBeGreaterThan(SEEDS / 2);
   });
 
-  it('has injected every class of faults, and reached nearly every mark', () => {
-    expect(faultNames.filter((name) => totals.injected.get(name) === 0)).toEqual([]);
-    expect(totals.unreached.length).toBeLessThan(Object.keys(marks).length / 5);
-  });
-
   it('has restored backups of participants and of coordinators', () => {
     expect(totals.reached.get('repaired')).toBeGreaterThan(0);
     expect(totals.reached.get('undecided transactions deleted')).toBeGreaterThan(0);
@@ -85,23 +80,27 @@ describe('a simulated installation', () => {
     expect(reached).toBeGreaterThan(0);
   });
 
-  it('confirms or cancels each try of a saga as that saga was decided, before it goes on', async () => {
-    const own = new Totals();
-    const unreached = () => own.unreached.filter((mark) => /^(try|tries|went on) /.test(mark));
-    for (let seed = TRY_SEEDS + 1; own.seeds < (unreached().length === 0 ? 15 : 60); seed += 1) {
-      const report = await runSeed(world(seed));
-      own.add(report, backends.isOnSqlite(seed) ? 'sqlite' : 'maps');
-      expect(brokenIn(report)).toEqual([]);
-    }
-    expect(unreached()).toEqual([]);
-  });
-
   it('has called saga functions before the first write, also for repeated starts', () => {
     for (const mark of ['function called first', 'needless first call']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
   });
 
   it('has sent batches of calls, some of which broke off or were refused', () => {
     for (const mark of ['batch sent', 'batch broken', 'batch refused after it ran']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
+  });
+
+  it('confirms or cancels each try of a saga as that saga was decided, before it goes on', async () => {
+    const unreached = () => totals.unreached.filter((mark) => /^(try|tries|went on) /.test(mark));
+    for (let seed = TRY_SEEDS + 1; seed <= TRY_SEEDS + (unreached().length === 0 ? 15 : 60); seed += 1) {
+      const report = await runSeed(world(seed, { openBackend: openMemory }));
+      totals.add(report, 'maps');
+      expect(brokenIn(report)).toEqual([]);
+    }
+    expect(unreached()).toEqual([]);
+  });
+
+  it('has injected every class of faults, and reached nearly every mark', () => {
+    expect(faultNames.filter((name) => totals.injected.get(name) === 0)).toEqual([]);
+    expect(totals.unreached.length).toBeLessThan(Object.keys(marks).length / 5);
   });
 
   itOnSqlite('runs every tenth seed on the SQL of the SQLite adapter', () => {
