@@ -1,6 +1,7 @@
 /** The figures of a run as rows of the tables in docs/performance.md. */
 import { rowOf } from '../../../support/page-rows.js';
 import type { Figures } from '../figures.js';
+import { nameOf, neighbourShapes, type Shape, shapes, signalledShapes } from '../long/shapes.js';
 import { figuresOf, type Report } from './report.js';
 
 /** The text of a figure, or `null` if it was not measured. */
@@ -21,6 +22,7 @@ export const comparisons = {
 /** A group has one line about its measurement, so a run writes all of its rows or none. */
 const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
   'all others': (shown) => [...comparisonRows(shown), ...latencyRows(shown), ...sizingRows(shown)],
+  'long sagas': longSagaRows,
   'DBOS, embedding': (shown) => [
     compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
     compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
@@ -66,6 +68,24 @@ function comparisonRows(shown: Shown): readonly Row[] {
     ['CPU time of ten steps against Restate, 64 in flight', shown('restate.64.ten.cpu_ratio', 2)],
     ['time of the first 1,000 sagas, against sagas 7,001 to 8,000', shown('restate.cold.inline', 1)],
     ['the same on Restate', shown('restate.cold.restate', 1)],
+  ];
+}
+
+function longSagaRows(shown: Shown): readonly Row[] {
+  const titleOf = ({ steps, results }: Shape) => `${steps} steps with ${results === 'empty' ? 'empty' : '2 KB'} results`;
+  const cells = (prefix: string, parts: readonly string[], decimals: number) => parts.map((part) => shown(`${prefix}.${part}`, decimals));
+  const beside = (name: string) => cells(`long-sagas.beside.${name}.current`, ['p50_ms', 'p99_ms'], 1);
+  return [
+    ...shapes.map((shape) => [
+      titleOf(shape),
+      ...cells(`restate-long.${nameOf(shape)}`, ['2.ratio', '8.ratio', '8.assent.step_cpu_ms', '8.restate.step_cpu_ms'], 2),
+    ]),
+    ['alone', ...beside('nothing')],
+    ...neighbourShapes.map((shape) => [`beside two sagas of ${titleOf(shape)}`, ...beside(nameOf(shape))]),
+    ...signalledShapes.map((shape) => [
+      `after ${titleOf(shape)}`,
+      ...cells(`long-sagas.signal.${nameOf(shape)}.current`, ['p50_ms', 'coordinator_cpu_ms', 'service_cpu_ms'], 1),
+    ]),
   ];
 }
 
