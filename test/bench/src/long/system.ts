@@ -1,4 +1,5 @@
 /** A coordinator with the service of `saga-service.ts`, and the work that the scenarios with long sagas give them. */
+import { randomUUID } from 'node:crypto';
 import { AssentClient } from '@assent/client';
 import { type Contender, noteCpu } from '../contest.js';
 import type { Figures } from '../figures.js';
@@ -42,8 +43,8 @@ export async function startLongSagas(ground: Ground, calls: Calls, build?: strin
     async listening(shape) {
       const { gid } = await sagaOf('sagas.listening', shape).run(suspended);
       return async () => {
-        const { read } = await assent.signal(gid, 'go', {}, suspended);
-        if (read !== true) throw new Error(`The saga ${gid} has not read its signal`);
+        const { read, duplicate } = await assent.signal(gid, 'go', {}, { id: randomUUID(), ...suspended });
+        if (read !== true || duplicate) throw new Error(`The saga ${gid} has not read a new signal`);
       };
     },
     untilAtRest: () =>
