@@ -24,7 +24,7 @@ export interface WorldOptions {
   readonly judgeSeal: JudgeSeal;
 }
 
-interface Size {
+export interface Size {
   readonly nodes: number;
   readonly transactions: number;
   readonly troubleMs: number;
