@@ -5,11 +5,13 @@ import { pairsOf } from './statements.js';
 
 /**
  * Finds the finished branches that are older than the purge cutoffs. A branch has finished if it has a commit or rollback row (phase 2), or
- * if its forward op is in `forwardOpsWithoutPhase2` and is not pending. A `try` that was neither confirmed nor cancelled never matches,
- * because its reservation still holds. This read takes no locks, and rows are deleted by primary key. Index: branch_barrier_begun_at.
+ * if its forward op is in `forwardOpsWithoutPhase2` and is not pending. A `try` without a phase 2 row still holds its reservation, and
+ * matches only if it was rejected, because a saga that commits without it sends no cancel.
+ * This read takes no locks, and rows are deleted by primary key. Index: branch_barrier_begun_at.
  */
 const FIND_ENDED = `SELECT gid, branch, begun_at, kept_at FROM branch_barrier WHERE begun_at >= ? AND begun_at < ? AND kept_at < ?
-AND (phase = 2 OR (phase = 1 AND outcome <> 'pending' AND op IN (${forwardOpsWithoutPhase2.map(() => '?').join(', ')})))
+AND (phase = 2 OR outcome = 'rejected'
+  OR (phase = 1 AND outcome <> 'pending' AND op IN (${forwardOpsWithoutPhase2.map(() => '?').join(', ')})))
 ORDER BY begun_at LIMIT ?`;
 
 /** Values as read by the driver (ids are bytes on MySQL), to be passed back to it. A branch may occur twice, once for each row. */
