@@ -109,6 +109,7 @@ it('pauses and lists the sagas of a restored backup whose outcome would not repe
     limited: [{}, { attempts: 3 }],
     parent: [{}, { child: 'child' }],
     sleeping: [sleep(8), {}],
+    undoing: [{ notes: [{ id: 'undo-a', undo: 'a' }] }, {}],
     waiting: [{ notes: [{ id: 'go', signal: 'go' }] }, {}],
     napping: [sleep(7), {}],
   };
@@ -128,9 +129,9 @@ it('pauses and lists the sagas of a restored backup whose outcome would not repe
   await backup.store.close();
   const paused = Object.keys(sagas).slice(0, -1);
   const { lines } = await run('restored');
-  expect(lines.slice(0, 7)).toEqual([expect.stringMatching(/^6 undecided sagas paused/), ...paused.map((gid) => `  ${gid}`)]);
+  expect(lines.slice(0, 8)).toEqual([expect.stringMatching(/^7 undecided sagas paused/), ...paused.map((gid) => `  ${gid}`)]);
   expect(lines.at(-1)).toContain(new Date(BEGUN_AT_MS).toISOString());
-  expect((await run('restored')).lines.slice(0, 7)).toEqual(lines.slice(0, 7));
+  expect((await run('restored')).lines.slice(0, 8)).toEqual(lines.slice(0, 8));
   const after = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
   for (const from of ['global_transaction WHERE paused', "attention WHERE kind = 'paused'", 'transaction_text'])
     expect(await after.dataSource.query(`SELECT gid FROM ${from} ORDER BY gid`)).toEqual(paused.map((gid) => ({ gid })));

@@ -150,13 +150,14 @@ async function setAside(manager: EntityManager, gids: readonly string[]): Promis
 
 /**
  * True if starting the saga again would not repeat its outcome, because that depends on time, on signals, or on steps without a barrier. An
- * aborting parent would also start its deleted child again, empty, and compensate nothing.
+ * aborting parent would also start its deleted child again, empty, and compensate nothing. A step that was undone would be rejected.
  */
 function isUnrepeatable({ code, branches }: Definition): boolean {
   if (code === undefined) return false;
   return (
     (code.parent ?? code.chain) !== undefined ||
     code.signals !== undefined ||
+    code.notes.some(({ undo }) => undo !== undefined) ||
     branches.some(({ child, inline, untilMs, attempts }) => (child ?? inline ?? untilMs ?? attempts) !== undefined) ||
     code.notes.some(({ signal, untilMs = 0, atMs = 0 }) => signal !== undefined || untilMs - atMs > MAX_REPEATED_SLEEP_MS)
   );
