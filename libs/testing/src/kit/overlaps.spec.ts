@@ -68,6 +68,11 @@ it('warns if "meanwhile" throws in every gap', async () => {
   expect(warnings).toEqual([expect.stringContaining('has thrown in every gap')]);
 });
 
+it('accepts a fixed gid if its handlers run each time', async () => {
+  const { warnings } = await overlap({ ...correct, run: listed({ take: 2 }, { gid: 'fixed' }) });
+  expect(warnings).toEqual([]);
+});
+
 it('advises "check" for a signal, and then sends it both in time and too late', async () => {
   const run = code(async (saga) => (await saga.signal('stop', { timeoutMs: 2_000 })) ?? step(saga, 'take'), { key: 'k' });
   const meanwhile = () => assent.signal({ saga: 'flows.main', key: 'k' }, 'stop', {});

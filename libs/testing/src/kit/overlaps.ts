@@ -2,6 +2,7 @@
 import { errorOf } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import { StuckError } from '../node/index.js';
+import { isSameStep, type LoggedCall, nameOf, ROLLBACKS, rejectionOf } from './call-log.js';
 import { quoted } from './failed-runs.js';
 import { ABORTED_BY_TEST } from './operator.js';
 import { OverlapRun } from './overlap-run.js';
@@ -15,6 +16,7 @@ const ADVICE = [
   'This usually reveals a compensation that restores an old value, a check that is stale by the time of its effect, or the use of data that is undone later.',
   'Change data by increments, reserve it with saga.try, or take a lock. If this outcome is acceptable, leave that data out of "state", or use "check" instead.',
 ];
+const USE_NEW_GIDS = 'Use new gids in each run, or empty the tables of the library in "before".';
 
 export class Overlaps {
   readonly all: Played[] = [];
@@ -89,6 +91,16 @@ export class Overlaps {
     this.references.push(...alone);
     this.serial.requireMeanwhile();
     await this.serial.repeat();
+    this.reviewGid(alone[0]!, await this.serial.get({ sides: [] }));
+  }
+
+  /** A repeated gid is harmless with stubs, or if `before` deletes the deduplication records. */
+  private reviewGid(alone: Played, initial: Played): void {
+    const [first] = alone.run.transactions;
+    if (first?.status !== 'committed' || this.serial.textOf(alone) !== this.serial.textOf(initial)) return;
+    const isRepeated = this.all.some((other) => other !== alone && other.run.transactions[0]?.gid === first.gid);
+    const problem = `"run" repeats the gid "${first.gid}" and changes nothing, so its calls may count as duplicates.`;
+    if (isRepeated) this.warn(`${problem} ${USE_NEW_GIDS}`, alone, []);
   }
 
   private async playOverlap(script: Script): Promise<Played> {
@@ -129,6 +141,8 @@ export class Overlaps {
   private async play(script: Script): Promise<Played> {
     const played = await new OverlapRun(this.stage, this.scenario, script).play();
     this.all.push(played);
+    // With an abort, a rollback may overtake its step.
+    if (script.aborts === undefined && script.gap === undefined) requireNewSteps(played.calls);
     return played;
   }
 }
@@ -141,6 +155,15 @@ function overlapsOf(side: Side, alone: Readonly<Record<Side, readonly Played[]>>
   const aborts = alone[otherThan(side)].at(-1)?.script.aborts;
   if (aborts === undefined) return scripts;
   return [...scripts, ...scripts.filter((script) => script.aborts === undefined).map((script) => ({ ...script, aborts }))];
+}
+
+/** Throws if a service remembers the rollback of a step from an earlier run. Its handler would then never run, and every overlap pass. */
+function requireNewSteps(calls: readonly LoggedCall[]): void {
+  const isUndone = (step: LoggedCall) =>
+    calls.slice(0, calls.indexOf(step)).some((one) => ROLLBACKS.has(one.call.op) && isSameStep(one, step));
+  const isStale = (step: LoggedCall) => step.call.op !== 'next' && rejectionOf(step)?.code === 'rolled_back' && !isUndone(step);
+  const call = calls.find(isStale)?.call;
+  if (call !== undefined) throw new Error(`${nameOf(call)} is rejected, because an earlier run had the gid "${call.gid}". ${USE_NEW_GIDS}`);
 }
 
 function passed(played: Played): Played {
