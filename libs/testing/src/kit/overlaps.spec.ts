@@ -68,6 +68,12 @@ it('warns if "meanwhile" throws in every gap', async () => {
   expect(warnings).toEqual([expect.stringContaining('has thrown in every gap')]);
 });
 
+it('warns if a request crashes on the data of half a saga', async () => {
+  const meanwhile = () => data.stock === 5 || data.rows[0]!.count;
+  const { warnings } = await overlap({ run: listed({ take: 1, insert: 1 }), meanwhile });
+  expect(warnings).toEqual([expect.stringContaining('"meanwhile" crashes only during an overlap')]);
+});
+
 it('accepts a fixed gid if its handlers run each time', async () => {
   const { warnings } = await overlap({ ...correct, run: listed({ take: 2 }, { gid: 'fixed' }) });
   expect(warnings).toEqual([]);

@@ -4,6 +4,7 @@ import { OptionError } from '@assent/protocol';
 import { StuckError } from '../node/index.js';
 import { isSameStep, type LoggedCall, nameOf, ROLLBACKS, rejectionOf } from './call-log.js';
 import { quoted } from './failed-runs.js';
+import { isBug } from './mistakes.js';
 import { ABORTED_BY_TEST } from './operator.js';
 import { OverlapRun } from './overlap-run.js';
 import { describeOverlap, gapsOf, nameOfScript, otherThan, type Played, type Script, SIDES, type Side, stepsOf } from './overlap-script.js';
@@ -109,7 +110,15 @@ export class Overlaps {
     const [lasting] = this.stage.mistakes.lastingIn(played.calls);
     if (lasting !== undefined && this.all[0]!.calls.every(({ error }) => error === undefined))
       this.warn('After an overlap, a call fails until the coordinator gives up.', played, [`  ${lasting}`]);
+    if (this.hasState) for (const side of SIDES) this.reviewCrash(played, side);
     return played;
+  }
+
+  /** A crash counts as a refusal, and usually leaves the state right. */
+  private reviewCrash(played: Played, side: Side): void {
+    const crash = crashOf(played, side);
+    if (crash === undefined || this.references.some((one) => crashOf(one, side) !== undefined)) return;
+    this.warn(`"${side}" crashes only during an overlap. If it is refused, throw another kind of error.`, played, quoted(crash));
   }
 
   private async compare(played: Played): Promise<void> {
@@ -164,6 +173,13 @@ function requireNewSteps(calls: readonly LoggedCall[]): void {
   const isStale = (step: LoggedCall) => step.call.op !== 'next' && rejectionOf(step)?.code === 'rolled_back' && !isUndone(step);
   const call = calls.find(isStale)?.call;
   if (call !== undefined) throw new Error(`${nameOf(call)} is rejected, because an earlier run had the gid "${call.gid}". ${USE_NEW_GIDS}`);
+}
+
+function crashOf(played: Played, side: Side): Error | undefined {
+  const { end } = played[side];
+  if (end?.hasThrown !== true) return undefined;
+  const error = errorOf(end.error);
+  return isBug({ error }) ? error : undefined;
 }
 
 function passed(played: Played): Played {
