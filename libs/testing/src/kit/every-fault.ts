@@ -13,6 +13,8 @@ import type { OverlapScenario, Scenario, ScenarioReport } from './scenario.js';
 const LASTING: ReadonlySet<FaultKind> = new Set(['request_lost', 'response_lost', 'rolled_back']);
 /** How many handlers or values a warning names. */
 const MAX_NAMED = 8;
+const CUT_SHORT =
+  'These gaps ended after one second, because the other request seemed to wait for a mutex. If it is only slow, they were not tested';
 
 /** Throws an error that describes the failed runs, if there are any. */
 export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknown> | OverlapScenario<unknown>): Promise<ScenarioReport> {
@@ -32,6 +34,7 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
   const notes = [
     ...naming('These handlers never ran in the scenario', neverRan),
     ...naming('These generated values were not compared', ignored ?? []),
+    ...naming(CUT_SHORT, overlaps?.cutShort ?? []),
     ...(isPartial ? ['Only one overlap was tested. Remove "only" to test the faults and the other overlaps.'] : []),
   ];
   for (const warning of [...warnings, ...notes]) process.emitWarning(warning, 'AssentTestWarning');

@@ -154,7 +154,10 @@ export class OverlapRun {
       await stage.flushOutboxes();
       await stage.clock.until(() => !stage.clock.isHeld, Number.POSITIVE_INFINITY);
       if (this.held.length > 0) this.gap = 'open';
-      this.whenQuietFor(MAX_GAP_MS, giveWay);
+      this.whenQuietFor(MAX_GAP_MS, () => {
+        played.isCutShort = this.gap === 'open';
+        giveWay();
+      });
       const before = await this.glimpse();
       this.turnTo(side);
       played.gap = { from: this.calls.length };

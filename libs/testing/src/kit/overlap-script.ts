@@ -40,6 +40,8 @@ export interface Played extends Readonly<Record<Side, SideOutcome>> {
   state: Snapshot;
   /** True if the state was the same before and after the second side's function. */
   isUnchangedByGap?: boolean;
+  /** True if the held call was released because the second side took too much real time. */
+  isCutShort?: boolean;
   failure?: Error;
 }
 

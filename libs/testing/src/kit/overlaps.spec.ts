@@ -117,4 +117,5 @@ it('releases the call if "meanwhile" waits for a mutex that "run" holds', async 
   const exclusive = (work: () => unknown) => () => (queue = queue.then(work));
   const report = await overlap({ run: exclusive(restoring.run), meanwhile: exclusive(listed({ take: 4 })), only });
   expect(report.warnings).toEqual([]);
+  expectWarning(`If it is only slow, they were not tested: '${only}'`);
 });

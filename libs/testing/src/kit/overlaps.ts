@@ -41,6 +41,11 @@ export class Overlaps {
     return this.hasState ? this.serial.ignored : undefined;
   }
 
+  /** The names of the overlaps that prove nothing, unless their second request was waiting for the first. */
+  get cutShort(): string[] {
+    return [...new Set(this.all.filter(({ isCutShort }) => isCutShort).map(({ script }) => `'${nameOfScript(script)}'`))];
+  }
+
   private get hasState(): boolean {
     return this.scenario.state !== undefined;
   }
