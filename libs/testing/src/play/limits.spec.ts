@@ -31,6 +31,8 @@ describe.each([
 });
 
 describe('callTimeoutMs', () => {
+  const decline = refuses('DECLINED');
+
   it.each([
     [{ callTimeoutMs: 1_000, attempts: 2 }, 'aborted'],
     [{ callTimeoutMs: 1_000 }, 'committed'],
@@ -41,6 +43,15 @@ describe('callTimeoutMs', () => {
     const code = (_: object, saga: SagaContext) => saga.step('shop.do', {}, options);
     const played = await playSaga(code, {}, { 'shop.do': action }, { takesMs: { 'shop.do': 9_000 } });
     expect([played.status, action.mock.calls.length]).toEqual([status, 1]);
+  });
+
+  it.each([
+    ['a handler', 'DECLINED', (saga: SagaContext, limits: object) => saga.step('shop.card', {}, { id: 'card', ...limits })],
+    ['an inline step', 'attempts_exhausted', (saga: SagaContext, limits: object) => saga.run('card', decline, { undo: 'none', ...limits })],
+  ])('ends the late rejection of %s with %s, as in production', async (_kind, code, charge) => {
+    const checkout = (_: object, saga: SagaContext) => charge(saga, { callTimeoutMs: 10_000, attempts: 2 });
+    const { rejection } = await playSaga(checkout, {}, { 'shop.card': decline }, { takesMs: { card: 15_000 } });
+    expect(rejection?.code).toBe(code);
   });
 
   it('limits the real time of a callback', async () => {

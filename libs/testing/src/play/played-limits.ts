@@ -1,4 +1,6 @@
 /** The limits that the REST API and the transports enforce in production, and that the engine of `playSaga` therefore lacks. */
+import type { BranchCall } from '@assent/engine';
+import { isInlineOp } from '@assent/saga';
 import { parseBody, readSignal } from '@assent/transport/api';
 import type { Reply } from './played-calls.js';
 import type { PlayedSignal } from './played-coordinator.js';
@@ -35,8 +37,9 @@ export function checkResponse(text: string): void {
 export class CallTimeouts {
   private readonly running = new Map<string, { readonly outcome: Reply['outcome']; readonly endsAtMs: number }>();
 
-  /** `key` names the operation, and `start` performs its work unless an earlier call has. */
-  async reply(key: string, nowMs: number, timeoutMs: number, start: () => Promise<Reply>): Promise<Reply> {
+  /** `start` performs the work of the operation, unless an earlier call has. */
+  async reply({ gid, branch, op }: BranchCall, nowMs: number, timeoutMs: number, start: () => Promise<Reply>): Promise<Reply> {
+    const key = `${gid} ${branch} ${op}`;
     let work = this.running.get(key);
     if (work === undefined) {
       const { outcome, afterMs } = await start();
@@ -45,7 +48,9 @@ export class CallTimeouts {
     this.running.delete(key);
     const leftMs = Math.max(0, work.endsAtMs - nowMs);
     if (leftMs <= timeoutMs) return { outcome: work.outcome, afterMs: leftMs };
-    if (work.outcome.kind !== 'unknown') this.running.set(key, work);
+    // A handler stores its rejection, whereas an inline step keeps only a result.
+    const isKept = isInlineOp(op) ? work.outcome.kind === 'succeeded' : work.outcome.kind !== 'unknown';
+    if (isKept) this.running.set(key, work);
     return { outcome: { kind: 'unknown', code: 'timeout', message: '"takesMs" exceeds its "callTimeoutMs"' }, afterMs: timeoutMs };
   }
 }
