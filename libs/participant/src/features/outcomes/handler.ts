@@ -102,8 +102,10 @@ export function handlerOf(
 ): OutcomeHandler {
   const { type, method, transaction, topic, options, isOnlyDeclaration, handle } = declaration;
   const given = consumerNameOf(service, declaration, type, isAlone);
-  // Former names were derived from the class and method, so they are ambiguous if the method has several declarations.
-  const name = isOnlyDeclaration ? given : { ...given, formerly: [] };
+  // A name from the class and method is ambiguous if the method has several declarations, but a default name includes the events. The
+  // latest comes first, because earlier releases began such a consumer anew at each renaming.
+  const formerDefaults = (service.formerly ?? []).map((one) => defaultNameOf(one, declaration)).reverse();
+  const name = isOnlyDeclaration ? given : { ...given, formerly: formerDefaults.filter((one) => given.formerly.includes(one)) };
   const { consumer } = name;
   if (!CONSUMER.test(consumer)) {
     throw new Error(
