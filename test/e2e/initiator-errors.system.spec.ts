@@ -1,10 +1,11 @@
 /** Who can read the error that has aborted a `globalTransaction`. */
 import { AssentClient, newGid } from '@assent/client';
 import { createParticipant } from '@assent/participant/standalone';
+import { GlobalTransactionEntity, openTransactionStore } from '@assent/store';
 import { makeParticipantKey } from '@assent/transport';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { send, startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
+import { databaseOf, send, startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 
 const keys = { root: makeApiKey(), eve: makeApiKey(), shop: makeApiKey() };
 const SECRET = 'no row for ada@example.com';
@@ -19,10 +20,11 @@ async function failIn(client: AssentClient): Promise<string> {
 describe.each(['production', 'development'])("an initiator's error in %s", (mode) => {
   const folder = testFolder();
   let assent: TestCoordinator;
-  beforeAll(async () => {
+  async function start(): Promise<void> {
     const ASSENT_API_KEYS = `eve:viewer=${keys.eve},root:admin=${keys.root},shop:service=${keys.shop}`;
     assent = await startCoordinator(folder, { ASSENT_MODE: mode, ASSENT_AUTH: 'on', ASSENT_API_KEYS });
-  });
+  }
+  beforeAll(start);
   afterAll(async () => {
     await assent.stop();
     folder.remove();
@@ -61,5 +63,19 @@ describe.each(['production', 'development'])("an initiator's error in %s", (mode
     await runCommand({ ASSENT_URL: assent.url, ASSENT_KEY: keys.root }, 'erase', gid, '--reason', 'test');
     expect(await isShown(gid, keys.root)).toBe(false);
     expect(await timeline()).toMatchObject({ abortKind: 'error' });
+  });
+
+  it('is erased even if a node of 0.4.0 has erased only the rest', async () => {
+    const gid = await failIn(clientWith('sent'));
+    await read(`transactions/${gid}/wait?until=final`, keys.root);
+    await assent.stop();
+    const { store, dataSource } = await openTransactionStore({ url: databaseOf(folder), leaseMs: 60_000 });
+    const { definition } = await dataSource.manager.findOneByOrFail(GlobalTransactionEntity, { gid });
+    await dataSource.manager.update(GlobalTransactionEntity, { gid }, { definition: definition.replace('{', '{"isErased":true,') });
+    await store.close();
+    await start();
+    const erase = () => send(assent.url, 'POST', `/v1/transactions/${gid}/erase`, { reason: 'test' }, { 'x-api-key': keys.root });
+    expect([(await erase()).body, (await erase()).body]).toMatchObject([{ outcome: 'done' }, { outcome: 'repeated' }]);
+    expect(await isShown(gid, keys.root)).toBe(false);
   });
 });

@@ -1,6 +1,6 @@
 /** Removes the data of finished transactions from every table that has a copy of it (docs/design/storage.md#erasure). */
 import { setImmediate } from 'node:timers/promises';
-import { erasedColumnsOf } from '@assent/protocol';
+import { erasedColumnsOf, isFullyErased } from '@assent/protocol';
 import {
   ApprovalRequestEntity,
   AttemptLogEntity,
@@ -39,7 +39,7 @@ async function eraseBatch(manager: EntityManager, gids: readonly string[], { gid
   const among = { gid: In([...gids]) };
   for (const row of await manager.find(GlobalTransactionEntity, { where: among, order: { gid: 'ASC' } })) {
     const { gid, version } = row;
-    if (row.definition.includes('"isErased":true')) continue;
+    if (isFullyErased(row)) continue;
     // The new version makes the write of a node fail that has loaded the row before, and that would otherwise restore the data.
     const erased = { ...erasedColumnsOf(row), businessKey: null, version: version + 1 };
     const { affected } = await manager.update(GlobalTransactionEntity, { gid, version }, erased);

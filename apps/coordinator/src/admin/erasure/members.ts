@@ -1,6 +1,6 @@
 /** Finds the transactions that are erased together, and checks that none of them still needs its data (docs/design/storage.md#erasure). */
 import { setImmediate } from 'node:timers/promises';
-import { type Definition, successorGidOf } from '@assent/protocol';
+import { type Definition, isFullyErased, successorGidOf } from '@assent/protocol';
 import { AttentionEntity, GlobalTransactionEntity } from '@assent/store';
 import { type EntityManager, In } from 'typeorm';
 import { ApiError, type ErrorDefinition } from '../../rest/errors.js';
@@ -44,7 +44,7 @@ export async function membersOf(manager: EntityManager, gid: string): Promise<Me
       if (row.gid !== gid && !isStartedBySaga(row, definition)) continue;
       await refuseUnfinished(manager, row, gid);
       gids.push(row.gid);
-      if (!definition.isErased) remaining += 1;
+      if (!isFullyErased(row)) remaining += 1;
       links.follow(row.gid, definition);
     }
     // SQLite runs in this process, and must not block its other work.
