@@ -56,7 +56,7 @@ describe('a loop over 500 items in child sagas of 100', () => {
       await saga.sleep(1);
     }
     await expect(playSaga(tooLong, {}, {})).rejects.toThrow(pointer);
-    expect(warnings.mock.calls.join()).toContain(pointer);
+    expect(warnings.mock.calls.map(([warning]) => String(warning)).join()).toContain(pointer);
     expect(readFileSync('docs/recipes.md', 'utf8')).toContain(`\n## ${heading}\n`);
   });
 });

@@ -1,4 +1,4 @@
-import { RepeatableWorkError, refuseInRepeatableWork } from '@assent/context';
+import { BusinessRejection, RepeatableWorkError, refuseInRepeatableWork } from '@assent/context';
 import { sqliteDriver } from '@assent/database/sqlite';
 import { type DataSource, type EntityManager, EntitySchema, type QueryRunner } from 'typeorm';
 import { describeOnEachServer } from '../../../../../test/support/databases.js';
@@ -9,7 +9,6 @@ import { Latch, until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import {
-  BusinessRejection,
   LocalTransactions,
   LockWaitError,
   OutsideTransactionError,
@@ -19,9 +18,8 @@ import {
   WorkTooLongError,
 } from '../../index.js';
 
-captureWarnings('tried to write after the rollback');
-
 const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name: { type: 'varchar', primary: true } } });
+captureWarnings('tried to write after the rollback');
 
 describeOnEachDatabase('a local transaction', (open) => {
   let dataSource: DataSource;
