@@ -23,6 +23,7 @@ export const comparisons = {
 const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
   'all others': (shown) => [...comparisonRows(shown), ...latencyRows(shown), ...sizingRows(shown)],
   'long sagas': longSagaRows,
+  'their neighbours and signals': neighbourAndSignalRows,
   'DBOS, embedding': (shown) => [
     compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
     compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
@@ -71,20 +72,24 @@ function comparisonRows(shown: Shown): readonly Row[] {
   ];
 }
 
+function titleOf({ steps, results }: Shape): string {
+  return `${steps} steps with ${results === 'empty' ? 'empty' : '2 KB'} results`;
+}
+
 function longSagaRows(shown: Shown): readonly Row[] {
-  const titleOf = ({ steps, results }: Shape) => `${steps} steps with ${results === 'empty' ? 'empty' : '2 KB'} results`;
-  const cells = (prefix: string, parts: readonly string[], decimals: number) => parts.map((part) => shown(`${prefix}.${part}`, decimals));
-  const beside = (name: string) => cells(`long-sagas.beside.${name}.current`, ['p50_ms', 'p99_ms'], 1);
+  const parts = ['2.ratio', '8.ratio', '8.assent.step_cpu_ms', '8.restate.step_cpu_ms'];
+  return shapes.map((shape) => [titleOf(shape), ...parts.map((part) => shown(`restate-long.${nameOf(shape)}.${part}`, 2))]);
+}
+
+function neighbourAndSignalRows(shown: Shown): readonly Row[] {
+  const cells = (name: string, parts: readonly string[]) => parts.map((part) => shown(`long-sagas.${name}.current.${part}`, 1));
+  const beside = (name: string) => cells(`beside.${name}`, ['p50_ms', 'p99_ms']);
   return [
-    ...shapes.map((shape) => [
-      titleOf(shape),
-      ...cells(`restate-long.${nameOf(shape)}`, ['2.ratio', '8.ratio', '8.assent.step_cpu_ms', '8.restate.step_cpu_ms'], 2),
-    ]),
     ['alone', ...beside('nothing')],
     ...neighbourShapes.map((shape) => [`beside two sagas of ${titleOf(shape)}`, ...beside(nameOf(shape))]),
     ...signalledShapes.map((shape) => [
       `after ${titleOf(shape)}`,
-      ...cells(`long-sagas.signal.${nameOf(shape)}.current`, ['p50_ms', 'coordinator_cpu_ms', 'service_cpu_ms'], 1),
+      ...cells(`signal.${nameOf(shape)}`, ['p50_ms', 'coordinator_cpu_ms', 'service_cpu_ms']),
     ]),
   ];
 }
