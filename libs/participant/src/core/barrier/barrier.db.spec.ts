@@ -224,19 +224,6 @@ describeOnEachDatabase('the barrier', (open, database) => {
     expect(names.sort()).toEqual(['held', 'pending', 'young'].map((name) => `${gid}-${name}`).sort());
   });
 
-  it('purges a rejected try that was never cancelled, once its saga has finished without it', async () => {
-    const old = { begunAtMs: NOW_MS - 31 * DAY_MS };
-    await newBarrier(dataSource, old.begunAtMs).answer(aCall('try', gid, old), async () => {
-      throw new BusinessRejection('DECLINED', 'the card was declined');
-    });
-
-    const barrier = newBarrier(dataSource);
-    await answer(barrier, aCall('try', newGid(), isUnfinished));
-    expect(await barrier.purge()).toBe(0);
-    await answer(barrier, aCall('try', newGid(), hasEnded));
-    expect(await barrier.purge()).toBe(1);
-  });
-
   it('purges more than one batch', async () => {
     const values = Array.from({ length: 450 }, (_, n) => `('${gid}-${n}', 'b', 1, 'action', 'succeeded', NULL, 1000, 1000)`).join(',');
     await LocalTransactions.of(dataSource).run((manager) => manager.query(`INSERT INTO branch_barrier VALUES ${values}`));

@@ -1,7 +1,7 @@
 import type { DataSource } from 'typeorm';
 import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
 import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
-import { LocalTransactions } from '../../index.js';
+import { BusinessRejection, LocalTransactions } from '../../index.js';
 import { recentAt } from '../coordinator/recent-transactions.js';
 import { readBarrierLagMs } from '../sql/index.js';
 import { purgeRows } from './purge.js';
@@ -52,6 +52,18 @@ describeOnEachDatabase('the purge beside a saga that has run for longer than the
     expect(logged.mock.calls.filter(([sql]) => sql.startsWith('DELETE'))).toHaveLength(2);
     logged.mockRestore();
     expect([await lagMs(), await dataSource.query('SELECT phase FROM branch_barrier')]).toMatchObject([0, { length: 2 }]);
+  });
+
+  it('deletes a rejected try that was never cancelled, once its saga has finished without it', async () => {
+    const barrier = await arranged();
+    await newBarrier(dataSource, begunAtMs).answer(aCall('try', 'declined', { begunAtMs }), async () => {
+      throw new BusinessRejection('DECLINED', 'the card was declined');
+    });
+    await barrier.purge();
+    expect(await heldRows(dataSource, 'declined')).toHaveLength(1);
+    await answer(barrier, aCall('action', 'newer', { endedBeforeMs: NOW_MS }));
+    await barrier.purge();
+    expect(await heldRows(dataSource, 'declined')).toEqual([]);
   });
 
   it('does not ask about rows that have only just expired, which would all be kept for another period', async () => {
