@@ -23,6 +23,7 @@ export {
   type RenewablePool,
   replaceUnfitConnections,
   SESSION_DEFAULTS,
+  sessionOf,
   setUpSession,
   UNKNOWN_VARIABLE,
 } from './pool.js';

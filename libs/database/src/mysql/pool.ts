@@ -33,7 +33,7 @@ interface PoolLimits {
    * leave later statements queued behind the unresponsive one.
    */
   readonly silenceMs: number;
-  /** Called to set up each new connection. The statements that it sends run before all others. */
+  /** Called to set up each new connection, and again after its session was reset. The statements that it sends run before all others. */
   readonly opened?: (connection: PoolConnection) => void;
 }
 
@@ -48,6 +48,8 @@ interface ConnectionAge {
   readonly endsAtMs: number;
   /** True once a statement has failed because of a server-side problem, or has changed the session state. */
   isUnfit: boolean;
+  /** True from a reset of the session until its next checkout. */
+  isReset: boolean;
 }
 
 type Callback = Parameters<Pool['getConnection']>[0];
@@ -75,10 +77,15 @@ export function replaceUnfitConnections(
       }
       if (!error && age === undefined) {
         const openedAtMs = performance.now();
-        const newAge = { openedAtMs, endsAtMs: openedAtMs + ageLimitMs(longestLifeMs), isUnfit: false };
+        const newAge = { openedAtMs, endsAtMs: openedAtMs + ageLimitMs(longestLifeMs), isUnfit: false, isReset: false };
         ages.set(connection, newAge);
         watchQueries(connection, newAge, renew);
+        watchResets(connection, newAge);
         endWhenSilent(connection, silenceMs);
+        opened?.(connection);
+      }
+      if (age?.isReset === true) {
+        age.isReset = false;
         opened?.(connection);
       }
       if (age === undefined || idleMs(connection) < UNTESTED_IDLE_MS) {
@@ -97,6 +104,26 @@ export function replaceUnfitConnections(
       });
     });
   return { renew };
+}
+
+const laterSessions = new WeakMap<PoolConnection, object>();
+
+/** Identifies a connection's current session. A reset begins a new one, which has the server's default settings. */
+export function sessionOf(connection: PoolConnection): object {
+  return laterSessions.get(connection) ?? connection;
+}
+
+/** With the option `resetOnRelease`, the pool itself calls `reset`. Older versions of the driver lack that method. */
+function watchResets(connection: PoolConnection, age: ConnectionAge): void {
+  for (const name of ['reset', 'changeUser']) {
+    const reset = Reflect.get(connection, name) as ((...parameters: unknown[]) => unknown) | undefined;
+    if (reset === undefined) continue;
+    Reflect.set(connection, name, (...parameters: unknown[]) => {
+      age.isReset = true;
+      laterSessions.set(connection, {});
+      return reset.apply(connection, parameters);
+    });
+  }
 }
 
 /** Calls `done` once, with `alive` if the server responds in time. */
@@ -247,7 +274,7 @@ export function openSession(connection: PoolConnection, sql: string): void {
   for (const statement of READ_UP_TO_DATE) setUpSession(connection, statement, UNKNOWN_VARIABLE);
   setUpSession(connection, sql);
   const server = new Promise((resolve) => {
-    connection.query<RowDataPacket[]>({ sql: READ_SESSION, rowsAsArray: false, typeCast: true }, (error, rows) => {
+    connection.query<RowDataPacket[]>({ sql: READ_SESSION, rowsAsArray: false, nestTables: false, typeCast: true }, (error, rows) => {
       resolve(error === null ? rows[0]?.server : undefined);
       if (error === null && rows[0]?.text === LETTERS && rows[0].bytes === BYTES) return;
       const changed = `The connection changes the letters "${LETTERS}". Set the option charset to utf8mb4, and use no proxy that changes sessions`;

@@ -1,5 +1,13 @@
 /** The `Driver`s for pools of `mysql2` and of `mariadb`, which Prisma uses for both MySQL and MariaDB. */
-import { ALLOW_WRITES, interruptSession, PLAIN_MODE, READ_UP_TO_DATE, setUpSession, UNKNOWN_VARIABLE } from '@assent/database/mysql';
+import {
+  ALLOW_WRITES,
+  interruptSession,
+  PLAIN_MODE,
+  READ_UP_TO_DATE,
+  sessionOf,
+  setUpSession,
+  UNKNOWN_VARIABLE,
+} from '@assent/database/mysql';
 import type { Pool, PoolConnection, QueryOptions } from 'mysql2';
 import { effectOfStatement, type MysqlLink } from '../../core/local/index.js';
 import { lockWaitVariables, MariadbLink, Mysql2Link, prepareMysqlPools, sessionVariables } from '../servers/index.js';
@@ -56,17 +64,17 @@ const RESTORE_LOCK_WAITS = `SET SESSION ${LOCK_WAITS.map((name) => `${name} = CA
 
 /** Returns the library's checkout. The timeouts are switched only when a connection passes between the library and the application. */
 function checkoutWithLockWait(pool: Pool, lockWaitMs: number): () => Promise<PoolConnection> {
-  const shortened = new WeakSet<PoolConnection>();
+  const shortened = new WeakSet<object>();
   const take = pool.getConnection.bind(pool);
   pool.getConnection = (done) =>
     take((error, raw) => {
-      if (shortened.delete(raw)) setUpSession(raw, RESTORE_LOCK_WAITS);
+      if (shortened.delete(sessionOf(raw))) setUpSession(raw, RESTORE_LOCK_WAITS);
       done(error, raw);
     });
   return async () => {
     const [raw] = (await viaCallback(take)) as [PoolConnection];
-    if (!shortened.has(raw)) setUpSession(raw, shortenLockWaits(lockWaitMs));
-    shortened.add(raw);
+    if (!shortened.has(sessionOf(raw))) setUpSession(raw, shortenLockWaits(lockWaitMs));
+    shortened.add(sessionOf(raw));
     return raw;
   };
 }
