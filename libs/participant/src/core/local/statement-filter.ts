@@ -47,6 +47,10 @@ function occursInCode(pattern: RegExp, sql: string, database: DatabaseKind | und
   return pattern.test(sql) && (database === undefined || pattern.test(sql.replace(NOT_CODE[database], ' ')));
 }
 
+export function hasSeveralStatements(sql: string, database: DatabaseKind): boolean {
+  return occursInCode(SECOND_STATEMENT, sql, database);
+}
+
 const READ = /^(?:SELECT|WITH|VALUES|TABLE|SHOW|DESC|DESCRIBE|EXPLAIN(?![\s\S]*\bANALY[SZ]E\b))\b/i;
 
 /** On a separate connection, a locking read could deadlock with the local transaction whose code is awaiting it. */

@@ -41,7 +41,7 @@ function useDatabase(create: () => Promise<{ readonly url: string; drop(): Promi
     observer = await new DataSource({ type: 'mysql', url: database.url, migrations, migrationsRun: true }).initialize();
     for (const sql of SCHEMA) await observer.query(sql);
     meddler = new Meddler(database.url);
-    dataSource = await new DataSource({ type: 'mysql', url: await meddler.listen(), poolSize: 1 }).initialize();
+    dataSource = await new DataSource({ type: 'mysql', url: await meddler.listen(), poolSize: 1, multipleStatements: true }).initialize();
     LocalTransactions.of(dataSource, { lockWaitMs: 1_000, answerMs: 60_000 });
   });
   beforeEach(() => {
@@ -138,6 +138,11 @@ describeOnEachServer('a local transaction on a single server', (server) => {
     await run(losingOnce('SELECT careless(?)', 'deadlock'));
     expect(await effects()).toEqual(['called']);
     expect(runs).toBe(2);
+  });
+
+  it('writes once after a DO in the same string, whose deadlock is only a warning on MariaDB', async () => {
+    await run(losingOnce("DO careless('other'); INSERT INTO effect VALUES (?, 'b', 'after')", 'deadlock'));
+    expect(await effects()).toEqual(['after']);
   });
 
   it('gives its connection back unchanged after a procedure in a nested transaction', async () => {
