@@ -85,6 +85,23 @@ export function answersSuite(cluster: Cluster, client: () => Client): void {
     await expect(shop.takeSeat()).rejects.not.toBeInstanceOf(CommitFailedError);
   });
 
+  it('throws an error that the application has drawn from a read only once the standby has the row', async () => {
+    const taken = new Error('This seat is already yours');
+    const repeat = () =>
+      client().transactions.run(async (tx) => {
+        await client().execute(tx, `SELECT 1 FROM seat WHERE name = '${shop.gid}'`);
+        throw taken;
+      });
+    await expectUnanswered(shop.takeSeat, repeat);
+    await expect(repeat()).rejects.toBe(taken);
+  });
+
+  it('holds back the violation of any other constraint, too', async () => {
+    const violate = () => shop.takeSeat('ON CONFLICT (name) DO UPDATE SET name = NULL');
+    await expectUnanswered(shop.takeSeat, violate);
+    await expect(violate()).rejects.not.toBeInstanceOf(CommitFailedError);
+  });
+
   it('keeps none of the writes of a transaction whose rollback it has confirmed', async () => {
     await client().transactions.unit(async (tx) => ({ end: 'rollback', value: await shop.write(tx, 'undone') }));
     expect(await cluster.effectsOn('primary', shop.gid)).toEqual([]);

@@ -23,7 +23,7 @@ export class Confirmation {
   /** The rollback of a `bounded` transaction ends a snapshot read or a probe for locks, which acknowledge nothing. */
   constructor(
     private readonly standby: Standby,
-    private readonly transaction: { readonly fatal: Error | null },
+    private readonly transaction: { readonly fatal: Error | null; readonly hasShownData: boolean },
     private readonly kind: 'ordinary' | 'bounded',
   ) {}
 
@@ -34,7 +34,9 @@ export class Confirmation {
       if (ending.end === 'commit' || this.kind === 'ordinary') this.standby.proof = ending.proof ?? 'needed';
       return ending;
     } catch (error) {
-      const isVerdict = isErrorOf(BusinessRejection, error) || driverErrorOf(this.transaction.fatal)?.code === UNIQUE_VIOLATION;
+      const { fatal, hasShownData } = this.transaction;
+      // Applications answer with errors of any class, such as Nest's `ConflictException`.
+      const isVerdict = hasShownData || isErrorOf(BusinessRejection, error) || driverErrorOf(fatal)?.code === UNIQUE_VIOLATION;
       if (isVerdict && this.kind === 'ordinary') {
         this.verdict = error;
         this.standby.proof = 'needed';
