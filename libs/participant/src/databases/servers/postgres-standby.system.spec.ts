@@ -1,6 +1,7 @@
 /** Services on a PostgreSQL primary with a real synchronous standby. `test/clients` repeats the answers with the other clients. */
 import { Pool } from 'pg';
 import { DataSource, type EntityManager } from 'typeorm';
+import { itInMatrix } from '../../../../../test/support/databases.js';
 import { type Pgbouncer, pgbouncerIsInstalled, startPgbouncer } from '../../../../../test/support/pgbouncer.js';
 import { freePort } from '../../../../../test/support/ports.js';
 import { changeSetting, makeSynchronous } from '../../../../../test/support/postgres-standby.js';
@@ -173,6 +174,19 @@ describeOnCluster('a service with a synchronous standby', (cluster) => {
     await shop.call('try');
     await commit((manager) => shop.write(manager, 'own'));
     await expect(commit((manager) => shop.barrier.vouch(manager, shop.gid))).rejects.toThrow('standby has not confirmed');
+  });
+
+  itInMatrix("counts a waiting commit against the pool's size after the driver's query_timeout", async () => {
+    const pool = new Pool({ connectionString: cluster.primary.url, query_timeout: 1_500 });
+    closers.push(() => pool.end());
+    const transactions = new Transactions(openPool(poolDatabase<Sql>(guardPool(pool)), patient), patient);
+    try {
+      const frozen = transactions.run(async () => cluster.standby.signal('SIGSTOP'));
+      await expect(frozen).rejects.toThrow(CommitFailedError);
+      expect(pool.totalCount).toBe(1);
+    } finally {
+      cluster.standby.signal('SIGCONT');
+    }
   });
 
   it('shows change data capture nothing of a proof', async () => {
