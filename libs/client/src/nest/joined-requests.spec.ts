@@ -1,0 +1,65 @@
+import { currentContext } from '@assent/context';
+import { type ArgumentsHost, Controller, Get, type INestApplication, Res, UseFilters } from '@nestjs/common';
+import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import { Test } from '@nestjs/testing';
+import { AssentModule } from './assent.module.js';
+
+interface Reply {
+  send(body: string): void;
+}
+
+const errorsAs200 = { catch: (_error: unknown, host: ArgumentsHost) => host.switchToHttp().getResponse<Reply>().send('failed') };
+
+function reserve(): void {
+  currentContext()?.branches.add('first').add('second');
+}
+
+@Controller()
+class Points {
+  @Get('returns')
+  returns(): void {
+    reserve();
+  }
+
+  @Get('responds')
+  responds(@Res() reply: Reply): void {
+    reserve();
+    reply.send('done');
+  }
+
+  @Get('throws')
+  @UseFilters(errorsAs200)
+  throws(): void {
+    reserve();
+    throw new Error('half done');
+  }
+}
+
+describe.each([
+  ['Express', ExpressAdapter],
+  ['Fastify', FastifyAdapter],
+])('the response of a joined request on %s', (_name, Adapter) => {
+  let app: INestApplication;
+
+  beforeAll(async () => {
+    const imports = [AssentModule.forRoot({ baseUrl: 'http://127.0.0.1:9' })];
+    const module = await Test.createTestingModule({ imports, controllers: [Points] }).compile();
+    app = module.createNestApplication(new Adapter(), { logger: false });
+    await app.listen(0, '127.0.0.1');
+  });
+
+  afterAll(() => app.close());
+
+  it.each([
+    ['lists the branches of a handler that returns', 'returns', 'first,second'],
+    ['lists the branches of a handler that responds through @Res()', 'responds', 'first,second'],
+    ['lists no branch after an error, even if a filter responds with 200', 'throws', null],
+  ])('%s', async (_behaviour, path, branches) => {
+    const response = await fetch(`${await app.getUrl()}/${path}`, { headers: { 'assent-gid': 'g1' } });
+    await response.text();
+
+    expect(response.status).toBe(200);
+    expect(response.headers.get('assent-branches')).toBe(branches);
+  });
+});
