@@ -3,6 +3,8 @@
  * transaction on to another service.
  */
 
+import { createHash } from 'node:crypto';
+import { types } from 'node:util';
 import type { ContractMap } from '@assent/context';
 import { contextHeaders, currentContext, fetchService, refuseInRepeatableWork } from '@assent/context';
 import { header, isLegalId } from '@assent/protocol';
@@ -99,7 +101,7 @@ const READ_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
  * includes them in its commit request.
  *
  * Each request carries a sequence number. If you retry a failed request, it gets the same number, so the called service retries the
- * branches that it has already added instead of adding new ones.
+ * branches that it has already added instead of adding new ones. A `FormData`, `Blob` or stream body always counts as a new request.
  *
  * Call only services that you trust, because the headers permit them to change the transaction.
  *
@@ -138,7 +140,11 @@ function send(input: string | URL, init: RequestInit, context: Readonly<Record<s
   return fetchService(input, { ...init, headers });
 }
 
-/** Returns a key that identifies retries of a request. It is `null` if the body is not a string, so such a request is always new. */
+/** Returns a key that identifies retries of a request. It is `null` if the body cannot be compared, so such a request is always new. */
 function contentOf(input: string | URL, { method = 'GET', body }: RequestInit): string | null {
-  return body === undefined || body === null || typeof body === 'string' ? JSON.stringify([method, String(input), body]) : null;
+  const keyOf = (content: unknown) => JSON.stringify([method, String(input), content]);
+  if (body === undefined || body === null || typeof body === 'string') return keyOf(body);
+  if (body instanceof URLSearchParams) return keyOf(body.toString());
+  const bytes = types.isArrayBuffer(body) ? new Uint8Array(body) : body;
+  return types.isArrayBufferView(bytes) ? keyOf({ sha256: createHash('sha256').update(bytes).digest('hex') }) : null;
 }
