@@ -35,7 +35,7 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  * Only controllers in an application with `AssentModule` join the transaction of a calling service. Elsewhere, such as in a guard or a
  * GraphQL resolver, the method starts its own transaction, which stays committed if the caller aborts.
  *
- * Add branches with `client.try` or `client.current().register`, either in the method or in services that it calls with `assentFetch`. The
+ * Add branches with `client.try`, either in the method or in services that it calls with `assentFetch`. The
  * caller receives the method's return value after the decision to commit, unless the `wait` option specifies otherwise.
  *
  * @example
