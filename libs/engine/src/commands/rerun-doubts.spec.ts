@@ -175,6 +175,16 @@ describe('What a saga has left behind', () => {
     expect(await rerun('g', spec)).toBe('done');
   });
 
+  it('includes a step for which only its participant knows that it has no compensation', async () => {
+    const { family, abort, doubts } = await aShop({ groups: [{ pay: step('shop'), mail: step('shop') }, WAIT] });
+    const { branches } = family.world;
+    branches.script('pay', 'compensate', { kind: 'succeeds', result: '"refunded"' });
+    branches.script('mail', 'compensate', { kind: 'decides', outcome: { kind: 'succeeded', result: '"assent.not_compensated"' } });
+    await abort('g');
+    expect(await doubts('g')).toEqual(['step:mail']);
+    expect(branches.calls.at(-1)).toMatchObject({ op: 'compensate', undoneBy: 'compensate' });
+  });
+
   it('includes a child that is no longer stored', async () => {
     const { family, abort, doubts } = await aShop(plan);
     await abort('g');

@@ -69,6 +69,17 @@ describeOnEachDialect('declared movements', (open) => {
     expect(await shop.stock('tea')).toEqual([9, 0, 2]);
   });
 
+  it('without a compensation tell a coordinator that expects one if they stay in effect', async () => {
+    const common = { gid, headers: { 'assent-undone-by': 'compensate' }, payload: { lines: [{ sku: 'tea', quantity: 1 }] } };
+    const call = (branch: string, op: string) => shop.call({ ...common, contract: 'shop.sample', branch, op });
+    await call('sent', 'action');
+    const first = await call('sent', 'compensate');
+    const repeated = await call('sent', 'compensate');
+    expect([first.body, repeated.body]).toEqual(['assent.not_compensated', 'assent.not_compensated']);
+    const unsent = await call('unsent', 'compensate');
+    expect(unsent.status).toBe(204);
+  });
+
   it('refuse all lines if one is short, and say which', async () => {
     const refused = await shop.order('try', gid, ['cup', 1], ['tea', 11]);
     expect(refused).toMatchObject({ status: 409, body: { code: 'OUT_OF_STOCK', detail: 'tea has 10 available, requested 11' } });

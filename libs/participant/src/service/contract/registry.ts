@@ -252,6 +252,9 @@ function required({ by, contract, handlers, nameOf }: DeclaredBranch, role: Hand
   throw new Error(`${by} declares "${contract}" but has no ${nameOf(role)}. Add one${hint}.`);
 }
 
+/** The handler of `compensate` for a step that is declared with `compensate: 'none'`. */
+export const noCompensation: Handler = () => undefined;
+
 /** Returns the compensation handler. For a pivot, it is reached only if the step took effect; otherwise the barrier responds by itself. */
 function undoOf(declaration: DeclaredBranch, bind: (role: HandlerRole) => Handler): Handler {
   const { by, handlers, nameOf } = declaration;
@@ -264,7 +267,7 @@ function undoOf(declaration: DeclaredBranch, bind: (role: HandlerRole) => Handle
     case 'handler':
       return bind('compensate');
     case 'none':
-      return () => undefined;
+      return noCompensation;
     case 'impossible':
       return () => {
         throw new BusinessRejection('pivot_not_undone', 'the step is a pivot and took effect, so it cannot be undone');

@@ -6,7 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { errorOf, isErrorOf, thrownOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
-import { header, MAX_TIMER_MS, type MessageId, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
+import { header, MAX_TIMER_MS, type MessageId, NOT_COMPENSATED, parseMessageId, repeatedOp, type ThrownError } from '@assent/protocol';
 import { type ContinuedAnswer, isInlineOp, type SagaAnswer } from '@assent/saga';
 import {
   type Barrier,
@@ -23,7 +23,7 @@ import type { Groups, Mover, MovingCall } from '../../features/movements/index.j
 import type { Reconciliation } from '../../features/reconciliation/index.js';
 import type { PlannedMoves } from '../contract/declarations.js';
 import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
-import { type BranchContract, type ContractRegistry, NEXT } from '../contract/registry.js';
+import { type BranchContract, type ContractRegistry, NEXT, noCompensation } from '../contract/registry.js';
 import { type Admission } from './admission.js';
 import { type CallDetails, type CallFields, HandlerCalls } from './handler-calls.js';
 import { isForbidden } from './handler-errors.js';
@@ -153,9 +153,12 @@ export class BranchEndpoint {
     const handler = contract.handlers.get(sealedOp(call.op) ?? call.op);
     if (handler === undefined) throw opUnknown(contract, call.op);
     if (!followsForward(call.op) && request.body.length > this.parts.maxBodyBytes) throw new ProblemError('body_too_large');
-    if (contract.isPivot === true && request.headers[header.undoneBy] !== undefined) this.warnOfPivot(contract.name, details.fields);
+    const expectsUndo = request.headers[header.undoneBy] !== undefined;
+    if (contract.isPivot === true && expectsUndo) this.warnOfPivot(contract.name, details.fields);
     const payload = await payloadOf(contract, call);
-    const work = this.handlers.workOf(contract, handler, call, payload, details);
+    // A rerun must know that the step has stayed in effect. The barrier runs no handler if the step never took effect.
+    const reporting = handler === noCompensation && expectsUndo ? () => NOT_COMPENSATED : handler;
+    const work = this.handlers.workOf(contract, reporting, call, payload, details);
     const { gid, branch, op, begunAtMs } = call;
     const endedBeforeMs = this.endedBefore(request);
     const remainingMs = () => this.remainingMs(endsAtMs);
