@@ -106,6 +106,14 @@ describe('An older saga with the same key and payload', () => {
     expect(await doubts('b')).toEqual([]);
   });
 
+  it('is a doubt if it was not fully rolled back, even if it had finished', async () => {
+    const { family, aborted, doubts } = await aShop();
+    await aborted('a', KEY);
+    await aborted('b', KEY);
+    family.world.database.transactions.set('a', { ...family.world.row('a'), mixed: true });
+    expect(await doubts('b')).toEqual(['duplicate']);
+  });
+
   it('passes on what it has left behind if it has aborted too', async () => {
     const { begin, signal, abort, aborted, doubts } = await aShop();
     const start = { ...KEY, payload: { groups: [{ ok: { signal: 'ok' } }, MAIL, WAIT] } };

@@ -52,7 +52,7 @@ export class Rivals {
     const rivals = [...newer.filter(mayHaveEffect), ...(await this.awaitingTurn(newer, origin, inJob))];
     const repetition = rivals.find(isEqual);
     const effective = others.filter((one) => isEqual(one) && mayHaveEffect(one));
-    const duplicate = effective.find(({ finishedAtMs }) => finishedAtMs === null || finishedAtMs > origin.createdAtMs);
+    const duplicate = effective.find((one) => one.status === 'aborted' || wasRunningAt(one, origin.createdAtMs));
     // The attempts before an equal saga that took effect belong to that one.
     const attempts = others.filter((one) => equal.has(one.gid) && effective.every((done) => byArrival(one, done) > 0));
     return {
@@ -149,6 +149,10 @@ function mayHaveEffect({ status, mixed }: Outline): boolean {
   return status !== 'aborted' || mixed;
 }
 
+function wasRunningAt({ finishedAtMs }: Outline, atMs: number): boolean {
+  return finishedAtMs === null || finishedAtMs > atMs;
+}
+
 function stateOf({ status, mixed }: Outline): string {
   if (status !== 'aborted') return `is ${status}`;
   return mixed ? 'has a mixed outcome' : 'is in this job too';
@@ -162,7 +166,8 @@ function keyDoubtsOf(own: Outline, rival: Outline | undefined, duplicate: Outlin
   const doubts: Doubt[] = [];
   if (rival !== undefined) doubts.push({ name: 'key', detail: `${newerThan(own, rival)}, and ${stateOf(rival)}. It has another payload.` });
   if (duplicate !== undefined) {
-    const detail = `The equal transaction ${duplicate.gid} was running when this one started, and ${stateOf(duplicate)}.`;
+    const relation = duplicate.status === 'aborted' ? 'was not fully rolled back' : 'was running when this one started';
+    const detail = `The equal transaction ${duplicate.gid} ${relation}, and ${stateOf(duplicate)}.`;
     doubts.push({ name: 'duplicate', detail });
   }
   return doubts;
