@@ -77,6 +77,30 @@ describe('A newer saga with the same key', () => {
     expect(family.all().filter(({ definition }) => definition.rerunOf === 'a')).toHaveLength(1);
   });
 
+  it.each([
+    ['operator', 'cancelled', ['declined']],
+    ['rejection', 'FRAUD', ['declined']],
+    ['rejection', 'lock_held', []],
+    ['error', 'bug', []],
+  ] as const)('and payload whose abort has the kind %s and the code %s gives the doubts %j', async (kind, code, expected) => {
+    const { family, aborted, begin, doubts } = await aShop();
+    await aborted('a', KEY);
+    await begin('b', KEY);
+    await family.world.clock.settled(family.engine.abort('b', { cause: { kind }, code, message: '', by: 'local' }));
+    await family.settle();
+    expect(await doubts('a')).toEqual(expected);
+    expect(await doubts('b')).toEqual([]);
+  });
+
+  it('does not bring back an order whose rerun was cancelled, unless the job accepts that', async () => {
+    const { aborted, abort, rerun } = await aShop();
+    for (const gid of ['a', 'b']) await aborted(gid, KEY);
+    await rerun('a');
+    await abort('a');
+    expect(await rerun('b', { ...inJobOf('a', 'b'), accept: [] })).toBe('rerun_in_doubt');
+    expect(await rerun('b', { ...inJobOf('a', 'b'), accept: ['declined'] })).toBe('done');
+  });
+
   it('that has aborted too goes first only if it is in the job', async () => {
     const { aborted, rerun } = await aShop();
     await aborted('a', KEY);

@@ -1,6 +1,7 @@
 /**
  * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them (docs/design/operators.md#doubts).
  */
+import { abortKindOf, type TransactionView } from '@assent/protocol';
 
 export interface Doubt {
   /** The word that accepts it, such as `key` or `step:mail`. */
@@ -44,4 +45,18 @@ export function doubtsAbout({ kept, maybeKept, signals }: Leftovers): readonly D
     ...maybeKept.map((id) => ({ name: `step:${id}`, detail: `The step ${id} may have taken effect, and would happen again.` })),
     ...signals.map((name) => ({ name: `signal:${name}`, detail: `The new saga would not receive the signal ${name}.` })),
   ];
+}
+
+/** `attempts` are the other aborted sagas of the same order. A newer one that was aborted on purpose may have ended the order. */
+export function declinedDoubtsOf(own: Pick<TransactionView, 'createdAtMs'>, attempts: readonly TransactionView[]): readonly Doubt[] {
+  const declined = attempts.find((one) => one.createdAtMs > own.createdAtMs && isDeclined(one));
+  if (declined === undefined) return [];
+  return [{ name: 'declined', detail: `The newer attempt ${declined.gid} at the same order was cancelled or rejected.` }];
+}
+
+function isDeclined(attempt: TransactionView): boolean {
+  // A rerun overrules the abort, and a lock rejects only the repetition of an order.
+  if (attempt.rerunAs !== undefined || attempt.decision?.reason?.code === 'lock_held') return false;
+  const kind = abortKindOf(attempt);
+  return kind === 'operator' || kind === 'rejection';
 }
