@@ -125,10 +125,13 @@ describeOnServerFirst('A job', (ground) => {
     shop.isBroken = false;
     const job = await shop.job({ action: 'rerun', query: { name: 'slow' }, parameters: { accept: ['signal:approval'] } });
     expect([codesOf(job), shop.effectsOf('pay')]).toEqual([['done', 'done', 'done'], []]);
-    expect(codesOf(await shop.job({ action: 'abort', query: { gids: ['holder'] } }))).toEqual(['already_rerun']);
+    const abortJob = { action: 'abort', query: { gids: ['holder'] } };
+    expect(await dryRun(abortJob)).toMatchObject({ expected: { failed: 1 } });
+    expect(await shop.job(abortJob)).toMatchObject({ state: 'finished', items: [{ state: 'failed', code: 'already_rerun' }] });
     const aborted = await shop.assent.post('/v1/transactions/holder/abort', { reason: 'cancelled' });
     expect(aborted.body.rerunOf).toBe('holder');
     await shop.settle('slow');
+    expect(await dryRun(abortJob)).toMatchObject({ expected: { repeated: 1 } });
     expect(shop.effectsOf('pay')).toEqual(idsOf('slow', 2));
     expect((await shop.assent.post('/v1/transactions/slow-0-0/abort', { reason: 'too late' })).status).toBe(409);
   }, 180_000);

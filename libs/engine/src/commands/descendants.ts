@@ -61,7 +61,9 @@ export async function walkDescendants(from: TransactionView, spec: ActionSpec, {
       const visited = await visit({ ...link, state });
       if (visited === null) return [];
       const successor = link.back === undefined ? (definition.code?.latest?.gid ?? visited.view.continuedAs) : undefined;
-      return [...(successor === undefined ? [] : [{ ...link, gid: successor }]), ...linksOf(visited, link)];
+      // The rerun of a detached child takes its place in the family, although it names no parent.
+      const reruns = definition.rerunAs === undefined ? [] : [{ ...link, gid: definition.rerunAs, parent: undefined }];
+      return [...(successor === undefined ? [] : [{ ...link, gid: successor }]), ...reruns, ...linksOf(visited, link)];
     });
     for (const found of await Promise.all(visiting)) queue.push(...found);
   }

@@ -246,6 +246,17 @@ describe('A detached child', () => {
     expect(family.stored(rerunOf(gidAt('loose'))).status).toBe('committed');
   });
 
+  it('is paused and resumed with its parent after a rerun', async () => {
+    const { family, abort, signal, rerun, rerunOf } = await aShop(plan);
+    await abort(gidAt('loose'));
+    await signal('g');
+    await rerun(gidAt('loose'));
+    await family.act({ kind: 'pause' });
+    expect(family.stored(rerunOf(gidAt('loose'))).paused).toMatchObject({ via: 'g' });
+    await family.act({ kind: 'resume' });
+    expect(family.stored(rerunOf(gidAt('loose'))).paused).toBeNull();
+  });
+
   it('is left to the rerun of an aborted parent', async () => {
     const { family, abort, rerun, rerunOf } = await aShop(plan);
     await abort(gidAt('loose'));

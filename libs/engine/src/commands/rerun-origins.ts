@@ -47,6 +47,12 @@ export function sourceOf({ rerunOf, code }: Definition): string | undefined {
   return rerunOf ?? code?.chain?.first;
 }
 
+/** The gids of a saga's parent, grandparent and so on. A rerun has those of its original. */
+export async function ancestorsOf(store: Reader, saga: Outline): Promise<readonly string[]> {
+  const lineage = await followLinks(store, saga, (definition) => definition.code?.parent?.gid ?? sourceOf(definition));
+  return lineage.slice(0, -1).flatMap(({ definition }) => definition.code?.parent?.gid ?? []);
+}
+
 export async function arrivalOf(store: Reader, saga: Outline): Promise<Arrival> {
   const { gid, createdAtMs } = (await followLinks(store, saga, sourceOf)).at(-1)!;
   return { gid, createdAtMs };

@@ -14,7 +14,7 @@ export const CANARY = 5;
 export const RETRIED_WITHIN_MS = 5_000;
 
 /** These say nothing about the other transactions, and would stop the job again after each retry. */
-const SKIPS = ['not_rerunnable', 'rerun_in_doubt', 'lock_held', 'failed_again', 'handing_over'];
+const SKIPS = ['not_rerunnable', 'rerun_in_doubt', 'lock_held', 'failed_again', 'handing_over', 'already_rerun'];
 
 export function stopsCanary(action: string, { state, code }: Outcome): boolean {
   // It begins with the oldest transactions, which a filter without a status finds long finished.

@@ -2,7 +2,7 @@
  * The order in which a job takes its transactions, and which of them must not be changed at the same time (docs/design/operators.md#jobs).
  */
 import { setImmediate } from 'node:timers/promises';
-import { type Arrival, byArrival, followLinks, type JobMembers, outlineOf, readOutline, type SearchRequest } from '@assent/engine';
+import { type Arrival, ancestorsOf, byArrival, type JobMembers, outlineOf, readOutline, type SearchRequest } from '@assent/engine';
 import { lockIdOf } from '@assent/protocol';
 import type { OpenedStore } from '@assent/store';
 import type { Outcome } from './item-outcomes.js';
@@ -62,8 +62,7 @@ export function runByLock(
 /** For a job that wakes children too: leaves a child to its ancestor in the job, because a second wake would end its next sleep. */
 export async function leftToAncestor({ store }: OpenedStore, gid: string, inJob: JobMembers): Promise<Outcome | null> {
   const saga = await readOutline(store, gid);
-  const [, ...ancestors] = saga === null ? [] : await followLinks(store, saga, ({ code }) => code?.parent?.gid);
-  const [ancestor] = await inJob(ancestors.map((one) => one.gid));
+  const [ancestor] = saga === null ? [] : await inJob(await ancestorsOf(store, saga));
   if (ancestor === undefined) return null;
   return { state: 'repeated', code: 'with_parent', detail: `It is woken together with ${ancestor}, which is in this job too.` };
 }

@@ -11,7 +11,7 @@ import type { ActionParameters } from '../actions/catalogue.js';
 import { CANARY, type Outcome, outcomeOfRefusal } from './item-outcomes.js';
 import { chosenBy, type JobBody } from './job.schema.js';
 import { findInOrder, leftToAncestor, PAGE } from './job-order.js';
-import { outcomeOfEarlierRerun } from './rerun-canary.js';
+import { missedRerunOf, outcomeOfEarlierRerun } from './rerun-canary.js';
 import { JobSelections } from './selection.js';
 import { Tally } from './tally.js';
 
@@ -91,7 +91,8 @@ export class JobPreviews {
       const { refusal, unchanged, doubts } = await this.service.previewOf({ ...requested, gid }, by);
       if (refusal !== null) return { ...outcomeOfRefusal(action, refusal), doubts };
       if (unchanged !== null && action === 'rerun') return await outcomeOfEarlierRerun(this.service, gid, inJob);
-      return { state: unchanged === null ? 'done' : 'repeated', code: '', detail: '', doubts };
+      const missed = unchanged !== null && action === 'abort' ? await missedRerunOf(this.service, gid, inJob) : null;
+      return missed ?? { state: unchanged === null ? 'done' : 'repeated', code: '', detail: '', doubts };
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       return outcomeOfRefusal(action, error);

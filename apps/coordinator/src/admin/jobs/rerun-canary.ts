@@ -30,6 +30,14 @@ export async function outcomeOfEarlierRerun(reader: Reader, gid: string, inJob: 
   return kind === 'error' || kind === 'deadline' || isRejectedByLock(rerun) ? abortedAgain(rerun) : repeated;
 }
 
+/** For an abort job: fails the aborted saga `gid` if its work goes on in a rerun that the job does not include. */
+export async function missedRerunOf(reader: Reader, gid: string, inJob: JobMembers): Promise<Outcome | null> {
+  const rerun = await rerunOf(reader, gid);
+  if (rerun === null || (await inJob([rerun.gid])).length > 0) return null;
+  if (rerun.decision?.kind === 'abort') return missedRerunOf(reader, rerun.gid, inJob);
+  return { state: 'failed', code: 'already_rerun', detail: `This does not abort its rerun ${rerun.gid}, which is ${rerun.status}.` };
+}
+
 /** Another transaction can take a rejecting lock just before the rerun `gid` starts. */
 export async function rejectionByLock(reader: Reader, gid: string): Promise<Outcome | null> {
   const rerun = await reader.viewOf(gid);
