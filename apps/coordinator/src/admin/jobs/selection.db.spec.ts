@@ -41,4 +41,18 @@ describeEveryDatabase('The dry run of a job', (opened) => {
     expect((await jobs.items('job', null, 0, 9)).map(({ gid }) => gid).sort()).toEqual(['a', 'b']);
     expect(await jobs.createFrom(preview!, { ...job, id: 'second' }, anAudit(''))).toBe(false);
   });
+
+  it('is not taken for the next job once a job has covered it, unless it is named', async () => {
+    const store = new StoreHandle().open(opened());
+    const selections = new JobSelections(store);
+    const upTo = (year: number) => ({ ...body, query: { name: 'twice', to: `${year}-01-01T00:00:00.000Z` } });
+    const wider = await selections.keep(upTo(2099), {}, ada);
+    const first = await selections.keep(upTo(2098), {}, ada);
+    const second = await selections.keep(upTo(2098), {}, ada);
+    const used = await selections.find({ ...upTo(2098), selection: second.id }, {}, ada);
+    await store.table(JobTable).createFrom(used!, { ...used!, id: 'covering', state: 'finished' }, anAudit(''));
+    expect(await selections.find(upTo(2098), {}, ada)).toBeNull();
+    expect(await selections.find({ ...upTo(2098), selection: first.id }, {}, ada)).toMatchObject({ id: first.id });
+    expect(await selections.find(upTo(2099), {}, ada)).toMatchObject({ id: wider.id });
+  });
 });
