@@ -164,6 +164,19 @@ describeOnServerFirst('A job', (ground) => {
     expect(shop.service.calls.filter(({ gid }) => gid !== 'doomed')).toEqual([]);
   });
 
+  it('aborts the holder of a lock last even if it is newer than a waiter', async () => {
+    const locked = { name: 'passed', lock: { name: 'passed', ifHeld: 'wait' } };
+    const act = (action: string) => shop.assent.post(`/v1/transactions/overtaken/actions/${action}`, { reason: 'review' });
+    for (const id of ['ahead', 'overtaken', 'overtaker']) await shop.begin({ id, first: 'approval' }, locked);
+    await act('pause');
+    await approve('ahead');
+    await until('the newest holds the lock', async () => shop.service.calls.some(({ gid }) => gid === 'overtaker'));
+    await act('resume');
+    const { items } = await shop.job({ action: 'abort', query: { name: 'passed', status: 'active' } });
+    expect(items.map(({ gid }) => gid)).toEqual(['overtaken', 'overtaker']);
+    expect(shop.service.calls.filter(({ gid }) => gid === 'overtaken')).toEqual([]);
+  });
+
   it('lists a saga that has continued as failed, instead of waiting for it', async () => {
     shop.service.on('shop.month', 'next', ({ gid }) =>
       gid === 'month' ? { status: 202, body: { steps: {}, rules: 2, end: { continueWith: {} } } } : requests({ go: { signal: 'go' } }),

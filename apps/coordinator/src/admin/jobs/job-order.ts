@@ -10,6 +10,8 @@ import type { JobItem } from './job-table.js';
 
 /** Maximum number of rows per database read. */
 export const PAGE = 200;
+/** Maximum number of locks with waiters whose holders a job looks up. */
+const MAX_QUEUES = 10_000;
 
 /** The actions that decide which waiter gets a lock next. Any other concerns only the holder. */
 export const MOVES_WAITERS: readonly string[] = ['pause', 'resume', 'abort', 'change-policy'];
@@ -18,7 +20,7 @@ export const MOVES_WAITERS: readonly string[] = ['pause', 'resume', 'abort', 'ch
  * Reads pages until it has `limit` transactions or the time is up, and sorts them by their start, because a search by gids or attention
  * sorts by gid. `next` is `null` if no more transactions match.
  */
-export async function findInOrder({ search }: OpenedStore, request: SearchRequest, withinMs: number) {
+export async function findInOrder({ search, store }: OpenedStore, request: SearchRequest, withinMs: number) {
   const endMs = performance.now() + withinMs;
   const found: Arrival[] = [];
   let next = request.after;
@@ -32,7 +34,20 @@ export async function findInOrder({ search }: OpenedStore, request: SearchReques
     next = page.next;
   } while (next !== null && found.length < request.limit && performance.now() < endMs);
   const gids = found.sort(byArrival).map(({ gid }) => gid);
-  return { gids: request.order === 'oldest' ? gids : gids.toReversed(), next, asOfMs };
+  return { gids: request.order === 'oldest' ? gids : await withHoldersLast(store, gids.toReversed()), next, asOfMs };
+}
+
+/** The holder of a lock is newer than its waiters if it is a successor, or has overtaken them while they were paused. */
+async function withHoldersLast({ locks }: OpenedStore['store'], gids: readonly string[]): Promise<readonly string[]> {
+  const holders = new Set<string | null>();
+  let afterId = '';
+  for (let read = 0; read < MAX_QUEUES; read += PAGE) {
+    const queues = await locks.readQueued(afterId, PAGE);
+    for (const { holder } of queues) holders.add(holder);
+    if (queues.length < PAGE) break;
+    afterId = queues.at(-1)!.id;
+  }
+  return gids.toSorted((a, b) => Number(holders.has(a)) - Number(holders.has(b)));
 }
 
 /** The ids of the locks of these items, by gid. */
