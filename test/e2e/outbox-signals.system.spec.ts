@@ -103,6 +103,32 @@ it('sends signals again for a restored coordinator', async () => {
   expect(resent.json()).toMatchObject({ resent: 1 });
 });
 
+describe('a signal by a key that an earlier saga has used', () => {
+  const approve = (manager: EntityManager, key: string) => outbox.signal(manager, { saga: 'shop.deployed', key }, 'approved');
+  const untilSent = (key: string) => until('nothing waits', async () => !(await messages('waiting')).includes(key));
+
+  async function finishFirst(key: string): Promise<void> {
+    const { gid } = await saga(key).run();
+    await write((manager) => approve(manager, key));
+    await resultOf(gid);
+    await untilSent(key);
+  }
+
+  it('is resent to that saga, and reaches the next only if an operator republishes it singly', async () => {
+    const since = new Date().toISOString();
+    await finishFirst('reused');
+    const { gid } = await saga('reused').run();
+    await app.inject({ method: 'POST', url: '/assent/outbox/resend', payload: { since } });
+    await untilSent('reused');
+    const { body } = await coordinator.get(`/v1/transactions/${gid}`);
+    expect(body).not.toHaveProperty('code.signals');
+
+    const sent = JSON.parse(await messages('sent')) as { messages: { id: string }[] };
+    await app.inject({ method: 'POST', url: `/assent/outbox/transaction/${sent.messages.at(-1)!.id}/republish` });
+    expect(await resultOf(gid)).toEqual({});
+  });
+});
+
 it('refuses an invalid signal before the commit, and a signal from the client inside a local transaction', async () => {
   await expect(write((manager) => outbox.signal(manager, 'g1', 'two words'))).rejects.toMatchObject({ code: 'invalid_id' });
   await expect(write((manager) => outbox.signal(manager, 'g1', 'go', [1]))).rejects.toMatchObject({ code: 'message_invalid' });

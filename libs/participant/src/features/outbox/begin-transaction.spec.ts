@@ -40,3 +40,27 @@ it('A transaction that existed long before its message had another cause', async
   const since = '2026-02-01T12:00:00Z';
   expect(await kindFor(200, { gid: 'g1', resumed: true, createdAt: since })).toMatch(`sent: this transaction exists since ${since}`);
 });
+
+describe('a signal that a successor has accepted', () => {
+  const SUCCESSOR = `next-${'0'.repeat(32)}`;
+
+  async function resend(...answers: CoordinatorAnswer[]) {
+    const asked: unknown[] = [];
+    const send = (path: string, _text: string, _timeoutMs: number, read: (answer: CoordinatorAnswer) => unknown) => {
+      asked.push(path.split('/')[3]);
+      return Promise.resolve(answers.shift()!).then(read);
+    };
+    const payload = JSON.stringify({ signal: { target: 'first', name: 'add', payload: {} }, recipient: SUCCESSOR });
+    return { asked, ...(await beginTransaction({ send } as unknown as CoordinatorLink, { ...message, payload })) };
+  }
+
+  it('is always resent to that one, because the latest may have forgotten it', async () => {
+    const delivery = await resend({ status: 200, body: { gid: 'latest', duplicate: true } });
+    expect(delivery).toEqual({ asked: [SUCCESSOR], kind: 'sent' });
+  });
+
+  it('is resent to its target if that successor was lost', async () => {
+    const delivery = await resend({ status: 404, body: { code: 'not_found' } }, { status: 200, body: { gid: 'first' } });
+    expect(delivery).toEqual({ asked: [SUCCESSOR, 'first'], kind: 'sent', recipient: 'first' });
+  });
+});
