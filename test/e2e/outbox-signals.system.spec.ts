@@ -114,6 +114,21 @@ describe('a signal by a key that an earlier saga has used', () => {
     await untilSent(key);
   }
 
+  it('waits for the start of the next saga, instead of counting as a duplicate', async () => {
+    await finishFirst('monthly');
+    const next = saga('monthly');
+    await write(async (manager) => {
+      await outbox.begin(manager, next, { sentBy: 'caller' });
+      await approve(manager, 'monthly');
+    });
+    await until('the signal has been tried', async () => !/"problem":null[^}]*"signal"/.test(await messages('waiting')));
+    await write((manager) => manager.query('UPDATE outbox_message SET created_at = created_at - 5000'));
+    await untilSent('monthly');
+    const { body } = await coordinator.get(`/v1/transactions/${next.gid}`);
+    expect(body).toMatchObject({ code: { signals: [{ name: 'approved' }] } });
+    await resultOf(next.gid);
+  });
+
   it('is resent to that saga, and reaches the next only if an operator republishes it singly', async () => {
     const since = new Date().toISOString();
     await finishFirst('reused');

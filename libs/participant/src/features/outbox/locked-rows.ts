@@ -8,6 +8,8 @@ const { waiting, failed } = messageState;
 
 /** The starts that are still to be sent, including resent ones about which an operator must decide. Index: (kind, state, seq). */
 const UNSENT = `kind = 'transaction' AND state IN (${waiting}, ${failed}) AND order_key IS NOT NULL AND (state = ${waiting} OR broker_seq IS NOT NULL)`;
+/** All messages that the relay will still try, with or without a lock. Index: (kind, state, seq). */
+const PENDING = `kind = 'transaction' AND state IN (${waiting}, ${failed}) AND ended_at IS NULL`;
 
 export class LockedRows {
   constructor(private readonly transactions: Transactions) {}
@@ -25,9 +27,9 @@ export class LockedRows {
     return Number(row?.seq ?? Number.POSITIVE_INFINITY);
   }
 
-  /** The newest unsent start with a lock before `seq` whose saga a signal to this target is meant for. */
-  async unsentStartOf(target: SignalAddress, seq: number): Promise<StartMessage | undefined> {
-    const before = `${SELECT_MESSAGES} WHERE ${UNSENT} AND seq < ?`;
+  /** The newest unsent start before `seq` whose saga a signal to this target is meant for. */
+  async unsentStartOf(target: SignalAddress, seq: number, among: 'locked' | 'all' = 'locked'): Promise<StartMessage | undefined> {
+    const before = `${SELECT_MESSAGES} WHERE ${among === 'locked' ? UNSENT : PENDING} AND seq < ?`;
     if (typeof target === 'string') return (await readMessages(this.transactions, `${before} AND id = ?`, [seq, target]))[0];
     const containing = (member: string, value: string) => `%"${member}":${JSON.stringify(value).replace(/[!%_]/g, '!$&')}%`;
     const sql = `${before} AND payload LIKE ? ESCAPE '!' AND payload LIKE ? ESCAPE '!' ORDER BY seq DESC LIMIT ${MAX_CANDIDATES}`;
