@@ -67,6 +67,18 @@ export function describeAgeing(open: OpenDatabase): void {
       expect(await letters()).toMatchObject([{ awaits: keyOf(e2) }]);
     });
 
+    it('a loss behind a dead letter is awaited by one event, and outlasts the repair of that letter', async () => {
+      const { receive, pass, purgeAfter, deadLetters, letters } = await stage.consumer({}, BOTH);
+      const [e1, lost, e3, e4] = [stage.event(), stage.event({ topic: PAID }), stage.event(), stage.event()];
+      stage.failOn('e1');
+      await receive(e1, e3, e4).then(() => pass());
+      await purgeAfter(40 * DAY_MS);
+      stage.failOn();
+      await deadLetters.replayAll(undefined).then(() => pass());
+      expect(stage.handled).toEqual(['e1']);
+      expect(await letters()).toMatchObject([{ awaits: keyOf(lost) }, { awaits: keyOf(e3) }]);
+    });
+
     it('an instance with a longer retentionMs neither awaits nor repeats what another has purged', async () => {
       const [short, long] = [await stage.consumer(), await stage.consumer({ retentionMs: 90 * DAY_MS })];
       const e1 = stage.event();
