@@ -79,6 +79,20 @@ export function describeAgeing(open: OpenDatabase): void {
       expect(await letters()).toMatchObject([{ awaits: keyOf(lost) }, { awaits: keyOf(e3) }]);
     });
 
+    it.each([
+      ['warns if a replay passes', [1, 0], 1],
+      ['is silent if a replay follows', [0, 1], 0],
+    ])('a consumer that is no longer strict %s an earlier letter', async (_, order, warnings) => {
+      const events = stage.events();
+      stage.failOn('e1');
+      await (await stage.consumer()).receive(events[1], events[0]);
+      await stage.stopAll();
+      stage.failOn();
+      const { deadLetters } = await stage.consumer({ strict: false });
+      for (const at of order) await deadLetters.replay(keyOf(events[at]!));
+      expect(stage.logged('handled out of order')).toHaveLength(warnings);
+    });
+
     it('an instance with a longer retentionMs neither awaits nor repeats what another has purged', async () => {
       const [short, long] = [await stage.consumer(), await stage.consumer({ retentionMs: 90 * DAY_MS })];
       const e1 = stage.event();
