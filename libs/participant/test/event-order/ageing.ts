@@ -93,6 +93,17 @@ export function describeAgeing(open: OpenDatabase): void {
       expect(stage.logged('handled out of order')).toHaveLength(warnings);
     });
 
+    it('an event that reuses the id of its forgotten predecessor can be replayed', async () => {
+      const { receive, purgeAfter, deadLetters } = await stage.consumer();
+      await receive(stage.event({ id: 'renewal' }));
+      await purgeAfter(365 * DAY_MS);
+      stage.failOn('renewal');
+      await receive(stage.event({ id: 'renewal' }));
+      stage.failOn();
+      await deadLetters.replayAll(undefined);
+      expect(stage.handled).toEqual(['renewal', 'renewal']);
+    });
+
     it('an instance with a longer retentionMs neither awaits nor repeats what another has purged', async () => {
       const [short, long] = [await stage.consumer(), await stage.consumer({ retentionMs: 90 * DAY_MS })];
       const e1 = stage.event();
