@@ -6,6 +6,7 @@ import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS
 import { type FaultKind, kindsFor, REVEALS } from './faults.js';
 import { rootOf } from './reports.js';
 import { type Run, type Runs, targetsIn } from './runs.js';
+import { counterpartOf, idsIn } from './step-ids.js';
 
 /** An outage that is meant to outlast a step's own `attempts` or `timeoutMs`. */
 const LONG_OUTAGE_MS = 3_600_000;
@@ -73,9 +74,10 @@ export class Aborts {
       step.handler === 'real' && points.some((later) => (later.rollback ?? later.isRefused) && this.follows(later.step, step));
     for (const { step } of failed.filter((point) => point.rollback === undefined && !point.isRefused && !canMoveBack(point.step))) {
       const remedy = step.handler === 'fake' ? 'Give its stub one' : 'If that must not happen, make it the pivot or run it after one';
-      const isStep = ({ call }: LoggedCall) => call.contract === step.call.contract && call.branch === step.call.branch;
+      const idsOf = ({ calls }: Run) => idsIn(calls, step.call.contract);
+      const hasStep = ({ run }: Point) => counterpartOf(step.call.branch, idsOf(this.first), idsOf(run)) !== undefined;
       const rollback = step.call.op === 'try' ? 'cancel' : 'compensation';
-      for (const { run } of failed.filter((point) => point.run.calls.some(isStep)))
+      for (const { run } of failed.filter(hasStep))
         run.doubt ??= `${nameOf(step.call)} has no ${rollback}, so it stays in effect after an abort. ${remedy}.`;
     }
     // Of two orders for the last item, one commits. That no longer holds if the winner is aborted after the other has been rejected.

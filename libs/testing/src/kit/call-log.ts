@@ -3,6 +3,7 @@ import type { LocalCall, LocalResponse } from '@assent/embedded';
 import { type Op, OUTDATED_CODE, type Refusal } from '@assent/protocol';
 import type { FakeCall } from '../fake/fake-branch.js';
 import type { FaultKind } from './faults.js';
+import { firstIdOf } from './step-ids.js';
 
 export const STEPS: ReadonlySet<Op> = new Set(['action', 'try', 'prepare', 'run']);
 export const ROLLBACKS: ReadonlySet<Op> = new Set(['compensate', 'cancel', 'rollback', 'undo']);
@@ -111,7 +112,7 @@ export function neverRanIn(logs: readonly (readonly LoggedCall[])[], declared: r
   const ran = new Set<string>();
   for (const log of logs) {
     for (const logged of log.filter(({ handler, response }) => handler === 'real' && response !== undefined)) {
-      const { call } = logged;
+      const call = { ...logged.call, branch: firstIdOf(logged.call, log, logs) };
       const step = call.op === 'run' ? requestOf(logged, log) : undefined;
       if (step !== undefined && (step.compensate ?? step.pivot) === undefined) known.add(nameOf({ ...call, op: 'undo' }));
       // The barrier answers the rollback of a step that has had no effect without calling its handler.

@@ -11,6 +11,7 @@ import { Replays } from './replays.js';
 import { endedTransactionsOf } from './reports.js';
 import type { OverlapScenario, Scenario } from './scenario.js';
 import type { Services } from './services.js';
+import { counterpartOf, idsIn } from './step-ids.js';
 
 /** The coordinator on which the scenario runs. */
 export interface Stage {
@@ -80,15 +81,34 @@ export class Runs<Result = unknown> {
     await scenario.before?.();
     const from = stage.services.log.length;
     const run: Run = { faults, calls: [], views: [] };
-    for (const fault of faults) stage.inject(fault);
+    this.inject(faults, from);
     try {
       await this.runAndCheck(run, from);
     } catch (error) {
       run.failure = errorOf(error);
     }
+    stage.services.gate = undefined;
     run.calls = stage.services.log.slice(from);
     this.all.push(run);
     return run;
+  }
+
+  /** If the step of a fault turns out to have another id in this run, the fault is injected again for that id. */
+  private inject(faults: readonly Fault[], from: number): void {
+    const { stage } = this;
+    for (const fault of faults) stage.inject(fault);
+    const waiting = new Set(faults.filter(({ step }) => step !== undefined));
+    stage.services.gate = (call, deliver) => {
+      for (const fault of waiting) {
+        const ids = idsIn([...stage.services.log.slice(from), { call }], fault.contract);
+        const origin = this.all.find(({ calls }) => idsIn(calls, fault.contract).includes(fault.step!))!;
+        const step = counterpartOf(fault.step!, idsIn(origin.calls, fault.contract), ids);
+        if (step === undefined) continue;
+        waiting.delete(fault);
+        if (step !== fault.step) stage.inject({ ...fault, step });
+      }
+      deliver({});
+    };
   }
 
   private async runAndCheck(run: Run, from: number): Promise<void> {

@@ -46,7 +46,7 @@ export class Services {
   runningHandlers = 0;
   /** Set while an application restarts. Calls wait for it. */
   restarted: Promise<unknown> | undefined;
-  /** Set in the runs with overlaps. It decides when and how each call is delivered. */
+  /** Set in the runs of a scenario. It decides when and how each call is delivered. */
   gate: ((call: LocalCall, deliver: Delivery) => void) | undefined;
   /** The connected applications, keyed by participant name, including former names. */
   private readonly participants = new Map<string, LocalParticipant>();

@@ -1,0 +1,50 @@
+/** A scenario must not pass silently because its faults or overlaps never took place. */
+import { randomUUID } from 'node:crypto';
+import { BusinessRejection, type SagaContext } from '@assent/client';
+import { code, coordinator, DELIVERY, useMarket } from '../../test/market.js';
+import { type Scenario, unreliable } from '../index.js';
+
+useMarket();
+
+const charges = new Set<string>();
+const provider = unreliable({
+  charge: async (key: string) => charges.add(key) && key,
+  cancel: async (key: string) => charges.delete(key),
+});
+const printed = () => jest.mocked(process.emitWarning).mock.calls.map(([text]) => String(text));
+const charge = ({ key }: { key: string }) => provider.charge(key);
+const undo = (key: string) => provider.cancel(key);
+
+function testPayment(pay: (saga: SagaContext, id: string) => Promise<unknown>, more: Partial<Scenario<unknown>> = {}) {
+  let id = '';
+  return coordinator.underEveryFault({
+    before() {
+      id = `pay-${randomUUID()}`;
+      charges.clear();
+    },
+    run: code((saga) => pay(saga, id)),
+    check: ({ transactions: [{ status }] }) => expect(charges.size).toBe(status === 'committed' ? 1 : 0),
+    without: DELIVERY,
+    ...more,
+  });
+}
+
+describe('a step with a generated id', () => {
+  it('fails if it takes a timeout for a rejection', async () => {
+    const decline = () => Promise.reject(new BusinessRejection('DECLINED', 'No'));
+    const report = testPayment((saga, id) => saga.run(id, (call) => charge(call).catch(decline), { pivot: true }));
+    await expect(report).rejects.toThrow("kind: 'provider_timeout'");
+  });
+
+  it('passes as many runs as with a fixed id if it is correct', async () => {
+    const fixed = await testPayment((saga) => saga.run('pay', charge, { undo }));
+    const generated = await testPayment((saga, id) => saga.run(id, charge, { undo }));
+    expect(generated).toEqual(fixed);
+    expect(printed()).toEqual([]);
+  });
+
+  it('gets only a warning if it comes last and has no compensation', async () => {
+    const { warnings } = await testPayment((saga, id) => saga.run(id, charge, { undo: 'none' }));
+    expect(warnings).toEqual([expect.stringContaining('has no compensation')]);
+  });
+});
