@@ -13,6 +13,7 @@ import type { OverlapScenario, Scenario, ScenarioReport } from './scenario.js';
 const LASTING: ReadonlySet<FaultKind> = new Set(['request_lost', 'response_lost', 'rolled_back']);
 /** How many handlers or values a warning names. */
 const MAX_NAMED = 8;
+const MISSED = 'Some faults were not tested, usually because "before" does not reset all the data. Later runs did not reach these calls';
 const CUT_SHORT =
   'These gaps ended after one second, because the other request seemed to wait for a mutex. If it is only slow, they were not tested';
 
@@ -34,6 +35,7 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
   const notes = [
     ...naming('These handlers never ran in the scenario', neverRan),
     ...naming('These generated values were not compared', ignored ?? []),
+    ...naming(MISSED, runs.missed),
     ...naming(CUT_SHORT, overlaps?.cutShort ?? []),
     ...(isPartial ? ['Only one overlap was tested. Remove "only" to test the faults and the other overlaps.'] : []),
   ];

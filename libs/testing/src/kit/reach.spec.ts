@@ -48,3 +48,13 @@ describe('a step with a generated id', () => {
     expect(warnings).toEqual([expect.stringContaining('has no compensation')]);
   });
 });
+
+it('prints the calls that only the first run has reached', async () => {
+  let stock = 1;
+  const pay = async (saga: SagaContext) => {
+    if ((await saga.run('take', () => stock--, { undo: 'none' })) < 1) throw new BusinessRejection('SOLD_OUT', 'No');
+    await saga.run('pay', charge, { pivot: true });
+  };
+  await testPayment(pay, { strict: true });
+  expect(printed()).toEqual([expect.stringContaining('did not reach these calls: flows.main run.')]);
+});

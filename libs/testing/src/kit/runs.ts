@@ -54,6 +54,12 @@ export class Runs<Result = unknown> {
     this.replays = new Replays((call) => stage.services.deliver(call));
   }
 
+  /** The calls that the run with their fault has not reached. In a run with several faults, one may rightly prevent another. */
+  get missed(): string[] {
+    const unaffected = this.all.filter(({ calls }) => calls.every(({ faults }) => faults.length === 0));
+    return [...new Set(unaffected.flatMap(({ faults }) => faults.map(({ contract, op }) => `${contract} ${op}`)))];
+  }
+
   /** Returns the fault of this kind that hits `logged` when the run with `calls` is repeated. */
   faultAt(kind: FaultKind, logged: LoggedCall, calls: readonly LoggedCall[]): Fault {
     const { contract, op, branch } = logged.call;
