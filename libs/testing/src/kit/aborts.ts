@@ -101,11 +101,24 @@ export class Aborts {
       ...atRollback.filter((kind) => possible.includes(kind)).map((kind) => runs.faultAt(kind, rollback, run.calls)),
       ...(isTested ? [] : runs.providerFaultsAt(rollback, run.calls)),
     ];
-    for (const fault of faults) if (runs.allows(fault.kind)) await runs.play(...run.faults, fault);
+    for (const fault of faults) {
+      if (!runs.allows(fault.kind)) continue;
+      const disturbed = await runs.play(...run.faults, fault);
+      if (fault.kind === 'response_lost' && fault.op === 'run') await this.disturbUnknown(disturbed);
+    }
     if (!isInline || !runs.allows('late')) return;
     const overtaken = await runs.play(...run.faults, this.at('late', step));
     overtaken.doubt =
       'The scenario fails if an action arrives after its compensation. The provider, and its fake, must remember a key that was undone or cancelled.';
+  }
+
+  /** Fails the requests that compensate an inline step whose outcome is unknown, such as those of `undoUnknown`. */
+  private async disturbUnknown({ faults, calls, failure }: Run): Promise<void> {
+    const { runs } = this;
+    const lost = calls.find((logged) => logged.faults.includes('response_lost'));
+    const undo = lost && calls.find((logged) => logged.call.op === 'undo' && isSameStep(logged, lost));
+    if (undo === undefined || failure !== undefined) return;
+    for (const fault of runs.providerFaultsAt(undo, calls)) if (runs.allows(fault.kind)) await runs.play(...faults, fault);
   }
 
   /** Rejects a step of a saga function, which runs the function's own error handling. */

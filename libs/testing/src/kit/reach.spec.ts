@@ -58,3 +58,18 @@ it('prints the calls that only the first run has reached', async () => {
   await testPayment(pay, { strict: true });
   expect(printed()).toEqual([expect.stringContaining('did not reach these calls: flows.main run.')]);
 });
+
+describe('the provider of a step whose outcome is unknown', () => {
+  const without = DELIVERY.filter((kind) => kind !== 'response_lost');
+  const testCancel = (cancel: (key: string) => unknown) =>
+    testPayment((saga, id) => saga.run(id, charge, { undo, undoUnknown: ({ key }) => cancel(key) }), { without });
+
+  it('fails a scenario whose undoUnknown swallows its error', async () => {
+    await expect(testCancel((key) => undo(key).catch(() => undefined))).rejects.toThrow("kind: 'provider_down'");
+  });
+
+  it('passes one that lets the error out', async () => {
+    await testCancel(undo);
+    expect(printed()).toEqual([]);
+  });
+});
