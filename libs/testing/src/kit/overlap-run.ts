@@ -72,6 +72,18 @@ export class OverlapRun {
     return this.second !== undefined && this.played[this.script.sides[1]!].end === undefined;
   }
 
+  /** True if the second side has an unfinished transaction that cannot be waiting for its lock. */
+  private get isSecondDelayed(): boolean {
+    return this.openOf(this.script.sides[1]!).some(({ gid, definition }) => {
+      const { lock } = JSON.parse(definition) as Definition;
+      return lock === undefined || this.calls.some(({ call }) => call.gid === gid);
+    });
+  }
+
+  private openOf(side: Side) {
+    return [...this.stage.rows().values()].filter(({ gid, finishedAtMs }) => finishedAtMs === null && this.ownerOf(gid) === side);
+  }
+
   private async playSides(): Promise<void> {
     const { sides, gap } = this.script;
     for (const side of gap === undefined ? sides : sides.slice(0, 1)) await acting.run(() => this.playToEnd(side), side);
@@ -164,14 +176,14 @@ export class OverlapRun {
       await this.start(side);
       played.isUnchangedByGap = before !== undefined && before === (await this.glimpse());
       await stage.flushOutboxes();
-      const isOpen = () => [...stage.rows().values()].some(({ gid, finishedAtMs }) => finishedAtMs === null && this.ownerOf(gid) === side);
-      await stage.clock.until(() => this.gap === 'closed' || !isOpen(), MAX_GAP_MS);
+      await stage.clock.until(() => this.gap === 'closed' || this.openOf(side).length === 0, MAX_GAP_MS);
     } finally {
       giveWay();
     }
   }
 
   private closeGap(): void {
+    if (this.gap === 'open' && this.isSecondDelayed) this.played.isDelayed = true;
     this.gap = 'closed';
     if (this.played.gap !== undefined) this.played.gap.to ??= this.calls.length;
     // A side that has waited for a mutex starts its transaction only now.

@@ -42,6 +42,8 @@ export interface Played extends Readonly<Record<Side, SideOutcome>> {
   isUnchangedByGap?: boolean;
   /** True if the held call was released because the second side took too much real time. */
   isCutShort?: boolean;
+  /** True if it was released while a transaction of the second side was waiting for something else than its lock. */
+  isDelayed?: boolean;
   failure?: Error;
 }
 

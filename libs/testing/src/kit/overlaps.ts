@@ -2,7 +2,7 @@
 import { errorOf } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import { StuckError } from '../node/index.js';
-import { isSameStep, type LoggedCall, nameOf, ROLLBACKS, rejectionOf } from './call-log.js';
+import { isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, rejectionOf } from './call-log.js';
 import { quoted } from './failed-runs.js';
 import { isBug } from './mistakes.js';
 import { ABORTED_BY_TEST } from './operator.js';
@@ -44,6 +44,16 @@ export class Overlaps {
   /** The names of the overlaps that prove nothing, unless their second request was waiting for the first. */
   get cutShort(): string[] {
     return [...new Set(this.all.filter(({ isCutShort }) => isCutShort).map(({ script }) => `'${nameOfScript(script)}'`))];
+  }
+
+  /** The calls of a second request that came too late for a gap, and that ran inside no other. */
+  get delayed(): string[] {
+    return SIDES.flatMap((side) => {
+      const overlaps = this.all.filter(({ script, gap }) => gap !== undefined && script.sides[1] === side);
+      const calls = overlaps.flatMap((played) => stepsAround(played, side).filter(({ isInside }) => isInside || played.isDelayed === true));
+      const inside = new Set(calls.filter(({ isInside }) => isInside).map(({ key }) => key));
+      return [...new Set(calls.filter(({ key }) => !inside.has(key)).map(({ key }) => `${key} of "${side}"`))];
+    });
   }
 
   private get hasState(): boolean {
@@ -178,6 +188,13 @@ function requireNewSteps(calls: readonly LoggedCall[]): void {
   const isStale = (step: LoggedCall) => step.call.op !== 'next' && rejectionOf(step)?.code === 'rolled_back' && !isUndone(step);
   const call = calls.find(isStale)?.call;
   if (call !== undefined) throw new Error(`${nameOf(call)} is rejected, because an earlier run had the gid "${call.gid}". ${USE_NEW_GIDS}`);
+}
+
+/** The successful calls of the second side's handlers, and whether each came before the end of the gap. */
+function stepsAround(played: Played, side: Side) {
+  const early = played.calls.slice(0, played.gap?.to);
+  const handled = [...played[side].calls].filter(([logged]) => logged.call.op !== 'next' && isAccepted(logged));
+  return handled.map(([logged, key]) => ({ key, isInside: early.includes(logged) }));
 }
 
 function crashOf(played: Played, side: Side): Error | undefined {

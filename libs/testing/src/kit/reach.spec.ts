@@ -1,7 +1,7 @@
 /** A scenario must not pass silently because its faults or overlaps never took place. */
 import { randomUUID } from 'node:crypto';
 import { BusinessRejection, type SagaContext } from '@assent/client';
-import { code, coordinator, DELIVERY, useMarket } from '../../test/market.js';
+import { code, coordinator, DELIVERY, listed, overlap, step, useMarket } from '../../test/market.js';
 import { type Scenario, unreliable } from '../index.js';
 
 useMarket();
@@ -70,6 +70,20 @@ describe('the provider of a step whose outcome is unknown', () => {
 
   it('passes one that lets the error out', async () => {
     await testCancel(undo);
+    expect(printed()).toEqual([]);
+  });
+});
+
+describe('a second request that outlasts the gaps', () => {
+  it('has the calls after its sleep printed', async () => {
+    const meanwhile = code((saga) => saga.sleep(2_000).then(() => step(saga, 'take')));
+    await overlap({ run: listed({ takeAndRestore: 1 }), meanwhile });
+    expect(printed()).toEqual([expect.stringMatching(/never ran inside a gap.*market.take action of "meanwhile"/)]);
+  });
+
+  it('is not mentioned if it waits for a lock', async () => {
+    const order = code((saga) => step(saga, 'takeAndRestore'), { lock: 'stock' });
+    await overlap({ run: order, meanwhile: order });
     expect(printed()).toEqual([]);
   });
 });
