@@ -4,7 +4,7 @@ import { OptionError } from '@assent/protocol';
 import { StuckError } from '../node/index.js';
 import { isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, rejectionOf } from './call-log.js';
 import { quoted } from './failed-runs.js';
-import { isBug } from './mistakes.js';
+import { isBug, technicalAbortsIn } from './mistakes.js';
 import { ABORTED_BY_TEST } from './operator.js';
 import { OverlapRun } from './overlap-run.js';
 import { describeOverlap, gapsOf, nameOfScript, otherThan, type Played, type Script, SIDES, type Side, stepsOf } from './overlap-script.js';
@@ -69,13 +69,28 @@ export class Overlaps {
       const played = await this.playOverlap(script);
       if (this.hasState && played.gap !== undefined) await this.compare(played);
     }
+    this.reviewMeanwhile();
+    const crash = crashOf(alone.run[0]!, 'run');
+    if (this.hasState && crash !== undefined)
+      this.warn('"run" crashes even alone, so it counts as refused, and the loss of its writes would pass.', alone.run[0]!, quoted(crash));
+  }
+
+  /** A request that always fails leaves the data right, whatever the other one does. */
+  private reviewMeanwhile(): void {
     const tried = this.all.filter(({ meanwhile }) => meanwhile.end !== undefined);
-    if (tried.length > 0 && tried.every(({ meanwhile }) => meanwhile.end?.hasThrown))
-      this.warn(
-        '"meanwhile" has thrown in every gap, so it may have tested nothing.',
-        tried[0]!,
-        quoted(errorOf(tried[0]!.meanwhile.end?.error)),
-      );
+    const [first] = tried;
+    if (first === undefined) return;
+    // A transaction without calls was kept out by a lock, which may be what the scenario tests.
+    const abortOf = ({ calls, meanwhile }: Played) =>
+      meanwhile.calls.size === 0 ? undefined : technicalAbortsIn(calls, meanwhile.transactions)[0];
+    if (tried.every(({ meanwhile }) => meanwhile.end?.hasThrown)) {
+      this.warn('"meanwhile" has thrown in every gap, so it may have tested nothing.', first, quoted(errorOf(first.meanwhile.end?.error)));
+    } else if (tried.every((played) => abortOf(played) !== undefined)) {
+      const { code, message } = abortOf(first)!.rejection ?? {};
+      this.warn('"meanwhile" always aborts without a business rejection, so it may have tested nothing.', first, [
+        `  > ${code}: ${message}`,
+      ]);
+    }
   }
 
   private selected(scripts: readonly Script[]): readonly Script[] {

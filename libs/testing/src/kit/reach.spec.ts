@@ -87,3 +87,22 @@ describe('a second request that outlasts the gaps', () => {
     expect(printed()).toEqual([]);
   });
 });
+
+describe('a request that never succeeds', () => {
+  const order = listed({ take: 1 });
+
+  it('gets a warning if it always misses its deadline', async () => {
+    const { warnings } = await overlap({ run: order, meanwhile: code((saga) => saga.sleep(60_000)) });
+    expect(warnings).toEqual([expect.stringContaining('"meanwhile" always aborts')]);
+  });
+
+  it('gets a warning if it crashes after its commit', async () => {
+    const { warnings } = await overlap({ run: () => order().then(() => Promise.reject(new TypeError('No body'))), meanwhile: order });
+    expect(warnings).toEqual([expect.stringContaining('"run" crashes even alone')]);
+  });
+
+  it('gets none if it is declined', async () => {
+    const { warnings } = await overlap({ run: order, meanwhile: listed({ decline: 1 }) });
+    expect(warnings).toEqual([]);
+  });
+});
