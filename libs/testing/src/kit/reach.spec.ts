@@ -1,10 +1,12 @@
 /** A scenario must not pass silently because its faults or overlaps never took place. */
 import { randomUUID } from 'node:crypto';
-import { BusinessRejection, type SagaContext } from '@assent/client';
+import { AssentClient, BusinessRejection, type SagaContext } from '@assent/client';
 import { code, coordinator, DELIVERY, listed, overlap, step, useMarket } from '../../test/market.js';
-import { type Scenario, unreliable } from '../index.js';
+import { type Scenario, TestCoordinator, unreliable } from '../index.js';
 
 useMarket();
+// The service logs the injected errors.
+beforeEach(() => void jest.spyOn(console, 'error').mockImplementation());
 
 const charges = new Set<string>();
 const provider = unreliable({
@@ -105,4 +107,11 @@ describe('a request that never succeeds', () => {
     const { warnings } = await overlap({ run: order, meanwhile: listed({ decline: 1 }) });
     expect(warnings).toEqual([]);
   });
+});
+
+it("takes a stub's BusinessRejection with another name for a rejection", async () => {
+  const noFunds = Object.defineProperty(new BusinessRejection('NO_FUNDS', 'No'), 'name', { value: 'NoFunds' });
+  const assent = new AssentClient({ coordinator: new TestCoordinator({ 'wallet.charge': () => Promise.reject(noFunds) }) });
+  const { cause } = await assent.saga('pay').step('wallet.charge', {}).run({ wait: 'final' });
+  expect(cause?.code).toBe('NO_FUNDS');
 });
