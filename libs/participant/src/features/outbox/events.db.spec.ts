@@ -10,7 +10,7 @@ import { LocalTransactions, outboxMigrations } from '../../index.js';
 import { clock } from '../../service/outbox-service.js';
 import { defaultEventRelayOptions, EventRelay } from './event-relay.js';
 import { EventRows, type OutboxEvent } from './event-rows.js';
-import type { Delivery } from './message.js';
+import { type Delivery, messageState } from './message.js';
 import { MessageRows } from './message-rows.js';
 import { type NewEvent, Outbox } from './outbox.js';
 
@@ -169,6 +169,18 @@ describeOnEachDialect('events in an outbox', (open) => {
     nowMs += 31 * 86_400_000;
     await rows.purge();
     expect(await append(event('customer-77'))).toBe(true);
+  });
+
+  it('survive a purge that has selected them just before they are republished', async () => {
+    const rows = new MessageRows(transactions, () => Date.now() + 86_500_000);
+    await append(event('e1'), event('e2'));
+    await dataSource.query(`UPDATE outbox_message SET state = ${messageState.sent}, ended_at = created_at`);
+    jest.spyOn(transactions, 'execute').mockImplementationOnce(async (work) => {
+      expect(await rows.republish('order.placed', 'e1')).toBe(true);
+      return transactions.execute(work);
+    });
+    await rows.purge();
+    expect(await dataSource.query('SELECT id FROM outbox_message')).toEqual([{ id: 'e1' }]);
   });
 
   it('are published in order by key, one at a time', async () => {
