@@ -105,7 +105,8 @@ export function handlerOf(
   // A name from the class and method is ambiguous if the method has several declarations, but a default name includes the events. The
   // latest comes first, because earlier releases began such a consumer anew at each renaming.
   const formerDefaults = (service.formerly ?? []).map((one) => defaultNameOf(one, declaration)).reverse();
-  const name = isOnlyDeclaration ? given : { ...given, formerly: formerDefaults.filter((one) => given.formerly.includes(one)) };
+  const formerly = formerDefaults.filter((one) => given.formerly.includes(one));
+  const name = isOnlyDeclaration ? given : { ...given, formerly, sharesMethod: true };
   const { consumer } = name;
   if (!CONSUMER.test(consumer)) {
     throw new Error(
@@ -165,6 +166,8 @@ interface ConsumerName {
   readonly isNamed: boolean;
   /** The names that the library may have given the consumer in an earlier release, or before the service was renamed. */
   readonly formerly: readonly string[];
+  /** True if the method has other declarations too. Version 0.4.0 ignores `formerly` for such a consumer, except on NATS. */
+  readonly sharesMethod?: boolean;
   /** True if the given durable consumer served the same method under a former name, so that this one resumes from its position. */
   readonly continues: (durable: string, method: string) => boolean;
 }
