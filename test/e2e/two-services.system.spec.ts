@@ -195,6 +195,18 @@ describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
     expect(await terminals.run(commandWith('SELECT available').text)).toBe('7 0');
   }, 600_000);
 
+  it('then refuses another order with a used id before it can touch the first', async () => {
+    const response = await terminals.run(commandWith('"id": "a1"').text.replace(': 2', ': 1'));
+    expect(response).toContain('gid_conflict');
+  });
+
+  it('then reports a repeated order as committed, although its payloads are gone', async () => {
+    const erase = `${asAdmin('/v1/transactions/a1/erase')} -H 'content-type: application/json' -d '{ "reason": "test" }'`;
+    await until('the order is erased', async () => (await terminals.run(erase)).includes('"outcome":"done"'));
+    const response = await terminals.run(commandWith('"id": "a1"').text);
+    expect(response).toBe('{"status":"committed"}');
+  });
+
   it('then counts an order as an error while the payment service is down, but not an invalid request', async () => {
     const order = (id: string, quantity: number) =>
       terminals.run(commandWith('"id": "a1"').text.replace('a1', id).replace(': 2', `: ${quantity}`));
