@@ -167,6 +167,7 @@ To send an example to the demo, add that header with \`curl -H @.assent/key\`.
 - Any other gid, such as \`order-77\`, is forgotten when its transaction is deleted after \`ASSENT_RETENTION_DAYS\`, so a later retry starts a second transaction.
   \`safeToRepeatUntil\` in the response shows until when a retry is safe.
   A participant that still remembers the first transaction rejects the calls of the second one with \`gid_reused\`, and the second transaction aborts.
+  If less than its \`retentionMs\` lies between the two starts, it [answers from its old records](retention.md#reusing-a-gid) instead.
 - Every 429 and 503 response has a \`Retry-After\` header.
 
 ### Waiting for an outcome
