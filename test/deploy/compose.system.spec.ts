@@ -82,6 +82,15 @@ describe('the compose file', () => {
     rmSync(folder, { recursive: true });
   });
 
+  it('keeps a value that is written with export', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'assent env-'));
+    const file = join(folder, '.env');
+    writeFileSync(file, 'export MYSQL_ROOT_PASSWORD=former\n');
+    spawnSync(process.execPath, [join(deploy, 'make-env.mjs'), file]);
+    expect(readFileSync(file, 'utf8').match(/MYSQL_ROOT_PASSWORD=.*/g)).toEqual(['MYSQL_ROOT_PASSWORD=former']);
+    rmSync(folder, { recursive: true });
+  });
+
   it('publishes ports on this machine only', () => {
     for (const port of Object.values(services).flatMap(({ ports = [] }) => ports)) expect(port).toMatch(/^127\.0\.0\.1:/);
   });
