@@ -244,6 +244,13 @@ const program = findProgram('helm');
     expect(Object.keys(ofKind(manifests, 'PodDisruptionBudget')[0]!.spec)).toEqual(['minAvailable', 'selector']);
   });
 
+  it('takes valueFrom in a map of variables, and any other object as JSON', () => {
+    const valueFrom = { secretKeyRef: { name: 'nats', key: 'url' } };
+    const pod = podOf(render({ extraEnv: { ASSENT_NATS_URL: { valueFrom }, TAGS: { team: 'a' } } }));
+    expect(pod.containers[0]?.env).toContainEqual({ name: 'ASSENT_NATS_URL', valueFrom });
+    expect(pod.containers[0]?.env).toContainEqual({ name: 'TAGS', value: '{"team":"a"}' });
+  });
+
   it('uses an existing service account, and takes variables as a map', () => {
     const manifests = render({ serviceAccountName: 'shared', extraEnv: { TZ: 'UTC' } });
     expect([podOf(manifests), ofKind(manifests, 'ServiceAccount')]).toMatchObject([{ serviceAccountName: 'shared' }, []]);
