@@ -43,7 +43,7 @@ const NOT_CODE: Readonly<Record<DatabaseKind, RegExp>> = {
 };
 
 /** Ignores matches inside strings and comments. The first test spares ordinary statements the cost of removing those. */
-function occursInCode(pattern: RegExp, sql: string, database: DatabaseKind | undefined): boolean {
+export function occursInCode(pattern: RegExp, sql: string, database: DatabaseKind | undefined): boolean {
   return pattern.test(sql) && (database === undefined || pattern.test(sql.replace(NOT_CODE[database], ' ')));
 }
 

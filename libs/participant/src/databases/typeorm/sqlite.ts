@@ -26,6 +26,7 @@ import {
 } from '../../core/local/index.js';
 import { exemptHooks, mustNotWrite } from './query-runners.js';
 import type { RunnerBoundary, RunnerDialect } from './runner-session.js';
+import { type Connection, openReadConnection, refusalOfRead } from './sqlite-reader.js';
 
 /**
  * Creates the dialect. Afterwards, all TypeORM access, including migrations, either queues for the single writer connection or reads
@@ -100,19 +101,6 @@ function kindOf(error: unknown, gate: SqliteGate): ErrorKind {
   if (!gate.inTransaction) return 'over';
   return code === 'SQLITE_CONSTRAINT_PRIMARYKEY' || code === 'SQLITE_CONSTRAINT_UNIQUE' ? 'duplicate' : 'other';
 }
-
-/** The part of better-sqlite3 that is used here. Alternative drivers that are passed in TypeORM's `driver` option provide it too. */
-interface Connection {
-  readonly inTransaction: boolean;
-  exec(sql: string): unknown;
-  prepare(sql: string): { get(): unknown };
-  close(): unknown;
-}
-
-type Driver = new (file: string, options: { readonly readonly: boolean; readonly timeout: number }) => Connection;
-
-/** How long a read waits for another process's lock if the data source sets no `timeout`, in milliseconds. It is the driver's default. */
-const DEFAULT_TIMEOUT_MS = 5_000;
 
 /** TypeORM's query runner for one given connection. It lives as long as the connection, so statements are prepared only once. */
 class ConnectionRunner extends BetterSqlite3QueryRunner {
@@ -208,18 +196,6 @@ class SqliteGate {
   }
 }
 
-function openReadConnection(driver: BetterSqlite3Driver): Connection | null {
-  const options = driver.options;
-  const writing = driver.databaseConnection as Connection;
-  const mode = writing.prepare('PRAGMA journal_mode').get() as { journal_mode: string };
-  if (mode.journal_mode !== 'wal' || Object.keys(driver.attachedDatabases).length > 0) return null;
-  const Driver = driver.sqlite as Driver;
-  const connection = new Driver(options.database, { readonly: true, timeout: options.timeout ?? DEFAULT_TIMEOUT_MS });
-  // The first read opens the write-ahead log. If that fails, the service does not start.
-  connection.prepare('SELECT 1 FROM sqlite_master LIMIT 1').get();
-  return connection;
-}
-
 /** Matches statements that are certain to be read-only. All others wait for the writer connection. */
 const READS = /^\s*SELECT\b/i;
 
@@ -250,7 +226,10 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
     if (this.refused.isOpen) return Promise.resolve().then(() => this.refused.absorbs(sent));
     if (currentAttempt() !== undefined) noteOutsideRead();
     const purpose = READS.test(statement[0]) || (this.gate.isForbidden && isOtherRead(statement[0])) ? 'read' : 'write';
-    if (this.gate.reader !== null && purpose === 'read') return this.gate.reader.query(...statement);
+    if (this.gate.reader !== null && purpose === 'read') {
+      const refusal = refusalOfRead(statement[0]);
+      return refusal === undefined ? this.gate.reader.query(...statement) : Promise.reject(refusal);
+    }
     return this.gate.alone(purpose, sent, () => this.gate.writer.query(...statement));
   }
 

@@ -1,0 +1,69 @@
+/** A read outside a transaction returns what the application's own SQLite connection would return, or fails. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { sqliteDriver } from '@assent/database/sqlite';
+import { DataSource } from 'typeorm';
+import { defaultSqliteDriver } from '../../../../../test/support/sqlite-drivers.js';
+import { LocalTransactions } from '../../index.js';
+import type { Connection } from './sqlite-reader.js';
+
+const itOnBetterSqlite3 = defaultSqliteDriver === 'better-sqlite3' ? it : it.skip;
+
+describe('a read outside a transaction on SQLite', () => {
+  let folder: string;
+  let dataSource: DataSource;
+
+  async function open(prepare: (connection: Connection) => unknown = () => undefined) {
+    folder = mkdtempSync(join(tmpdir(), 'assent-sqlite-reader-'));
+    const prepareDatabase = (connection: Connection) => {
+      prepare(connection);
+      connection.exec("CREATE TABLE person (name TEXT); INSERT INTO person VALUES ('Äda')");
+    };
+    const database = join(folder, 'shop.sqlite');
+    dataSource = new DataSource({ type: 'better-sqlite3', database, driver: sqliteDriver(), enableWAL: true, prepareDatabase });
+    return LocalTransactions.of(await dataSource.initialize());
+  }
+
+  afterEach(async () => {
+    await dataSource.destroy();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it.each([
+    ['ON', 0],
+    ['OFF', 1],
+  ])('follows case_sensitive_like = %s', async (setting, matches) => {
+    await open((connection) => connection.exec(`PRAGMA case_sensitive_like = ${setting}`));
+    expect(await dataSource.query("SELECT * FROM person WHERE name LIKE '%DA'")).toHaveLength(matches);
+  });
+
+  itOnBetterSqlite3('does not round an integer if the application has asked for safe integers', async () => {
+    await open((connection) => connection.defaultSafeIntegers(true));
+    const [{ id }] = await dataSource.query<[{ id: bigint }]>('SELECT 9007199254740993 AS id');
+    expect(String(id)).toBe('9007199254740993');
+  });
+
+  itOnBetterSqlite3('uses a replaced function and its index, without waiting for a transaction or seeing its rows', async () => {
+    const transactions = await open((connection) =>
+      connection.function('lower', { deterministic: true }, (text) => String(text).toLowerCase()),
+    );
+    await dataSource.query('CREATE INDEX by_name ON person (lower(name))');
+    const found = await transactions.run(async (manager) => {
+      await manager.query("INSERT INTO person VALUES ('äda')");
+      return dataSource.query<unknown[]>("SELECT name FROM person WHERE lower(name) = lower('ÄDA')");
+    });
+    expect(found).toEqual([{ name: 'Äda' }]);
+  });
+
+  it.each(['last_insert_rowid()', 'changes()', 'total_changes()'])(
+    'refuses %s, which a transaction or a string may contain',
+    async (call) => {
+      const transactions = await open();
+      await expect(dataSource.query(`SELECT ${call}`)).rejects.toThrow('use RETURNING');
+      expect(await dataSource.query(`SELECT '${call}' AS text`)).toEqual([{ text: call }]);
+      const inside = await transactions.run((manager) => manager.query<unknown[]>(`SELECT ${call} AS number`));
+      expect(inside).toEqual([{ number: 1 }]);
+    },
+  );
+});
