@@ -3,6 +3,7 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { sqliteOptions } from '@assent/database/sqlite';
 import { StoreUnavailableError } from '@assent/engine';
 import { shippedPolicies } from '@assent/protocol';
 import { databaseOptions } from '@assent/service';
@@ -62,6 +63,24 @@ describe('opening a store on SQLite', () => {
     chmodSync(file, 0o640);
     await (await openTransactionStore(options())).store.close();
     expect(modes()).toContainEqual(['a.sqlite', '640']);
+  });
+
+  it('keeps its commits if its process already had the file open, and another process reads it', async () => {
+    const file = join(folder, 'deep', 'down', 'a.sqlite');
+    const application = await new DataSource(sqliteOptions(file)).initialize();
+    await application.query('CREATE TABLE wares (sku TEXT)');
+    const { store } = await openTransactionStore(options());
+    const driver = createRequire(join(process.cwd(), 'package.json')).resolve('libsql');
+    const script = `const D = require(${JSON.stringify(driver)}); const d = new D(process.argv[1]); console.log(d.prepare('SELECT gid FROM global_transaction').all().map((row) => row.gid).join()); d.close()`;
+    const readOutside = () => execFileSync(process.execPath, ['-e', script, file], { encoding: 'utf8' }).trim();
+    // A reader that finds no other process's lock deletes the write-ahead log when it closes.
+    readOutside();
+    const node = await Node.enter(store);
+    await node.commit({ begins: [aBegin('g-1', null)] });
+    const stored = readOutside();
+    await store.close();
+    await application.destroy();
+    expect(stored).toBe('g-1');
   });
 
   it('names a file that is no database', async () => {

@@ -48,7 +48,8 @@ export async function inspectSqlite(file: string): Promise<readonly Diagnosis[]>
  * gives its auxiliary files, such as the write-ahead log, the same mode.
  */
 function createForOwner(file: string): void {
-  closeSync(openSync(file, 'a', 0o600));
+  // Closing any descriptor of a file releases the locks that this process's other connections hold on it.
+  if (!existsSync(file)) closeSync(openSync(file, 'a', 0o600));
 }
 
 /** Returns an error's message. It avoids `instanceof Error`, because a native driver may create its errors in another realm. */
