@@ -1,5 +1,5 @@
 /** `assent import` moves everything from a SQLite file to a server, or nothing. */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SqliteDriverName } from '@assent/database/sqlite';
@@ -123,6 +123,15 @@ describe('importing a SQLite file', () => {
     await dataSource.query("INSERT INTO assent_migration (timestamp, name) VALUES (1864000000000, 'Future1864000000000')");
     await store.close();
     await expect(attempt()).rejects.toThrow('newer version');
+  });
+
+  it('renames the file and not a symbolic link to it', async () => {
+    const { store } = await openFile();
+    await store.close();
+    const link = join(folder, 'link.sqlite');
+    symlinkSync(file, link);
+    await importSqlite(link, () => openTransactionStore({ url: `sqlite:${join(folder, 'target.sqlite')}`, leaseMs: LEASE_MS }));
+    expect([existsSync(file), existsSync(`${file}.imported`)]).toEqual([false, true]);
   });
 
   it('does not overwrite the file of an earlier import', async () => {

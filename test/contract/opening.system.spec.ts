@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -48,6 +48,16 @@ describe('opening a store on SQLite', () => {
     await expect(openTransactionStore(options())).rejects.toThrow(/^Another coordinator is using .*a\.sqlite/);
     await first.store.close();
     const second = await openTransactionStore(options());
+    await second.store.close();
+  });
+
+  it('locks a file against every symbolic link to it, even one that was made before the file', async () => {
+    const open = (name: string) => openTransactionStore({ url: `sqlite:${join(folder, name)}`, leaseMs: LEASE_MS });
+    for (const link of ['blue', 'green']) symlinkSync('shared', join(folder, link));
+    const first = await open('blue');
+    for (const name of ['shared', 'green']) await expect(open(name)).rejects.toThrow(/^Another coordinator is using/);
+    await first.store.close();
+    const second = await open('green');
     await second.store.close();
   });
 

@@ -8,7 +8,7 @@ import { columnsOf } from '../inspection.js';
 import type { OpenedStore } from '../open.js';
 import { migrationsTableName, RetryPolicyEntity } from '../schema/index.js';
 import { places } from '../server/server-reads.js';
-import { openSqlite, sqliteDataSource } from './open-sqlite.js';
+import { openSqlite, sqliteDataSource, targetOf } from './open-sqlite.js';
 
 /** The limits on rows and bytes per INSERT statement. A row that exceeds the byte limit is sent on its own. */
 const PAGE_ROWS = 200;
@@ -25,8 +25,9 @@ export interface Imported {
  * @throws Error with one line if a coordinator uses the file, the file is not a coordinator's, or the target has rows.
  */
 export async function importSqlite(file: string, openTarget: () => Promise<OpenedStore>, driver?: SqliteDriverName): Promise<Imported> {
-  const renamedTo = `${file}.imported`;
   if (!existsSync(file)) throw new Error(`${resolve(file)} does not exist.`);
+  const realFile = targetOf(file);
+  const renamedTo = `${realFile}.imported`;
   if (existsSync(renamedTo)) throw new Error(`${resolve(renamedTo)} exists from an earlier import. Move it away first.`);
   await checkFile(file, driver);
   const source = await openSqlite(file, driver);
@@ -40,9 +41,9 @@ export async function importSqlite(file: string, openTarget: () => Promise<Opene
     await source.store.close();
   }
   try {
-    renameSync(file, renamedTo);
+    renameSync(realFile, renamedTo);
   } catch (cause) {
-    throw new Error(`The data was imported, but ${resolve(file)} cannot be renamed. Move it away, so that no coordinator uses it.`, {
+    throw new Error(`The data was imported, but ${resolve(realFile)} cannot be renamed. Move it away, so that no coordinator uses it.`, {
       cause,
     });
   }

@@ -1,6 +1,6 @@
 /** Opens a SQLite file as a coordinator's database, and locks it against other coordinators. Creates the file and its tables if needed. */
 
-import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, existsSync, lstatSync, mkdirSync, openSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { type SqliteDatabase, type SqliteDriver, type SqliteDriverName, sqliteDriver, sqliteOptions } from '@assent/database/sqlite';
 import { noFailpoints } from '@assent/protocol';
@@ -15,7 +15,7 @@ import { SqliteTransactionStore } from './sqlite-transaction-store.js';
 export async function openSqlite(file: string, preferred?: SqliteDriverName, failpoints = noFailpoints) {
   mkdirSync(dirname(file), { recursive: true });
   const driver = sqliteDriver(preferred);
-  const lock = lockFile(driver, file);
+  const lock = lockWithTarget(driver, file);
   let dataSource: DataSource | null = null;
   try {
     createForOwner(file);
@@ -68,6 +68,34 @@ function openWriter(driver: SqliteDriver, file: string): SqliteDatabase {
   database.pragma('fullfsync = ON');
   database.pragma(SECURE_DELETE);
   return database;
+}
+
+function isLink(file: string): boolean {
+  return lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+}
+
+/** Returns the file to which a symbolic link leads, and any other path as it is. */
+export function targetOf(file: string): string {
+  return isLink(file) ? realpathSync(file) : file;
+}
+
+/** Locks the target of a symbolic link, and also the link's own name, which is all that versions up to 0.4.0 lock. */
+function lockWithTarget(driver: SqliteDriver, file: string): { release(): void } {
+  const own = lockFile(driver, file);
+  if (!isLink(file)) return own;
+  try {
+    createForOwner(file);
+    const target = lockFile(driver, targetOf(file));
+    return {
+      release() {
+        target.release();
+        own.release();
+      },
+    };
+  } catch (error) {
+    own.release();
+    throw error;
+  }
 }
 
 /**
