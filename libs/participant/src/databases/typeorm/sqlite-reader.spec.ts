@@ -1,4 +1,4 @@
-/** A read outside a transaction returns what the application's own SQLite connection would return, or fails. */
+/** A read outside a transaction finds the same rows as the application's own SQLite connection. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -36,12 +36,6 @@ describe('a read outside a transaction on SQLite', () => {
   ])('follows case_sensitive_like = %s', async (setting, matches) => {
     await open((connection) => connection.exec(`PRAGMA case_sensitive_like = ${setting}`));
     expect(await dataSource.query("SELECT * FROM person WHERE name LIKE '%DA'")).toHaveLength(matches);
-  });
-
-  itOnBetterSqlite3('does not round an integer if the application has asked for safe integers', async () => {
-    await open((connection) => connection.defaultSafeIntegers(true));
-    const [{ id }] = await dataSource.query<[{ id: bigint }]>('SELECT 9007199254740993 AS id');
-    expect(String(id)).toBe('9007199254740993');
   });
 
   itOnBetterSqlite3('uses a replaced function and its index, without waiting for a transaction or seeing its rows', async () => {

@@ -7,7 +7,6 @@ export interface Connection {
   readonly inTransaction: boolean;
   exec(sql: string): unknown;
   prepare(sql: string): Statement;
-  defaultSafeIntegers(isOn: true): unknown;
   function(name: string, options: object, call: (...values: unknown[]) => unknown): unknown;
   close(): unknown;
 }
@@ -39,10 +38,10 @@ export function openReadConnection(driver: BetterSqlite3Driver): Connection | nu
 /**
  * Copies the settings without which a read would silently return something else. The data source's `prepareDatabase` cannot simply run
  * again, because it may write, be asynchronous, or keep the connection that it receives.
+ * `defaultSafeIntegers` is left out, because existing programs expect numbers from these reads.
  */
 function imitate(writer: Connection, reader: Connection): void {
   const { matches } = writer.prepare("SELECT 'a' LIKE 'A' AS matches").get() as { matches: number | bigint };
-  if (typeof matches === 'bigint') reader.defaultSafeIntegers(true);
   if (Number(matches) === 0) reader.exec('PRAGMA case_sensitive_like = ON');
   const present = functionsOf(reader);
   for (const own of functionsOf(writer).filter(({ builtin, type }) => !builtin && type === 's')) {
