@@ -149,6 +149,38 @@ describe('An older saga with the same key and payload', () => {
   });
 });
 
+describe('An attempt that differs in a timestamp', () => {
+  const other = { ...KEY, payload: { ...WAITS, at: 2 } };
+  const accepting = (...accept: readonly string[]) => ({ ...inJobOf(), accept });
+
+  it('is a doubt if it was cancelled, unless the key is accepted as shared', async () => {
+    const { aborted, doubts, rerun } = await aShop();
+    await aborted('a', KEY);
+    await aborted('b', other);
+    expect(await doubts('a')).toEqual(['declined']);
+    expect(await rerun('a', accepting())).toBe('rerun_in_doubt');
+    expect(await rerun('a', accepting('key'))).toBe('done');
+  });
+
+  it('is a doubt if it was still running, which does not stop a single rerun', async () => {
+    const { begin, aborted, doubts, rerun } = await aShop();
+    await begin('a', other);
+    await aborted('b', KEY);
+    expect(await doubts('b')).toEqual(['duplicate']);
+    expect(await rerun('b')).toBe('done');
+  });
+
+  it('passes on what it has left behind, until a saga with the key commits', async () => {
+    const { aborted, committed, doubts } = await aShop();
+    await aborted('a', { ...KEY, payload: { groups: [MAIL, WAIT] } });
+    await aborted('b', other);
+    expect(await doubts('b')).toEqual(['step:mail']);
+    await committed('c', other);
+    await aborted('d', KEY);
+    expect(await doubts('d')).toEqual([]);
+  });
+});
+
 describe('A saga with the same lock', () => {
   it('is a doubt if it arrived later and has not aborted, unless it belongs to another principal', async () => {
     const { aborted, committed, doubts, rerun } = await aShop();

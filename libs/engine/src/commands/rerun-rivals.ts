@@ -51,10 +51,12 @@ export class Rivals {
     const newer = others.filter((one) => one !== started && (one.createdAtMs >= origin.createdAtMs || reruns.includes(one)));
     const rivals = [...newer.filter(mayHaveEffect), ...(await this.awaitingTurn(newer, origin, inJob))];
     const repetition = rivals.find(isEqual);
-    const effective = others.filter((one) => isEqual(one) && mayHaveEffect(one));
-    const duplicate = effective.find((one) => one.status === 'aborted' || wasRunningAt(one, origin.createdAtMs));
-    // The attempts before an equal saga that took effect belong to that one.
-    const attempts = others.filter((one) => equal.has(one.gid) && effective.every((done) => byArrival(one, done) > 0));
+    const same = tracesOf(others.filter(isEqual), origin);
+    // Until `key` is accepted, another payload may be the same order with another timestamp. A rival raises that doubt anyway.
+    const mayBeAttempts = rivals.length === 0 && !isAccepted('key', accept);
+    const similar = tracesOf(mayBeAttempts ? others.filter((one) => one !== started) : [], origin);
+    const duplicate = same.duplicate ?? similar.duplicate;
+    const attempts = new Set([...same.attempts.filter(({ gid }) => equal.has(gid)), ...similar.attempts]);
     return {
       gid: started?.gid ?? next,
       isStarted: started !== undefined,
@@ -141,6 +143,15 @@ export class Rivals {
   }
 }
 
+/** Finds among the other sagas of an order one that may have done its work, and the aborted attempts. */
+function tracesOf(sagas: readonly Outline[], origin: Outline) {
+  const effective = sagas.filter(mayHaveEffect);
+  const duplicate = effective.find((one) => one.status === 'aborted' || wasRunningAt(one, origin.createdAtMs));
+  // The attempts before a saga that took effect belong to that one.
+  const attempts = sagas.filter((one) => effective.every((done) => byArrival(one, done) > 0));
+  return { duplicate, attempts };
+}
+
 function firstOfChain({ gid, definition }: Outline): string {
   return definition.code?.chain?.first ?? gid;
 }
@@ -167,7 +178,7 @@ function keyDoubtsOf(own: Outline, rival: Outline | undefined, duplicate: Outlin
   if (rival !== undefined) doubts.push({ name: 'key', detail: `${newerThan(own, rival)}, and ${stateOf(rival)}. It has another payload.` });
   if (duplicate !== undefined) {
     const relation = duplicate.status === 'aborted' ? 'was not fully rolled back' : 'was running when this one started';
-    const detail = `The equal transaction ${duplicate.gid} ${relation}, and ${stateOf(duplicate)}.`;
+    const detail = `The transaction ${duplicate.gid} with the same name and key ${relation}, and ${stateOf(duplicate)}.`;
     doubts.push({ name: 'duplicate', detail });
   }
   return doubts;
