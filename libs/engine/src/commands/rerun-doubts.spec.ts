@@ -123,6 +123,14 @@ describe('An older saga with the same key and payload', () => {
     expect(await doubts('b')).toEqual(['duplicate']);
   });
 
+  it('is a doubt if it was cancelled after the newer one had started', async () => {
+    const { begin, aborted, abort, doubts } = await aShop();
+    await begin('a', KEY);
+    await aborted('b', KEY);
+    await abort('a');
+    expect(await doubts('b')).toEqual(['declined']);
+  });
+
   it('is no doubt if it had finished', async () => {
     const { committed, aborted, doubts } = await aShop();
     await committed('a', KEY);

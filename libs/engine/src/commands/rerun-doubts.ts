@@ -47,11 +47,11 @@ export function doubtsAbout({ kept, maybeKept, signals }: Leftovers): readonly D
   ];
 }
 
-/** `attempts` are the other aborted sagas of the same order. A newer one that was aborted on purpose may have ended the order. */
+/** `attempts` are the other aborted sagas of the same order. One that was aborted on purpose since `own` began may have ended it. */
 export function declinedDoubtsOf(own: Pick<TransactionView, 'createdAtMs'>, attempts: readonly TransactionView[]): readonly Doubt[] {
-  const declined = attempts.find((one) => one.createdAtMs > own.createdAtMs && isDeclined(one));
+  const declined = attempts.find((one) => (one.decision?.atMs ?? one.createdAtMs) > own.createdAtMs && isDeclined(one));
   if (declined === undefined) return [];
-  return [{ name: 'declined', detail: `The newer attempt ${declined.gid} at the same order was cancelled or rejected.` }];
+  return [{ name: 'declined', detail: `The saga ${declined.gid} with the same name and key has since been cancelled or rejected.` }];
 }
 
 function isDeclined(attempt: TransactionView): boolean {
