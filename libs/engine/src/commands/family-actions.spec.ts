@@ -154,3 +154,24 @@ describe('a saga that has continued, and whose predecessor has a detached child 
     expect(found.map(({ path }) => path.join())).toEqual(['kid', 'kid', 'kid']);
   });
 });
+
+it.each(['has finished', 'is paused too'])('resumes children in the order of their lock if its holder %s', async (holder) => {
+  const locked = (group: object) => ({ ...held(group), detached: true, lock: { name: 'account', ifHeld: 'wait' } });
+  const ids = many(4, 'entry');
+  const entries = ids.map((id) => ({ [id]: locked({ [id]: step('bank') }) }));
+  const family = await Family.settled({ groups: [{ holder: locked(waits) }, ...entries, waits] });
+  const { clock, branches } = family.world;
+  await family.act({ kind: 'pause' });
+  await family.act({ kind: 'signal', name: 'go', id: 'go', payload: '{}' }, gidAt('holder'));
+  if (holder === 'has finished') await family.act({ kind: 'resume' }, gidAt('holder'));
+  await family.settle();
+  const { store } = family.node;
+  const read = store.read.bind(store);
+  jest.spyOn(store, 'read').mockImplementation(async (gid) => {
+    if (gid === gidAt(ids[0]!)) await new Promise<void>((resolve) => clock.after(300, resolve));
+    return read(gid);
+  });
+  await family.act({ kind: 'resume' });
+  await family.world.allFinal(ids.map((id) => gidAt(id)));
+  expect(branches.calls.filter(({ op }) => op === 'action').map(({ branch }) => branch)).toEqual(ids);
+});

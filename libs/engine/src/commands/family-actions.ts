@@ -7,12 +7,12 @@
  * | pause, abort, change-policy | each parent before its children | Once a parent is changed, it starts no child that would be missed. |
  * | retry, resume, wake | all are chosen first, and the named saga is last | What the sagas go on to do must not be retried or woken too. |
  */
-import { type TransactionView, view } from '@assent/protocol';
+import { type Transaction, type TransactionView, view } from '@assent/protocol';
 import { EngineError } from '../api.js';
 import type { DriverPorts } from '../driver/index.js';
 import { transactionOf } from '../rows.js';
 import { StoreUnavailableError, type TransactionStore } from '../transaction-store.js';
-import type { ActionEffect } from './action-effect.js';
+import type { ActionEffect, DescendantEffect } from './action-effect.js';
 import { type CommandPorts, KeyedMutex } from './commands.js';
 import { exemptionBelow, isPassedOn, mayHaveDescendants, specForDescendants, treatmentOf, walkDescendants } from './descendants.js';
 import { type FamilyReader, familyChoicesOf, familyEffectOf, hasNothingToDo, withDescendants } from './family-previews.js';
@@ -21,10 +21,13 @@ import type { ActionResult } from './operator-actions.js';
 import { type ActionPreview, type Choices, type CurrentState, previewOf } from './previews.js';
 import { uuidV7 } from './recorder.js';
 import { type RerunPorts, Reruns } from './reruns.js';
+import { roundsOfWaiters } from './resume-order.js';
 
 interface FamilyPorts extends Pick<CommandPorts, 'random'>, Pick<DriverPorts, 'self'>, RerunPorts {
   readonly store: Pick<TransactionStore, 'read' | 'readMany' | 'findAudit' | 'rowBytes'>;
 }
+
+type Chosen = Pick<DescendantEffect, 'gid' | 'effect'>;
 
 /** What has become of the actions that were passed on so far. */
 class Tally {
@@ -121,12 +124,24 @@ export class FamilyActions {
   }
 
   private async passToChosen(state: CurrentState, action: OperatorAction, tally: Tally): Promise<void> {
-    const from = state.tx.gid;
-    const read = (gids: readonly string[]) => this.readForAction(gids, action.spec, tally);
+    const locked = new Map<string, Transaction>();
+    const read = async (gids: readonly string[]) => {
+      const states = await this.readForAction(gids, action.spec, tally);
+      for (const { tx } of states) if (tx.definition.lock !== undefined) locked.set(tx.gid, tx);
+      return states;
+    };
     const { descendants } = await familyEffectOf(state, action.spec, { ...this.reader(), read });
-    const chosen = descendants.filter(({ treatment }) => treatment === 'changed').reverse();
-    while (chosen.length > 0) {
-      const passing = chosen.splice(0, AT_ONCE).map(async ({ gid, effect = null }) => {
+    const chosen = descendants.filter(({ treatment }) => treatment === 'changed');
+    const rounds = action.spec.kind === 'resume' ? roundsOfWaiters(chosen.flatMap(({ gid }) => locked.get(gid) ?? [])) : [];
+    const waiters = new Set(rounds.flat());
+    const others = chosen.filter(({ gid }) => !waiters.has(gid)).reverse();
+    const groups = [...rounds.map((gids) => gids.map((gid) => ({ gid }))), others];
+    for (const group of groups) await this.passToGroup(state.tx.gid, group, action, tally);
+  }
+
+  private async passToGroup(from: string, group: readonly Chosen[], action: OperatorAction, tally: Tally): Promise<void> {
+    for (let first = 0; first < group.length; first += AT_ONCE) {
+      const passing = group.slice(first, first + AT_ONCE).map(async ({ gid, effect = null }) => {
         for (const [place, spec] of specsFor(specForDescendants(from, action.spec)!, effect).entries()) {
           const passed = this.passed(from, action, spec);
           // A wake that is sent again after a crash must not end the next sleep of a saga that it has already reached.
