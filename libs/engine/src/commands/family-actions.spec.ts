@@ -9,6 +9,7 @@ import { many } from '../../test/troubled-world.js';
 import { descendantsOf } from '../family-search.js';
 import { StoreUnavailableError } from '../transaction-store.js';
 import type { ActionSpec } from './operator-action.js';
+import { ancestorsOf, outlineOf } from './rerun-origins.js';
 
 const DAY_MS = 86_400_000;
 const held = (...groups: readonly object[]) => ({ child: 'order.part', payload: { groups } });
@@ -174,4 +175,13 @@ it.each(['has finished', 'is paused too'])('resumes children in the order of the
   await family.act({ kind: 'resume' });
   await family.world.allFinal(ids.map((id) => gidAt(id)));
   expect(branches.calls.filter(({ op }) => op === 'action').map(({ branch }) => branch)).toEqual(ids);
+});
+
+it("counts a parent's successors among the ancestors to which a job leaves a child, but not its predecessors", async () => {
+  const loose = { ...held(waits), detached: true };
+  const second = { groups: [{ loose }], continueWith: { groups: [], continueWith: { groups: [waits] } } };
+  const family = await Family.settled({ groups: [], continueWith: second });
+  const child = family.all().find(({ definition }) => definition.code?.parent !== undefined)!;
+  const ancestors = await family.world.clock.settled(ancestorsOf(family.node.store, outlineOf(family.world.row(child.gid))));
+  expect(ancestors.map((gid) => family.stored(gid).definition.code?.chain?.number)).toEqual([2, 4, 3]);
 });

@@ -47,10 +47,23 @@ export function sourceOf({ rerunOf, code }: Definition): string | undefined {
   return rerunOf ?? code?.chain?.first;
 }
 
-/** The gids of a saga's parent, grandparent and so on. A rerun has those of its original. */
+/** The gids of a saga's parent, grandparent and so on, and of their latest successors. A rerun has those of its original. */
 export async function ancestorsOf(store: Reader, saga: Outline): Promise<readonly string[]> {
   const lineage = await followLinks(store, saga, (definition) => definition.code?.parent?.gid ?? sourceOf(definition));
-  return lineage.slice(0, -1).flatMap(({ definition }) => definition.code?.parent?.gid ?? []);
+  const parents = lineage.slice(1).filter(({ gid }, place) => gid === lineage[place]!.definition.code?.parent?.gid);
+  const gids: string[] = [];
+  for (const parent of parents) gids.push(parent.gid, ...(await successorsOf(store, parent)));
+  return gids;
+}
+
+/** Goes back from the newest, because a job may have selected one that has continued since. */
+async function successorsOf(store: Reader, saga: Outline): Promise<readonly string[]> {
+  if (saga.definition.branches.at(-1)?.successor === undefined) return [];
+  const first = (await readOutline(store, saga.definition.code?.chain?.first)) ?? saga;
+  const latest = await readOutline(store, first.definition.code?.latest?.gid);
+  if (latest === null || latest.gid === saga.gid) return [];
+  const chain = await followLinks(store, latest, ({ code }) => (code?.chain?.previous === saga.gid ? undefined : code?.chain?.previous));
+  return chain.map(({ gid }) => gid);
 }
 
 export async function arrivalOf(store: Reader, saga: Outline): Promise<Arrival> {
