@@ -11,7 +11,7 @@ export const chainMutants = [
   {
     name: 'forgets the read signals at a hand-over',
     file: 'libs/protocol/src/step/chain.ts',
-    original: '[...(chain?.known ?? []), ...read]',
+    original: '[...knownSignalsOf(tx.definition.code!), ...read]',
     mutated: '[]',
   },
   {

@@ -318,3 +318,18 @@ it("passes an application's abort on to the latest rerun, and refuses it once th
   await signal(rerunOf(rerunOf('g')));
   await expect(abort('g')).rejects.toMatchObject({ code: 'already_committing' });
 });
+
+it('ignores a repeated signal that a predecessor has read, but takes one again that the aborted saga had read', async () => {
+  const continueWith = { groups: [{ ok: { signal: 'ok' } }, { end: { signal: 'end' } }], continueWith: WAITS };
+  const { abort, signal, rerun, rerunOf } = await aShop({ ...WAITS, continueWith });
+  await signal('g');
+  await signal('g', 'ok');
+  const successor = (await abort('g')).view.gid;
+  await rerun(successor);
+  const again = rerunOf(successor);
+  expect(await signal(again)).toMatchObject({ kind: 'repeated' });
+  expect(await signal(again, 'ok')).toMatchObject({ kind: 'done' });
+  await signal(again, 'end');
+  const next = (await signal(again, 'other')).view.gid;
+  expect(await signal(next)).toMatchObject({ kind: 'repeated', view: { chain: { first: again } } });
+});

@@ -88,6 +88,8 @@ export interface Code {
   readonly isLegacy?: true;
   /** Set if this saga continues another one. */
   readonly chain?: Chain;
+  /** Only in the rerun of a successor: its `Chain.known`, because the sagas that have read those signals stay committed. */
+  readonly known?: readonly string[];
   /** Only in the first saga of a chain: the newest successor that is known to be stored. */
   readonly latest?: { readonly gid: Gid; readonly number: number };
   /** The pause that was in force when this saga continued, and that its successor starts with. */

@@ -5,7 +5,7 @@
 import { continuedAs } from '../model/facts.js';
 import { isRecording, openOf, signalsNotIn, sleepsAfter } from '../model/journal.js';
 import type { Transaction } from '../model/transaction.js';
-import { fingerprintOf, handingOver } from './chain.js';
+import { fingerprintOf, handingOver, knownSignalsOf } from './chain.js';
 import { settle } from './decide.js';
 import { countedSignalsOf, isHistoryTooLarge } from './history.js';
 import { withoutDelayEnd } from './journal.js';
@@ -19,7 +19,7 @@ export function receive(tx: Transaction, { signal, atMs }: EventOf<'signalled'>)
   if (code === undefined) return refuse('it is not a saga as code');
   const { signals = [] } = code;
   const own = signals.find(({ id }) => id === signal.id);
-  const known = own === undefined ? code.chain?.known.find((earlier) => earlier.startsWith(`${signal.id} `)) : fingerprintOf(own);
+  const known = own === undefined ? knownSignalsOf(code).find((earlier) => earlier.startsWith(`${signal.id} `)) : fingerprintOf(own);
   if (known !== undefined) {
     if (known === fingerprintOf(signal)) return repeated(tx);
     return refused(
