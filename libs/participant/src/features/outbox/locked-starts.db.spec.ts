@@ -172,6 +172,19 @@ describeOnEachDialect('starts with a lock', (open) => {
     expect(coordinator.received).toEqual(['a', 'b']);
   });
 
+  it('do not hold up a resent signal by key that the holder of their lock had accepted', async () => {
+    await commit(start('a'), start('b'));
+    await transactions.run((manager) => outbox().signal(manager, { saga: 'shop.b', key: KEY }, 'approved'));
+    startRelay('strict');
+    await until('all are sent', async () => (await messages().list('sent', 0, 10)).length === 3);
+    const toHolder = `UPDATE outbox_message SET payload = REPLACE(payload, '"recipient":"signal"', '"recipient":"a"')`;
+    await transactions.run((manager) => manager.query(toHolder));
+    coordinator.locks.set('a', { state: 'held' });
+    await restore();
+    await until('the signal is sent', () => coordinator.received.includes('signal'));
+    expect(coordinator.received).toEqual(['a', 'signal']);
+  });
+
   it.each(['b', { saga: 'shop.b', key: KEY }])(
     'are resent when the previous one has finished, and before a signal to %j',
     async (target) => {
