@@ -36,12 +36,15 @@ export function describeSignals(open: OpenDatabase): void {
     };
 
     /** The name of a signal is the first word of its id. */
-    function instance() {
+    function instance(parts: Partial<ConstructorParameters<typeof TransactionRelay>[0]> = {}) {
       const transactions = LocalTransactions.of(stage.dataSource);
       const now = () => stage.nowMs;
       const log = { sent: jest.fn(), held: jest.fn(), waiting: jest.fn(), recovered: jest.fn() };
       const rows = new TransactionRows(transactions, now);
-      const relay = new TransactionRelay({ rows, begin, clock, log: { ...log, failed: (row) => failed.add(signalIn(row)!.id!) } }, FAST);
+      const relay = new TransactionRelay(
+        { rows, begin, clock, log: { ...log, failed: (row) => failed.add(signalIn(row)!.id!) }, ...parts },
+        FAST,
+      );
       const commits = new CommitListener(({ gids }) => relay.send(gids));
       stage.dataSource.subscribers.push(commits);
       relays.push(relay);
@@ -116,6 +119,20 @@ export function describeSignals(open: OpenDatabase): void {
         await untilAccepted('close');
         await until('all items have failed', () => failed.size === 10);
         expect(asked.slice(0, 4)).toEqual(['item-0', 'item-0', 'item-0', 'close']);
+      });
+
+      it('are not repeated by a slow instance after another has sent them', async () => {
+        let lostMs = 0;
+        const slowly: Send = async (message) => {
+          lostMs += 1_000;
+          await stage.dataSource.query("UPDATE outbox_message SET state = 1 WHERE payload LIKE '%item%'");
+          return begin(message);
+        };
+        const { start, signal } = instance({ begin: slowly, clock: { ...clock, monotonicMs: () => clock.monotonicMs() + lostMs } });
+        await signal('g1', [...items(3), 'close']);
+        start();
+        await untilAccepted('close');
+        expect(asked).toEqual(['item-0', 'close']);
       });
 
       it('that is missing block no others', async () => {

@@ -43,12 +43,17 @@ export async function signalQueuesOf(
   });
 }
 
-/** Sends a queue up to the first signal that is neither sent nor failed. Never throws. */
-export async function sendSignals(queue: readonly StartMessage[], send: Send): Promise<Turn> {
+/** Sends a queue up to the first signal that is neither sent nor failed, without those that no longer wait. Never throws. */
+export async function sendSignals(
+  queue: readonly StartMessage[],
+  send: Send,
+  isWaiting: (message: StartMessage) => Promise<boolean>,
+): Promise<Turn> {
   const delivered: DeliveredMessage[] = [];
   const forbidden = new Map<string, StartDelivery>();
   let obstacle: StartDelivery | undefined;
   for (const message of queue.slice(0, PER_ROUND)) {
+    if (obstacle === undefined && !(await isWaiting(message))) continue;
     const { name } = signalIn(message)!;
     const delivery = forbidden.get(name) ?? obstacle ?? (await send(message));
     delivered.push({ message, delivery });
