@@ -27,6 +27,18 @@ export function describeAgeing(open: OpenDatabase): void {
       expect(await kept()).toEqual([]);
     });
 
+    it.each(['hold', 'report'] as const)('with order %s, a new event with the id of a dead letter is reported', async (order) => {
+      const { receive, pass } = await stage.consumer({}, { [PLACED]: { order } });
+      const first = stage.event({ id: 'same' });
+      stage.failOn('same');
+      await receive(first);
+      await pass(32 * DAY_MS);
+      await receive(first);
+      expect(stage.logged('has no effect')).toEqual([]);
+      await receive(stage.event({ id: 'same', key: 'other' }));
+      expect(stage.logged('has no effect')).toHaveLength(1);
+    });
+
     it.each([{ keyRetentionMs: 30 * DAY_MS }, { eventRetentionMs: 7 }])('%j is refused as too short', (options) => {
       expect(() => checkOutboxOptions(options)).toThrow(Object.keys(options)[0]);
     });
