@@ -39,6 +39,30 @@ export function describeAgeing(open: OpenDatabase): void {
       expect(stage.logged('has no effect')).toHaveLength(1);
     });
 
+    it('a letter without a handler does not overwrite a newer event, and keeps only the records of its topic', async () => {
+      const older = await stage.consumer({}, { [PAID]: { takes: 'newest' } });
+      const { receive, purgeAfter, deadLetters } = await stage.consumer({}, { [PLACED]: { takes: 'newest' } });
+      await older.receive(stage.event(), stage.event({ topic: PAID }));
+      await receive(stage.event());
+      await purgeAfter(40 * DAY_MS);
+      await deadLetters.replayAll(undefined);
+      expect(stage.handled).toEqual(['e2', 'e3']);
+      expect(await stage.dataSource.query('SELECT 1 FROM outcome_newest WHERE version > 0')).toHaveLength(1);
+    });
+
+    it.each([
+      [1, 0],
+      [40, 1],
+    ])('a letter without a handler that is replayed after %d days logs %d possible repetitions', async (days, errors) => {
+      const older = await stage.consumer({}, { [PAID]: {} });
+      const { purgeAfter, deadLetters } = await stage.consumer({ strict: false });
+      await older.receive(stage.event());
+      await purgeAfter(days * DAY_MS);
+      await deadLetters.replayAll(undefined);
+      expect(stage.handled).toEqual(['e1']);
+      expect(stage.logged('may have been handled before')).toHaveLength(errors);
+    });
+
     it.each([{ keyRetentionMs: 30 * DAY_MS }, { eventRetentionMs: 7 }])('%j is refused as too short', (options) => {
       expect(() => checkOutboxOptions(options)).toThrow(Object.keys(options)[0]);
     });
