@@ -1,0 +1,64 @@
+/** The events of a transaction that runs again after a restore of its coordinator (docs/design/events.md#outcomes-after-a-restore). */
+import { handlerOf, type OutcomeHandler } from '../../src/features/outcomes/handler.js';
+import { InboxRows } from '../../src/features/outcomes/inbox.js';
+import { DeadLetters } from '../../src/features/outcomes/letter-rows.js';
+import { DeliveryMetrics } from '../../src/features/outcomes/metrics.js';
+import { OutcomeProcessor } from '../../src/features/outcomes/processor.js';
+import { LocalTransactions } from '../../src/index.js';
+import type { OpenDatabase } from '../support/data-sources.js';
+import { EventStage, MINUTE_MS } from '../support/event-stage.js';
+
+export function describeSecondRuns(open: OpenDatabase): void {
+  describe('the outcome of a transaction', () => {
+    const stage = new EventStage(open);
+
+    /** Delivers the events of each run, such as `active 1, committed 2`, and then all of them again. Returns the handled ones. */
+    async function deliver(takes: OutcomeHandler['takes'], ...runs: string[]): Promise<string> {
+      const transactions = LocalTransactions.of(stage.dataSource);
+      const now = () => stage.nowMs;
+      const letters = new DeadLetters(transactions.dialect);
+      const processor = new OutcomeProcessor(transactions, new InboxRows(transactions, now), letters, new DeliveryMetrics('shop'), now);
+      const declaration = {
+        type: 'Books',
+        method: 'note',
+        transaction: '*',
+        isOnlyDeclaration: true,
+        options: { consumer: 'books', takes },
+      };
+      const handler = handlerOf({ name: 'shop', retry: {} }, { ...declaration, handle: ({ key }) => stage.handled.push(key!) });
+      const bodies = runs.flatMap((run, at) => run.split(', ').map((key) => bodyOf(key, now() + at * 10 * MINUTE_MS)));
+      for (const body of [...bodies, ...bodies]) {
+        const verdict = await processor.process(handler, { subject: '', body, attempt: 1, streamPosition: '' });
+        expect(verdict).toEqual({ kind: 'done' });
+      }
+      return stage.handled.join(', ');
+    }
+
+    describe.each(['every', 'newest'] as const)('for a handler that takes %s', (takes) => {
+      it.each([
+        ['is handled once, and stays the last event', 'committed 2', 'active 3, committed 4', 'committed 2'],
+        ['is handled although its version was used', 'active 2, active 3', 'committed 2', 'active 2, active 3, committed 2'],
+        ['is handled again if it has changed', 'committed 2', 'aborted 2', 'committed 2, aborted 2'],
+      ])('%s', async (_name, first, second, expected) => {
+        const handled = await deliver(takes, first, second);
+        expect(handled).toBe(expected);
+      });
+    });
+
+    it('does not suppress an earlier event that it has overtaken', async () => {
+      const handled = await deliver('every', 'committed 2, active 1');
+      expect(handled).toBe('committed 2, active 1');
+    });
+
+    it('is not repeated if an earlier release has handled it', async () => {
+      await stage.dataSource.query("INSERT INTO outcome_inbox (consumer, gid, version, handled_at) VALUES ('books', 'g', 2, 1)");
+      const handled = await deliver('every', 'committed 2');
+      expect(handled).toBe('');
+    });
+  });
+}
+
+function bodyOf(key: string, atMs: number): string {
+  const [status, version] = key.split(' ');
+  return JSON.stringify({ gid: 'g', name: 'checkout', key, status, version: Number(version), atMs, changes: [{ what: 'status' }] });
+}
