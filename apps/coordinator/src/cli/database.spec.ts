@@ -138,6 +138,24 @@ it('pauses and lists the sagas of a restored backup whose outcome would not repe
   await after.store.close();
 });
 
+it.each([
+  [2, ['held', 'old'], /^$/],
+  [30, ['held', 'old', 'recent'], /^1 deleted transactions may be too old.*\s+flying$/],
+])('keeps the sagas that are paused or too old for a resend, %d hours after the backup', async (hours, kept, complaint) => {
+  const backupAtMs = Date.now() - hours * 3_600_000;
+  const agesMs = { old: 2 * 86_400_000, recent: 3_600_000, held: 1_000, flying: 1_000 };
+  const begins = Object.entries(agesMs).map(([gid, ageMs]) =>
+    aBegin(gid, null, { pattern: 'saga', dueAtMs: 1, createdAtMs: backupAtMs - ageMs, paused: gid === 'held' }),
+  );
+  const backup = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  await (await Node.enter(backup.store)).commit({ begins });
+  await backup.dataSource.query(`UPDATE coordinator_node SET seen_at = ${backupAtMs}`);
+  await backup.store.close();
+  const output = await run('restored');
+  expect(output.lines.slice(1, -2)).toEqual(kept.map((gid) => `  ${gid}`));
+  expect(output.complaint).toMatch(complaint);
+});
+
 it('lists the deleted waiters for a lock, and says how to resend them', async () => {
   const locks = { holder: { acquiredAtMs: 1 }, waiter: { queuedBehind: 'holder' } };
   const begins = Object.entries(locks).map(([gid, state]) =>

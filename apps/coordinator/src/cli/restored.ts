@@ -15,7 +15,7 @@ import {
   TransactionTextEntity,
   withStoredSegments,
 } from '@assent/store';
-import { type DataSource, type EntityManager, In, Like } from 'typeorm';
+import { type DataSource, type EntityManager, In, LessThan, Like } from 'typeorm';
 import { LOCAL_ADDRESS } from '../calling/local-participants.js';
 import { COMMAND_LINE } from '../rest/access/index.js';
 import { auditEntry, recordAudit } from '../rest/audit-log.js';
@@ -29,6 +29,8 @@ export interface Restored {
   readonly paused: readonly string[];
   /** The deleted transactions that were waiting for a lock, or `null` if the backup does not show that locks are in use. */
   readonly waiters: readonly string[] | null;
+  /** The deleted transactions that an outbox may no longer have. */
+  readonly expired: readonly string[];
   /** Services must resend the transactions that they have started since this time. */
   readonly sinceMs: number;
 }
@@ -39,6 +41,10 @@ const BATCH = 500;
 const CLOCKS_DIFFER_MS = 300_000;
 /** Services keep what they have sent for a limited time, so a saga with a longer sleep may be too old to be sent again. */
 const MAX_REPEATED_SLEEP_MS = 7 * 86_400_000;
+/** An outbox keeps a sent start for a day, of which the operator needs an hour to resend it. */
+const RESENDABLE_MS = 23 * 3_600_000;
+/** A saga that was younger at the backup was merely in flight. It has ended since, and its deadline would undo it if it were kept. */
+const IN_FLIGHT_MS = 300_000;
 const WITH_LOCK = '%"lock":{%';
 const REASON = 'the database was restored from a backup';
 
@@ -79,10 +85,12 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
   const paused = new Set<string>();
   const waiters: string[] = [];
   const isLocking = await usesLocks(dataSource);
+  const resendableSinceMs = Math.round(await databaseNow(dataSource.manager)) - RESENDABLE_MS;
+  const keepBeforeMs = Math.min(resendableSinceMs, (await lastHeartbeatMs(dataSource)) - IN_FLIGHT_MS);
   for (let from = 0; from < keys.length; from += BATCH) {
     const gids = keys.slice(from, from + BATCH).map(({ gid }) => gid);
     waiters.push(...(await waitersAmong(dataSource.manager, gids)));
-    for (const gid of await inTransaction(dataSource, (manager) => setAside(manager, gids))) paused.add(gid);
+    for (const gid of await inTransaction(dataSource, (manager) => setAside(manager, gids, keepBeforeMs))) paused.add(gid);
   }
   const deleted = keys.filter(({ gid }) => !paused.has(gid));
   // 0 if the backup has no transactions: the services then send all that they have.
@@ -93,8 +101,15 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
     deleted: deleted.length,
     paused: [...paused].sort(),
     waiters: isLocking || waiters.length > 0 ? waiters.filter((gid) => !paused.has(gid)).sort() : null,
+    expired: deleted.filter((key) => Number(key.created_at) < resendableSinceMs).map(({ gid }) => gid),
     sinceMs: Math.max(0, incompleteMs - CLOCKS_DIFFER_MS),
   };
+}
+
+/** Roughly the time of the backup. */
+async function lastHeartbeatMs(dataSource: DataSource): Promise<number> {
+  const [row] = await dataSource.query<{ seen: number | string | null }[]>('SELECT MAX(seen_at) AS seen FROM coordinator_node');
+  return Math.round(Number(row?.seen ?? 0));
 }
 
 async function usesLocks(dataSource: DataSource): Promise<boolean> {
@@ -137,9 +152,18 @@ async function runningCoordinator(dataSource: DataSource): Promise<string | null
 }
 
 /** Pauses the transactions that cannot be repeated safely, and deletes the others. Returns the paused gids. */
-async function setAside(manager: EntityManager, gids: readonly string[]): Promise<readonly string[]> {
+async function setAside(manager: EntityManager, gids: readonly string[], keepBeforeMs: number): Promise<readonly string[]> {
   const sagas = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), definition: Like('%"journal":true%') });
-  const kept = (await withStoredSegments(manager, sagas)).filter(({ definition }) => isUnrepeatable(JSON.parse(definition) as Definition));
+  const unrepeatable = (await withStoredSegments(manager, sagas)).filter(({ definition }) =>
+    isUnrepeatable(JSON.parse(definition) as Definition),
+  );
+  const others = { gid: In(gids.filter((gid) => unrepeatable.every((saga) => saga.gid !== gid))), pattern: 'saga' as const };
+  // A resend would lift an operator's pause, and does not reach an old saga.
+  const pausedOrOld = await manager.findBy(GlobalTransactionEntity, [
+    { ...others, paused: true },
+    { ...others, createdAtMs: LessThan(keepBeforeMs) },
+  ]);
+  const kept = [...unrepeatable, ...pausedOrOld];
   const nowMs = Math.round(await databaseNow(manager));
   for (const saga of kept) if (!saga.paused) await pause(manager, saga, nowMs);
   const paused = kept.map(({ gid }) => gid);
