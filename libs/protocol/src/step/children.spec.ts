@@ -93,6 +93,19 @@ describe('the outcome for the parent', () => {
     expect([parent.tx.status, parent.branch('part').end.state]).toEqual(['committed', { kind: 'failed', refusal, sinceMs: START_MS }]);
   });
 
+  it.each([
+    ['commit', 'confirm', { kind: 'succeeded' }],
+    ['abort', 'compensate', REJECTION],
+  ] as const)('leaves the parent to %s a child that was mixed before it returned', (decision, op, end) => {
+    const part = child().request({ a: STEP }).call('a');
+    part.request({ back: { undo: 'a' } }).resolve('a compensate', 'failed', { force: true });
+    part.respond({ end: {} });
+    const parent = saga().request({ part: CHILD }).call('part', childOutcomeOf(part.tx, 'action')).functionEnds(end);
+    expect(parent.due).toEqual([`part ${op}`]);
+    parent.call('part', childOutcomeOf(told(part, decision).tx, op));
+    expect(parent.branch('part').end.state).toMatchObject({ kind: 'failed', refusal: { code: 'child_mixed' } });
+  });
+
   it('may stay pending for longer than the policy allows a step to', () => {
     const parent = saga().request({ part: CHILD, a: STEP }).call('part', PENDING).call('a', PENDING);
     parent.wait(patient.maxPendingMs).call('part', PENDING).call('a', PENDING);

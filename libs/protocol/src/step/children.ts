@@ -76,7 +76,8 @@ export function childOutcomeOf(child: Transaction, op: Op): Outcome {
     return { kind: 'rejected', refusal: { code: 'child_decided', message } };
   }
   if (!isFinal(child.status) && (wanted !== null || !awaitsParent(child))) return { kind: 'pending' };
-  const mixed = isMixed(child) && { isMixed: true as const };
+  // The report ends the parent's step, so a child that still needs the parent's decision reports it afterwards.
+  const mixed = isFinal(child.status) && isMixed(child) && { isMixed: true as const };
   if (wanted !== null) return { kind: 'succeeded', ...mixed };
   if (decision?.kind === 'abort') {
     const { code = 'aborted', message = '' } = decision.reason ?? {};
