@@ -1,3 +1,5 @@
+import type { ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
 import { currentContext } from '@assent/context';
 import { type ArgumentsHost, Controller, Get, type INestApplication, Res, UseFilters } from '@nestjs/common';
 import { ExpressAdapter } from '@nestjs/platform-express';
@@ -6,10 +8,14 @@ import { Test } from '@nestjs/testing';
 import { AssentModule } from './assent.module.js';
 
 interface Reply {
-  send(body: string): void;
+  send(body: string | Readable): void;
 }
 
 const errorsAs200 = { catch: (_error: unknown, host: ArgumentsHost) => host.switchToHttp().getResponse<Reply>().send('failed') };
+
+type Streamed = ServerResponse & { readonly raw?: ServerResponse };
+
+const ignoresErrors = { catch: () => undefined };
 
 function reserve(): void {
   currentContext()?.branches.add('first').add('second');
@@ -26,6 +32,24 @@ class Points {
   responds(@Res() reply: Reply): void {
     reserve();
     reply.send('done');
+  }
+
+  @Get('streams-later')
+  streamsLater(@Res() reply: Reply & Streamed): void {
+    reserve();
+    setImmediate(() => {
+      if (reply.raw === undefined) reply.write('begun', () => reply.end());
+      else reply.send('done');
+    });
+  }
+
+  @Get('breaks-off')
+  @UseFilters(ignoresErrors)
+  breaksOff(@Res() reply: Reply & Streamed): void {
+    reserve();
+    if (reply.raw === undefined) reply.write('begun', () => reply.end());
+    else reply.send(Readable.from(['begun']));
+    throw new Error('half done');
   }
 
   @Get('throws')
@@ -54,6 +78,8 @@ describe.each([
   it.each([
     ['lists the branches of a handler that returns', 'returns', 'first,second'],
     ['lists the branches of a handler that responds through @Res()', 'responds', 'first,second'],
+    ['lists the branches of a handler that responds after it has returned', 'streams-later', 'first,second'],
+    ['lists no branch of a handler that fails in the middle of its response', 'breaks-off', null],
     ['lists no branch after an error, even if a filter responds with 200', 'throws', null],
   ])('%s', async (_behaviour, path, branches) => {
     const response = await fetch(`${await app.getUrl()}/${path}`, { headers: { 'assent-gid': 'g1' } });
