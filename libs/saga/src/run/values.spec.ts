@@ -43,6 +43,17 @@ describe('the error of a value', () => {
     expect({ ...caught[1], message: caught[1]!.message }).toEqual(expected);
   });
 
+  it('is recorded although the limit of its message splits an emoji', async () => {
+    const { record } = await twoRuns([notFound({ message: `a${'👍'.repeat(600)}` }), 'found']);
+    expect(record).toMatchObject({ message: `a${'👍'.repeat(511)}\uFFFD` });
+  });
+
+  it('has a valid message in every run if it quotes half an emoji, as JSON.parse does', async () => {
+    const unexpected = () => new SyntaxError('Unexpected token \ud83d in 👍');
+    const { caught } = await twoRuns([unexpected(), unexpected()]);
+    expect(caught.map(({ message }) => message)).toEqual(Array(2).fill('Unexpected token \uFFFD in 👍'));
+  });
+
   it('is the same in both runs if a base class is listed, and keeps the stack of the first', async () => {
     const thrown = notFound({ code: 'E_GONE', secret: 'token' });
     const { caught, reads } = await twoRuns([thrown], { errors: [TypeError, LookupError] });
