@@ -101,24 +101,46 @@ export class Aborts {
       ...atRollback.filter((kind) => possible.includes(kind)).map((kind) => runs.faultAt(kind, rollback, run.calls)),
       ...(isTested ? [] : runs.providerFaultsAt(rollback, run.calls)),
     ];
+    const repeating: Run[] = [];
     for (const fault of faults) {
       if (!runs.allows(fault.kind)) continue;
       const disturbed = await runs.play(...run.faults, fault);
-      if (fault.kind === 'response_lost' && fault.op === 'run') await this.disturbUnknown(disturbed);
+      if (fault.kind === 'response_lost' && fault.op === 'run') repeating.push(...(await this.disturbUnknown(disturbed)));
     }
-    if (!isInline || !runs.allows('late')) return;
-    const overtaken = await runs.play(...run.faults, this.at('late', step));
-    overtaken.doubt =
-      'The scenario fails if an action arrives after its compensation. The provider, and its fake, must remember a key that was undone or cancelled.';
+    if (isInline) await this.overtake(step, run, repeating);
   }
 
-  /** Fails the requests that compensate an inline step whose outcome is unknown, such as those of `undoUnknown`. */
-  private async disturbUnknown({ faults, calls, failure }: Run): Promise<void> {
+  /**
+   * Fails the requests that compensate an inline step whose outcome is unknown, such as those of `undoUnknown`. Returns the runs in which
+   * a retry may have repeated the action after the provider had undone it.
+   */
+  private async disturbUnknown({ faults, calls, failure }: Run): Promise<Run[]> {
     const { runs } = this;
     const lost = calls.find((logged) => logged.faults.includes('response_lost'));
-    const undo = lost && calls.find((logged) => logged.call.op === 'undo' && isSameStep(logged, lost));
-    if (undo === undefined || failure !== undefined) return;
-    for (const fault of runs.providerFaultsAt(undo, calls)) if (runs.allows(fault.kind)) await runs.play(...faults, fault);
+    if (lost === undefined || failure !== undefined) return [];
+    const undo = calls.find((logged) => logged.call.op === 'undo' && isSameStep(logged, lost));
+    if (undo === undefined) return [];
+    const repeating: Run[] = [];
+    for (const fault of runs.providerFaultsAt(undo, calls)) {
+      if (!runs.allows(fault.kind)) continue;
+      const run = await runs.play(...faults, fault);
+      const isRetried = run.calls.some((logged) => logged.faults.includes(fault.kind) && !isAccepted(logged));
+      if (isRetried && fault.request! >= lost.providerRequests) repeating.push(run);
+    }
+    return repeating;
+  }
+
+  /** Delivers an inline step's action after its compensation. A fake that cannot handle this cannot judge the `repeating` runs either. */
+  private async overtake(step: LoggedCall, { faults }: Run, repeating: readonly Run[]): Promise<void> {
+    if (!this.runs.allows('late')) {
+      for (const run of repeating) delete run.failure;
+      return;
+    }
+    const overtaken = await this.runs.play(...faults, this.at('late', step));
+    if (overtaken.failure === undefined) return;
+    for (const run of [overtaken, ...repeating])
+      run.doubt =
+        'The scenario fails if an action arrives after its compensation. The provider, and its fake, must remember a key that was undone or cancelled.';
   }
 
   /** Rejects a step of a saga function, which runs the function's own error handling. */

@@ -76,6 +76,28 @@ describe('the provider of a step whose outcome is unknown', () => {
   });
 });
 
+describe('a fake that charges again for a key that it has refunded', () => {
+  const refunds = new Set<string>();
+  const refund = unreliable(async (id: string) => refunds.has(id) || (refunds.add(id) && charges.delete(id)));
+  const pay = (saga: SagaContext) => saga.run('pay', charge, { undo: refund });
+
+  it('gets only a warning', async () => {
+    const { warnings } = await testPayment(pay, { without: [] });
+    expect(warnings.join()).toContain('if an action arrives after its compensation');
+  });
+
+  it('passes a strict scenario without late actions', async () => {
+    await testPayment(pay, { without: ['late'], strict: true });
+    expect(printed()).toEqual([]);
+  });
+
+  it('does not excuse an undoUnknown that swallows the error of its second request', async () => {
+    const undoUnknown = async (call: { key: string }) => refund(await charge(call)).catch(() => undefined);
+    const report = testPayment((saga) => saga.run('pay', charge, { undo: refund, undoUnknown }), { without: ['late'] });
+    await expect(report).rejects.toThrow("kind: 'provider_down'");
+  });
+});
+
 describe('a second request that outlasts the gaps', () => {
   it('has the calls after its sleep printed', async () => {
     const meanwhile = code((saga) => saga.sleep(2_000).then(() => step(saga, 'take')));
