@@ -15,6 +15,7 @@ const LASTING: ReadonlySet<FaultKind> = new Set(['request_lost', 'response_lost'
 const MAX_NAMED = 8;
 const MISSED = 'Some faults were not tested, usually because "before" does not reset all the data. Later runs did not reach these calls';
 const DELAYED = 'These calls follow a sleep or a delay, so they never ran inside a gap. Test them as a "meanwhile" that does not wait';
+const IDLE = 'This request never changed "state", so the overlaps may have tested nothing. Check its input and its response';
 const CUT_SHORT =
   'These gaps ended after one second, because the other request seemed to wait for a mutex. If it is only slow, they were not tested';
 
@@ -39,6 +40,7 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
     ...naming(MISSED, runs.missed),
     ...naming(CUT_SHORT, overlaps?.cutShort ?? []),
     ...naming(DELAYED, overlaps?.delayed ?? []),
+    ...naming(IDLE, overlaps?.idle ?? []),
     ...(isPartial ? ['Only one overlap was tested. Remove "only" to test the faults and the other overlaps.'] : []),
   ];
   for (const warning of [...warnings, ...notes]) process.emitWarning(warning, 'AssentTestWarning');

@@ -7,7 +7,18 @@ import { quoted } from './failed-runs.js';
 import { isBug, technicalAbortsIn } from './mistakes.js';
 import { ABORTED_BY_TEST } from './operator.js';
 import { OverlapRun } from './overlap-run.js';
-import { describeOverlap, gapsOf, nameOfScript, otherThan, type Played, type Script, SIDES, type Side, stepsOf } from './overlap-script.js';
+import {
+  describeOverlap,
+  gapsOf,
+  isRefused,
+  nameOfScript,
+  otherThan,
+  type Played,
+  type Script,
+  SIDES,
+  type Side,
+  stepsOf,
+} from './overlap-script.js';
 import { DOUBTS, describeStates, imitationsOf, verdictOn } from './overlap-verdicts.js';
 import type { Stage } from './runs.js';
 import type { OverlapScenario } from './scenario.js';
@@ -54,6 +65,17 @@ export class Overlaps {
       const inside = new Set(calls.filter(({ isInside }) => isInside).map(({ key }) => key));
       return [...new Set(calls.filter(({ key }) => !inside.has(key)).map(({ key }) => `${key} of "${side}"`))];
     });
+  }
+
+  /** The requests that have left no trace in the state, not even inside a gap or until their compensation. */
+  get idle(): string[] {
+    const hasActed = (played: Played, side: Side) => {
+      const hasChangedGap = played.script.sides[1] === side && played.isUnchangedByGap === false;
+      const isUndone = played.script.aborts === undefined && isRefused(played[side]) && stepsOf(played[side]).length > 0;
+      return hasChangedGap || isUndone;
+    };
+    const isIdle = (side: Side) => this.serial.isUnaffectedBy(side) && !this.all.some((played) => hasActed(played, side));
+    return this.hasState ? SIDES.filter(isIdle).map((side) => `"${side}"`) : [];
   }
 
   private get hasState(): boolean {

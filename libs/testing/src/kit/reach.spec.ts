@@ -131,6 +131,24 @@ describe('a request that never succeeds', () => {
   });
 });
 
+describe('a request that leaves the state as it is', () => {
+  const restoring = code((saga) => step(saga, 'takeAndRestore'));
+
+  it.each([
+    ['meanwhile', { run: restoring, meanwhile: () => ({ status: 404 }) }],
+    ['meanwhile', { run: restoring, meanwhile: listed({ decline: 1 }) }],
+    ['run', { run: listed({ decline: 1 }), meanwhile: restoring }],
+  ])('is printed (%s, %#)', async (side, program) => {
+    await overlap({ ...program, strict: true });
+    expect(printed()).toEqual([expect.stringMatching(`never changed "state".*: "${side}"\\.$`)]);
+  });
+
+  it('is not printed if it compensates a step', async () => {
+    await overlap({ run: listed({ take: 1, decline: 1 }), meanwhile: code((saga) => step(saga, 'take')) });
+    expect(printed()).toEqual([]);
+  });
+});
+
 it("takes a stub's BusinessRejection with another name for a rejection", async () => {
   const noFunds = Object.defineProperty(new BusinessRejection('NO_FUNDS', 'No'), 'name', { value: 'NoFunds' });
   const assent = new AssentClient({ coordinator: new TestCoordinator({ 'wallet.charge': () => Promise.reject(noFunds) }) });

@@ -102,6 +102,13 @@ export class SerialRuns {
     return paths.some((path) => restored.every((state) => state.get(path) === old.get(path)));
   }
 
+  /** True if the state depends on the other side alone. */
+  isUnaffectedBy(side: Side): boolean {
+    const plain = this.firsts.filter(({ script }) => script.aborts === undefined);
+    const otherAlone = ({ script }: Played) => this.withSides(script.sides.filter((one) => one !== side))[0]!;
+    return !this.isConstant && plain.every((played) => this.textOf(played) === this.textOf(otherAlone(played)));
+  }
+
   /** Shows the states of two runs. */
   contrast(one: Played, other: Played): [string, string] {
     const [a, b] = [this.stateOf(one), this.stateOf(other)];
