@@ -61,6 +61,11 @@ describeOnPostgres('a local transaction inside a global one', (server) => {
     expect(await branchesOf(() => runTwice(work))).toEqual({ registered, submitted: registered.slice(1) });
   });
 
+  it('keeps a branch whose result the program has saved for the second run', async () => {
+    const { submitted } = await branchesOf(() => runTwice((run) => (run === 1 ? hold() : assent.try('stock.reserve', {}))));
+    expect(submitted).toEqual(['bank.hold', 'stock.reserve']);
+  });
+
   it('keeps a branch if the caller handles the rollback itself', async () => {
     const failing = () => shop.transaction(() => hold().then(() => Promise.reject(new Error('no'))));
     expect((await branchesOf(() => failing().catch(() => undefined))).submitted).toEqual(['bank.hold']);
