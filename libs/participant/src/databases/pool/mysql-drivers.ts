@@ -10,7 +10,7 @@ import {
 } from '@assent/database/mysql';
 import type { Pool, PoolConnection, QueryOptions } from 'mysql2';
 import { effectOfStatement, type MysqlLink } from '../../core/local/index.js';
-import { lockWaitVariables, MariadbLink, Mysql2Link, prepareMysqlPools, sessionVariables } from '../servers/index.js';
+import { lockWaitVariables, MariadbLink, Mysql2Link, NO_DIRTY_READS, prepareMysqlPools, sessionVariables } from '../servers/index.js';
 import {
   type Connection,
   type Connections,
@@ -237,7 +237,7 @@ function openMariadb(pool: MariadbPool, lockWaitMs: number): Connections {
 }
 
 /** Settings that only some servers have. With snapshot isolation, MariaDB aborts a transaction that updates a concurrently changed row. */
-const OPTIONAL_SETTINGS = ['SET SESSION innodb_snapshot_isolation = OFF', ...READ_UP_TO_DATE];
+const OPTIONAL_SETTINGS = ['SET SESSION innodb_snapshot_isolation = OFF', ...READ_UP_TO_DATE, ...NO_DIRTY_READS];
 
 async function inspectSession(connection: Connection, lockWaitMs: number): Promise<MariadbSession> {
   await connection.query(`SET SESSION sql_mode = ${PLAIN_MODE}`);
