@@ -3,6 +3,7 @@
 import { noteRefusal } from '@assent/context';
 import { type Gate, StatementForbiddenError } from '../../core/local/index.js';
 import { type Connection, type Driver, type Method, type Methods, throwAsDriverError, viaCallback } from './driver.js';
+import { copyOf } from './parameters.js';
 import { judgedText } from './prisma-checkout.js';
 
 /** The object form of a statement in any of the drivers. `submit` marks a pg cursor or stream. */
@@ -115,7 +116,7 @@ export function inCallersStyle(
   send: Sender,
   release?: () => void,
 ): unknown {
-  const [first, ...rest] = parameters;
+  const [first, ...rest] = copyOf(parameters) as unknown[];
   const options = (first ?? {}) as StatementOptions;
   const sql = textOf(parameters);
   const done = (typeof rest.at(-1) === 'function' ? rest.pop() : options.callback) as Method | undefined;

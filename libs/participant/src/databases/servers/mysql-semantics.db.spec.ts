@@ -48,4 +48,25 @@ describeOnEachServer('a local transaction', (server) => {
       await writer.query('DELETE FROM stock WHERE id = 3');
     });
   });
+
+  it('sends parameters as they were at the call', async () => {
+    const results = await onPool().run((tx) => {
+      const night = new Date(2027, 0, 2);
+      const room = { number: 0 };
+      const reads = [1, 2].map((number) => {
+        room.number = number;
+        return tx.query({ sql: 'SELECT :number AS room', namedPlaceholders: true, values: room }).then(([rows]) => rows);
+      });
+      reads.push(tx.query('SELECT DAY(?) AS night', [night]).then(([rows]) => rows));
+      night.setDate(9);
+      return Promise.all(reads);
+    });
+    expect(results.flat()).toEqual([{ room: 1 }, { room: 2 }, { night: 2 }]);
+  });
+
+  it('lets a parameter convert itself', async () => {
+    const sum = Object.defineProperty({}, 'toSqlString', { value: () => '1 + 2' });
+    const [rows] = await onPool().run((tx) => tx.query('SELECT ? AS n', [sum]));
+    expect(rows).toEqual([{ n: 3 }]);
+  });
 });
