@@ -109,6 +109,21 @@ export function isProgram(sql: string, database: DatabaseKind): boolean {
   return statements.map((text) => text.replace(LEAD, '')).some((text) => !SIMPLE.test(text) || FORBIDDEN.test(text));
 }
 
+const DIAGNOSTICS =
+  /^(?:SHOW\s+(?:WARNINGS|ERRORS|COUNT)\b|GET\s+(?:CURRENT\s+)?DIAGNOSTICS\b|SET\s+@\w[^;]*(?:\bROW_COUNT\s*\(|\b(?:warning|error)_count\b))/i;
+
+/** True for a single MySQL statement that asks about the one before it, so that the library must send nothing in between. */
+export function readsDiagnostics(sql: string): boolean {
+  return DIAGNOSTICS.test(sql.replace(LEAD, '')) && !hasSeveralStatements(sql, 'mysql');
+}
+
+const FIRST_ROW_COUNT = /^[^;]*\bROW_COUNT\s*\(\s*\)|^\s*GET\s[^;]*=\s*ROW_COUNT\b/i;
+
+/** True if the first statement of a MySQL string asks how many rows its predecessor has changed. */
+export function readsRowCount(sql: string): boolean {
+  return /ROW_COUNT/i.test(sql) && FIRST_ROW_COUNT.test(sql.replace(NOT_CODE.mysql, ' '));
+}
+
 /** Returns the first words of a statement, without its values, for use in error messages. */
 export function nameOfStatement(sql: string): string {
   if (/^(?!\s*SET\b)[\s\S]*\bset_config\b/i.test(sql)) return 'set_config() whose last argument is not true';

@@ -7,6 +7,7 @@ import { defaultLimits, Transactions } from '../../core/local/index.js';
 import { LocalTransactions } from '../../index.js';
 import { guardPool, openPool, poolDatabase } from '../pool/index.js';
 
+const REFILL = 'UPDATE stock SET n = n + 1';
 const limits = { ...defaultLimits, answerMs: 60_000 };
 
 describeOnEachServer('a local transaction', (server) => {
@@ -16,6 +17,7 @@ describeOnEachServer('a local transaction', (server) => {
     database = await server.createDatabase();
     await administer(database.url, 'CREATE TABLE stock (id INT PRIMARY KEY, n INT)');
     await administer(database.url, 'INSERT INTO stock VALUES (1, 0), (2, 0)');
+    await administer(database.url, `CREATE PROCEDURE refill() ${REFILL}`);
   });
   afterEach(() => close());
   afterAll(() => database.drop());
@@ -68,5 +70,35 @@ describeOnEachServer('a local transaction', (server) => {
     const sum = Object.defineProperty({}, 'toSqlString', { value: () => '1 + 2' });
     const [rows] = await onPool().run((tx) => tx.query('SELECT ? AS n', [sum]));
     expect(rows).toEqual([{ n: 3 }]);
+  });
+
+  /** Returns the rows of the last statement. */
+  const send = (statements: readonly string[]) =>
+    onPool().run(async (tx) => {
+      let rows: unknown;
+      for (const sql of statements) [rows] = await tx.query(sql);
+      return rows;
+    });
+
+  it.each([
+    [[REFILL, 'SET @n = ROW_COUNT()', 'SELECT @n AS n']],
+    [[REFILL, 'GET DIAGNOSTICS @n = ROW_COUNT', 'SELECT @n AS n']],
+    [['CALL refill()', REFILL, 'SELECT ROW_COUNT() AS n']],
+    [['CALL refill(); SET @n = ROW_COUNT()', 'SELECT @n AS n']],
+    [['CALL refill()', "SELECT COUNT('ROW_COUNT()') AS n, 0 AS row_count FROM stock"]],
+  ])('counts the rows of %j', async (statements) => {
+    expect(await send(statements)).toMatchObject([{ n: 2 }]);
+  });
+
+  it.each([
+    [['CALL refill()', 'SELECT ROW_COUNT()']],
+    [[`DO 0; ${REFILL}`, 'GET DIAGNOSTICS @n = ROW_COUNT']],
+    [[REFILL, 'SELECT ROW_COUNT(); DO 0']],
+  ])('refuses to count the rows of its own statement in %j', async (statements) => {
+    await expect(send(statements)).rejects.toThrow('Use affectedRows');
+  });
+
+  it('shows the warnings of the last statement', async () => {
+    expect(await send(['INSERT IGNORE INTO stock VALUES (1, 0)', 'SHOW WARNINGS'])).toMatchObject([{ Code: 1062 }]);
   });
 });
