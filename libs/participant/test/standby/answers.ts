@@ -96,6 +96,17 @@ export function answersSuite(cluster: Cluster, client: () => Client): void {
     await expect(repeat()).rejects.toBe(taken);
   });
 
+  it('holds back such an error while another statement is still running', async () => {
+    const taken = new Error('This seat is already yours');
+    const check = async (tx: unknown) => {
+      await client().execute(tx, `SELECT 1 FROM seat WHERE name = '${shop.gid}'`);
+      throw taken;
+    };
+    const repeat = () => client().transactions.run((tx) => Promise.all([check(tx), check(tx)]));
+    await expectUnanswered(shop.takeSeat, repeat);
+    await expect(repeat()).rejects.toBe(taken);
+  });
+
   it('holds back the violation of any other constraint, too', async () => {
     const violate = () => shop.takeSeat('ON CONFLICT (name) DO UPDATE SET name = NULL');
     await expectUnanswered(shop.takeSeat, violate);
