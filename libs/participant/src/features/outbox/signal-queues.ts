@@ -13,11 +13,14 @@ export interface SignalRange {
 }
 
 interface SignalRows {
+  find(ids: readonly string[]): Promise<readonly StartMessage[]>;
   oldestSignals(ranges: readonly SignalRange[], limit: number): Promise<readonly StartMessage[]>;
 }
 
 /** The signals to one address in one round. */
 const PER_ROUND = 64;
+/** In this time, no other instance can send the 200 signals after which a saga that continues has forgotten an earlier one. */
+const FRESH_ROWS_MS = 200;
 
 const BEHIND: StartDelivery = { kind: 'early', problem: 'an earlier signal to its saga has not been accepted yet' };
 
@@ -62,6 +65,13 @@ export async function sendSignals(
     if (!hasEnded({ message, delivery })) obstacle ??= delivery.kind === 'held' ? BEHIND : delivery;
   }
   return { delivered, next: obstacle === undefined && queue.length > PER_ROUND ? queue.at(-1)!.id : undefined };
+}
+
+/** False if another instance has dealt with the signal during a slow round. */
+export async function isStillWaiting(rows: SignalRows, signal: StartMessage, readAgoMs: number): Promise<boolean> {
+  if (readAgoMs < FRESH_ROWS_MS) return true;
+  const waiting = await rows.find([signal.id]).catch(() => [signal]);
+  return waiting.length > 0;
 }
 
 function hasEnded({ message, delivery: { kind } }: DeliveredMessage): boolean {
