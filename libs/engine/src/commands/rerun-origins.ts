@@ -66,6 +66,11 @@ async function successorsOf(store: Reader, saga: Outline): Promise<readonly stri
   return chain.map(({ gid }) => gid);
 }
 
+/** The saga that the application has started, or the oldest of its successors and reruns whose payload is still stored. */
+export async function startOf(store: Reader, saga: Outline): Promise<Outline> {
+  return (await followLinks(store, saga, sourceOf)).findLast(({ definition }) => definition.code !== undefined) ?? saga;
+}
+
 export async function arrivalOf(store: Reader, saga: Outline): Promise<Arrival> {
   const { gid, createdAtMs } = (await followLinks(store, saga, sourceOf)).at(-1)!;
   return { gid, createdAtMs };

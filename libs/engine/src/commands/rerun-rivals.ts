@@ -4,7 +4,7 @@ import { everyTransaction, type SearchFilter, type SearchPorts, type SearchPosit
 import type { TransactionStore } from '../transaction-store.js';
 import type { JobMembers, RerunSpec } from './operator-action.js';
 import { type Doubt, isAccepted } from './rerun-doubts.js';
-import { arrivalOf, byArrival, followLinks, type Outline, outlineOf, readOutline, sourceOf } from './rerun-origins.js';
+import { arrivalOf, byArrival, followLinks, type Outline, outlineOf, readOutline, sourceOf, startOf } from './rerun-origins.js';
 
 interface RivalPorts extends SearchPorts {
   readonly store: Pick<TransactionStore, 'read'>;
@@ -46,22 +46,27 @@ export class Rivals {
     const ownChains = new Set(lineage.map(firstOfChain));
     const others = [...found, ...reruns].filter((one) => !ownChains.has(firstOfChain(one)));
     const started = others.find(({ definition }) => definition.rerunOf === own.gid);
-    const equal = new Set(others.filter((one) => one !== started && hasInput(one)).map(({ gid }) => gid));
+    const { restarts, separate } = await this.compareStarts(own, others);
+    const equal = new Set(others.filter((one) => one !== started && hasInput(one) && !separate.has(one)).map(({ gid }) => gid));
     const isEqual = (one: Outline) => equal.has(one.gid) || equal.has(firstOfChain(one));
     const newer = others.filter((one) => one !== started && (one.createdAtMs >= origin.createdAtMs || reruns.includes(one)));
     const rivals = [...newer.filter(mayHaveEffect), ...(await this.awaitingTurn(newer, origin, inJob))];
     const repetition = rivals.find(isEqual);
-    const same = tracesOf(others.filter(isEqual), origin);
+    const same = tracesOf(
+      others.filter((one) => isEqual(one) || restarts.has(one)),
+      origin,
+    );
     // Until `key` is accepted, another payload may be the same order with another timestamp. A rival raises that doubt anyway.
     const mayBeAttempts = rivals.length === 0 && !isAccepted('key', accept);
     const similar = tracesOf(mayBeAttempts ? others.filter((one) => one !== started) : [], origin);
     const duplicate = same.duplicate ?? similar.duplicate;
-    const attempts = new Set([...same.attempts.filter(({ gid }) => equal.has(gid)), ...similar.attempts]);
+    const restart = rivals.find((one) => restarts.has(one));
+    const attempts = new Set([...same.attempts.filter((one) => equal.has(one.gid) || restarts.has(one)), ...similar.attempts]);
     return {
       gid: started?.gid ?? next,
       isStarted: started !== undefined,
       superseded: repetition && `${newerThan(own, repetition)}, and ${stateOf(repetition)}.`,
-      doubts: isComplete ? keyDoubtsOf(own, rivals[0], duplicate) : uncheckedKey(own),
+      doubts: isComplete ? keyDoubtsOf(own, { rival: rivals[0], restart, duplicate }) : uncheckedKey(own),
       attempts: [...lineage.slice(1), ...attempts].map(({ gid }) => gid),
     };
   }
@@ -82,6 +87,24 @@ export class Rivals {
       return [{ name: 'lock', detail: `The rerun would come after ${other.gid}, which arrived later for the same lock.` }];
     }
     return isComplete ? [] : [{ name: 'lock', detail: 'Too many transactions have started since to check whether one had the same lock.' }];
+  }
+
+  /** The payload of a successor is its state, so only the start of its chain says which order it belongs to. */
+  private async compareStarts(own: Outline, others: readonly Outline[]) {
+    const [restarts, separate] = [new Set<Outline>(), new Set<Outline>()];
+    const ownStart = await startOf(this.ports.store, own);
+    const [order, state] = [rerunInputOf(ownStart.definition), rerunInputOf(own.definition)];
+    if (order === state) return { restarts, separate };
+    const starts = new Map<string, Outline>();
+    for (const other of others) {
+      const start = starts.get(firstOfChain(other)) ?? (await startOf(this.ports.store, other));
+      starts.set(firstOfChain(other), start);
+      if (start.gid === ownStart.gid) continue;
+      const input = rerunInputOf(start.definition);
+      if (input === order) restarts.add(other);
+      else if (input !== state) separate.add(other);
+    }
+    return { restarts, separate };
   }
 
   private lineageOf(saga: Outline): Promise<readonly Outline[]> {
@@ -173,10 +196,15 @@ function newerThan(own: Outline, rival: Outline): string {
   return `The newer transaction ${rival.gid} has the same name and key as ${own.gid}`;
 }
 
-function keyDoubtsOf(own: Outline, rival: Outline | undefined, duplicate: Outline | undefined): readonly Doubt[] {
+function keyDoubtsOf(
+  own: Outline,
+  { rival, restart, duplicate }: Record<'rival' | 'restart' | 'duplicate', Outline | undefined>,
+): readonly Doubt[] {
   const doubts: Doubt[] = [];
   if (rival !== undefined) doubts.push({ name: 'key', detail: `${newerThan(own, rival)}, and ${stateOf(rival)}. It has another payload.` });
-  if (duplicate !== undefined) {
+  if (restart !== undefined)
+    doubts.push({ name: 'duplicate', detail: `The application has started the same order again, and ${restart.gid} ${stateOf(restart)}.` });
+  else if (duplicate !== undefined) {
     const relation = duplicate.status === 'aborted' ? 'was not fully rolled back' : 'was running when this one started';
     const detail = `The transaction ${duplicate.gid} with the same name and key ${relation}, and ${stateOf(duplicate)}.`;
     doubts.push({ name: 'duplicate', detail });

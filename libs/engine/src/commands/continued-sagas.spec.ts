@@ -1,0 +1,61 @@
+/** Reruns and actions on families where a saga has continued, each with the case that wants the opposite. */
+import { successorGidOf } from '@assent/protocol';
+import { Family, type Plan } from '../../test/family.js';
+import { codeSaga, under } from '../../test/requests.js';
+import { byHand } from '../../test/sagas.js';
+import type { ActionSpec } from './operator-action.js';
+
+const WAIT = { wait: { signal: 'go' } };
+const WAITS: Plan = { groups: [WAIT] };
+const ABORT = { kind: 'abort', code: 'cancelled', message: '' } as const;
+const GO = { kind: 'signal', name: 'go', id: 'go', payload: '{}' } as const;
+const subscription = (product: string) => ({ product, ...WAITS, continueWith: WAITS });
+
+async function aShop(plan = WAITS) {
+  const family = await Family.settled(plan);
+  const { engine, world } = family;
+  const act = (spec: ActionSpec, gid: string) => family.act(spec, gid).then(() => family.settle());
+  const begin = async (gid: string, payload: object, ifHeld?: 'wait' | 'reject') => {
+    const request = under('parks', codeSaga(gid, JSON.stringify(payload)));
+    const definition = { ...request.definition, lock: ifHeld && { name: 'account', ifHeld } };
+    await world.clock.settled(engine.begin({ ...request, businessKey: 'ada', definition }));
+    await family.settle();
+  };
+  const abortSuccessor = async (gid: string) => {
+    await act(GO, gid);
+    await act(ABORT, successorGidOf(gid));
+    return successorGidOf(gid);
+  };
+  const rerun = async (gid: string) => {
+    await act({ kind: 'rerun', accept: ['key'] }, gid);
+    return family.stored(gid).definition.rerunAs!;
+  };
+  const refusalInJob = async (gid: string) => {
+    const action = byHand({ kind: 'rerun', accept: ['key'], inJob: async () => [] });
+    return (await world.clock.settled(engine.previewAction(gid, action))).refusal;
+  };
+  return { family, act, begin, abortSuccessor, rerun, refusalInJob };
+}
+
+describe('An aborted successor with a shared key', () => {
+  it('is in doubt if its order has been started again, or cancelled after that', async () => {
+    const { act, begin, abortSuccessor, refusalInJob } = await aShop();
+    await begin('a', subscription('tea'));
+    const aborted = await abortSuccessor('a');
+    await begin('b', subscription('tea'));
+    expect((await refusalInJob(aborted))?.detail).toContain('accept: duplicate.');
+    await act(ABORT, 'b');
+    expect((await refusalInJob(aborted))?.detail).toContain('accept: declined.');
+  });
+
+  it('is superseded by a start from its own payload, but not by the equal successor of another order', async () => {
+    const { act, begin, abortSuccessor, refusalInJob } = await aShop();
+    await begin('a', subscription('tea'));
+    const aborted = await abortSuccessor('a');
+    await begin('b', subscription('coffee'));
+    await act(GO, 'b');
+    expect(await refusalInJob(aborted)).toBeNull();
+    await begin('c', WAITS);
+    expect(await refusalInJob(aborted)).toMatchObject({ code: 'superseded' });
+  });
+});
