@@ -31,6 +31,7 @@ export {
   type RefusedByCaller,
   readActionAudit,
   readOutline,
+  requestedLockOf,
   type SealOutcome,
   type SealReport,
   unappliedAuditId,

@@ -59,3 +59,15 @@ describe('An aborted successor with a shared key', () => {
     expect(await refusalInJob(aborted)).toMatchObject({ code: 'superseded' });
   });
 });
+
+it.each([
+  ['reject', 'aborted'],
+  ['wait', 'active'],
+] as const)('reruns a successor with the lock of its start, which says %s while another saga holds it', async (ifHeld, status) => {
+  const { family, begin, abortSuccessor, rerun } = await aShop();
+  await begin('a', subscription('tea'), ifHeld);
+  const aborted = await abortSuccessor('a');
+  await begin('b', subscription('coffee'), ifHeld);
+  const again = await rerun(aborted);
+  expect(family.stored(again).status).toBe(status);
+});
