@@ -1,6 +1,6 @@
 /** Reruns and actions on families where a saga has continued, each with the case that wants the opposite. */
 import { successorGidOf } from '@assent/protocol';
-import { Family, type Plan } from '../../test/family.js';
+import { Family, gidAt, type Plan } from '../../test/family.js';
 import { codeSaga, under } from '../../test/requests.js';
 import { byHand } from '../../test/sagas.js';
 import type { ActionSpec } from './operator-action.js';
@@ -9,6 +9,8 @@ const WAIT = { wait: { signal: 'go' } };
 const WAITS: Plan = { groups: [WAIT] };
 const ABORT = { kind: 'abort', code: 'cancelled', message: '' } as const;
 const GO = { kind: 'signal', name: 'go', id: 'go', payload: '{}' } as const;
+const detached = (payload: Plan) => ({ loose: { child: 'order.part', payload, detached: true } });
+const CONTINUES: Plan = { groups: [detached(WAITS)], continueWith: WAITS };
 const subscription = (product: string) => ({ product, ...WAITS, continueWith: WAITS });
 
 async function aShop(plan = WAITS) {
@@ -70,4 +72,26 @@ it.each([
   await begin('b', subscription('coffee'), ifHeld);
   const again = await rerun(aborted);
   expect(family.stored(again).status).toBe(status);
+});
+
+describe('An action on a rerun', () => {
+  it('reaches the detached children of the predecessors, also after a second rerun', async () => {
+    const { family, act, rerun } = await aShop(CONTINUES);
+    let gid = successorGidOf('g');
+    for (let reruns = 0; reruns < 2; reruns += 1) {
+      await act(ABORT, gid);
+      gid = await rerun(gid);
+      await act({ kind: 'pause' }, gid);
+      expect(family.stored(gidAt('loose')).paused).toMatchObject({ via: gid });
+      await act({ kind: 'resume' }, gid);
+      expect(family.stored(gidAt('loose')).paused).toBeNull();
+    }
+  });
+
+  it('leaves those of the aborted saga, which the rerun has only repeated', async () => {
+    const { family, act, rerun } = await aShop({ groups: [detached(WAITS), WAIT] });
+    await act(ABORT, 'g');
+    await act({ ...ABORT, children: true }, await rerun('g'));
+    expect(family.stored(gidAt('loose')).status).toBe('active');
+  });
 });

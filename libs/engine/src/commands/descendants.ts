@@ -41,13 +41,17 @@ interface Link extends Omit<Descendant, 'state'> {
   readonly gid: string;
   readonly parent: string | undefined;
   readonly back?: number;
+  /** Set for a saga that was rerun. It is not visited, and only leads to its predecessors. */
+  readonly isReplaced?: true;
 }
 
 /** Visits each saga before its children. Returns false if it stopped at `maxVisits`. */
 export async function walkDescendants(from: TransactionView, spec: ActionSpec, { read, visit, maxVisits }: Walk): Promise<boolean> {
   const only = spec.kind === 'retry' ? spec.branch : null;
   const start = { gid: from.gid, parent: from.code?.parent?.gid, path: [] };
-  const queue = linksOf({ view: from }, start).filter(({ path }) => only === null || path[0]?.step === only);
+  const queue = [...linksOf({ view: from }, start), ...originalsOf(from, start, spec)].filter(
+    ({ path }) => only === null || path[0]?.step === only,
+  );
   const seen = new Set([from.gid]);
   for (let visits = 0; queue.length > 0 && visits < (maxVisits ?? Number.POSITIVE_INFINITY); ) {
     const links = new Map(queue.splice(0, AT_ONCE).map((link) => [link.gid, link]));
@@ -55,6 +59,7 @@ export async function walkDescendants(from: TransactionView, spec: ActionSpec, {
     const visiting = (await read([...links.keys()])).map(async (state) => {
       const { gid, definition } = state.tx;
       const link = links.get(gid)!;
+      if (link.isReplaced) return [...predecessorsOf(state.storedView, link), ...originalsOf(state.storedView, link, spec)];
       // Anyone can start a transaction under the gid that a child would get.
       if (seen.has(gid) || definition.code?.parent?.gid !== link.parent) return [];
       seen.add(gid);
@@ -63,7 +68,9 @@ export async function walkDescendants(from: TransactionView, spec: ActionSpec, {
       const successor = link.back === undefined ? (definition.code?.latest?.gid ?? visited.view.continuedAs) : undefined;
       // The rerun of a detached child takes its place in the family, although it names no parent.
       const reruns = definition.rerunAs === undefined ? [] : [{ ...link, gid: definition.rerunAs, parent: undefined }];
-      return [...(successor === undefined ? [] : [{ ...link, gid: successor }]), ...reruns, ...linksOf(visited, link)];
+      // Further down, the walk has reached a rerun through its original.
+      const originals = link.path.length === 0 ? originalsOf(visited.view, link, spec) : [];
+      return [...(successor === undefined ? [] : [{ ...link, gid: successor }]), ...reruns, ...originals, ...linksOf(visited, link)];
     });
     for (const found of await Promise.all(visiting)) queue.push(...found);
   }
@@ -78,9 +85,19 @@ function linksOf({ view, exemption }: Visited, { path, parent, back = 0 }: Link)
   return previous === undefined ? children : [...children, { gid: previous, parent, path, exemption, back: back + 1 }];
 }
 
+/** The rerun of a successor continues its chain. A wake is left out, because a job with both sagas would wake their children twice. */
+function originalsOf({ rerunOf: gid }: TransactionView, { path, back = 0 }: Link, { kind }: ActionSpec): Link[] {
+  if (gid === undefined || kind === 'wake' || kind === 'rerun' || back >= MAX_PREDECESSORS) return [];
+  return [{ gid, parent: undefined, path, back: back + 1, isReplaced: true }];
+}
+
+function predecessorsOf(view: TransactionView, link: Link): Link[] {
+  return linksOf({ view: { ...view, branches: [] } }, { ...link, parent: view.code?.parent?.gid });
+}
+
 /** False if the saga certainly has no descendants. */
-export function mayHaveDescendants({ branches, chain }: TransactionView): boolean {
-  return chain !== undefined || branches.some(({ kind }) => kind === 'child');
+export function mayHaveDescendants({ branches, chain, rerunOf }: TransactionView): boolean {
+  return chain !== undefined || rerunOf !== undefined || branches.some(({ kind }) => kind === 'child');
 }
 
 /** True if the action is passed on to descendants. Held children follow an abort without that. */
