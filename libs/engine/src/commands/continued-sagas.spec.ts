@@ -95,3 +95,30 @@ describe('An action on a rerun', () => {
     expect(family.stored(gidAt('loose')).status).toBe('active');
   });
 });
+
+describe('Resuming the parent of a child that has continued', () => {
+  const child = successorGidOf(gidAt('loose'));
+  const grandchild = gidAt('loose', 'loose');
+  const plan = { groups: [detached(CONTINUES), WAIT] };
+
+  it.each([
+    ['before the parent', [child, 'g'], []],
+    ['after the parent', ['g', child], []],
+    ['after it had finished', [child, 'g'], [GO]],
+  ])("leaves that child's family paused if it was paused %s", async (_when, gids, earlier) => {
+    const { family, act } = await aShop(plan);
+    for (const spec of earlier) await act(spec, child);
+    for (const gid of gids) await act({ kind: 'pause' }, gid);
+    await act({ kind: 'resume' }, 'g');
+    expect(family.stored(grandchild).paused).not.toBeNull();
+    await act({ kind: 'resume' }, child);
+    expect(family.stored(grandchild).paused).toBeNull();
+  });
+
+  it('resumes all that were paused only with the parent', async () => {
+    const { family, act } = await aShop(plan);
+    await act({ kind: 'pause' }, 'g');
+    await act({ kind: 'resume' }, 'g');
+    expect(family.all().filter(({ paused }) => paused !== null)).toEqual([]);
+  });
+});

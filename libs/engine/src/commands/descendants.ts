@@ -13,6 +13,8 @@ export interface Descendant {
   readonly path: readonly { readonly step: string; readonly gid: string }[];
   /** The exemption of an ancestor, if it extends to this saga. */
   readonly exemption?: Exemption | undefined;
+  /** For a resume: the sagas that have taken the places of those in `path`. */
+  readonly heirs?: readonly string[] | undefined;
 }
 
 /** The state from which the children of a visited saga are taken, and the exemption that they inherit. */
@@ -56,7 +58,9 @@ export async function walkDescendants(from: TransactionView, spec: ActionSpec, {
   for (let visits = 0; queue.length > 0 && visits < (maxVisits ?? Number.POSITIVE_INFINITY); ) {
     const links = new Map(queue.splice(0, AT_ONCE).map((link) => [link.gid, link]));
     visits += Math.max(links.size, VISITS_PER_QUERY);
-    const visiting = (await read([...links.keys()])).map(async (state) => {
+    const states = await read([...links.keys()]);
+    if (spec.kind === 'resume') await addHeirs(links, states, read);
+    const visiting = states.map(async (state) => {
       const { gid, definition } = state.tx;
       const link = links.get(gid)!;
       if (link.isReplaced) return [...predecessorsOf(state.storedView, link), ...originalsOf(state.storedView, link, spec)];
@@ -77,12 +81,36 @@ export async function walkDescendants(from: TransactionView, spec: ActionSpec, {
   return queue.length === 0;
 }
 
-function linksOf({ view, exemption }: Visited, { path, parent, back = 0 }: Link): Link[] {
+/** The pause of a child that has continued is stored in its latest saga, but also covers the children that its first one has started. */
+async function addHeirs(links: Map<string, Link>, states: readonly CurrentState[], read: Walk['read']): Promise<void> {
+  const continued = states.filter(
+    ({ storedView: { gid, continuedAs } }) => continuedAs !== undefined && links.get(gid)!.back === undefined,
+  );
+  let firsts = new Map(continued.map((state) => [heirOf(state)!, state.tx.gid]));
+  for (let round = 0; firsts.size > 0 && round < MAX_PREDECESSORS; round += 1) {
+    const next = new Map<string, string>();
+    for (const state of await read([...firsts.keys()])) {
+      const { gid, paused } = state.tx;
+      const link = links.get(firsts.get(gid)!)!;
+      const exemption = paused !== null && paused.via === undefined ? 'own_pause' : link.exemption;
+      links.set(link.gid, { ...link, exemption, heirs: [...(link.heirs ?? []), gid] });
+      const heir = heirOf(state);
+      if (heir !== undefined) next.set(heir, link.gid);
+    }
+    firsts = next;
+  }
+}
+
+function heirOf({ tx: { definition }, storedView }: CurrentState): string | undefined {
+  return definition.code?.latest?.gid ?? storedView.continuedAs ?? definition.rerunAs;
+}
+
+function linksOf({ view, exemption }: Visited, { path, parent, heirs, back = 0 }: Link): Link[] {
   const children = view.branches.flatMap(({ id: step, childGid: gid }) =>
-    gid === undefined ? [] : [{ gid, parent: view.gid, path: [...path, { step, gid }], exemption }],
+    gid === undefined ? [] : [{ gid, parent: view.gid, path: [...path, { step, gid }], exemption, heirs }],
   );
   const previous = back < MAX_PREDECESSORS ? view.chain?.previous : undefined;
-  return previous === undefined ? children : [...children, { gid: previous, parent, path, exemption, back: back + 1 }];
+  return previous === undefined ? children : [...children, { gid: previous, parent, path, exemption, heirs, back: back + 1 }];
 }
 
 /** The rerun of a successor continues its chain. A wake is left out, because a job with both sagas would wake their children twice. */
@@ -155,9 +183,9 @@ function treatmentOfAbort({ state: { tx }, exemption }: Descendant, spec: Action
 }
 
 /** True if an operator has paused this saga, or an ancestor below the saga that is resumed. */
-function hasOwnPause({ state, path, exemption }: Descendant): boolean {
+function hasOwnPause({ state, path, exemption, heirs = [] }: Descendant): boolean {
   const via = state.tx.paused?.via;
-  return exemption === 'own_pause' || via === undefined || path.some(({ gid }) => gid === via);
+  return exemption === 'own_pause' || via === undefined || path.some(({ gid }) => gid === via) || heirs.includes(via);
 }
 
 function onlyPollsChildren({ definition, graph, branches }: Transaction, { effect }: ActionPreview): boolean {
