@@ -60,6 +60,15 @@ export function effectHash({ before, after, effect, payloads }: ActionPreview): 
   });
 }
 
+/** The sleeps and steps of a successor can have the same ids and payloads, and thus the same hash, as those that were meant. */
+const ON_ONE_ENTRY: readonly string[] = ['wake', 'resolve', 'edit-payload'];
+
+/** Addresses a request to the saga `gid`, which may be a successor. An approval that does not cover it gets a hash that matches nothing. */
+export function addressedTo(gid: string, requested: RequestedAction): RequestedAction {
+  const isOutdated = gid !== requested.gid && requested.seen !== undefined && ON_ONE_ENTRY.includes(requested.action);
+  return { ...requested, gid, ...(isOutdated && { seen: 'predecessor' }) };
+}
+
 /** Throws `version_differs` if the effect no longer matches `seen`, the hash in the approval request. Passes if `seen` is absent. */
 export function requireSameEffect({ gid, seen }: RequestedAction, preview: ActionPreview): void {
   if (seen === undefined || seen === effectHash(preview)) return;
