@@ -23,3 +23,15 @@ it("lets an approval pause a saga's successor, but not end its sleep", async () 
   const pausing = await previewOf(family, { kind: 'pause' }, next);
   expect(() => requireSameEffect(addressedTo(next, approvedPause), pausing)).not.toThrow();
 });
+
+it('refuses an approved rerun only for a doubt that its requester has not seen', async () => {
+  const family = await Family.settled({ groups: [NAP] });
+  await family.act({ kind: 'signal', name: 'paid', id: 'paid', payload: '{}' });
+  await family.act({ kind: 'abort', code: 'stop', message: '' });
+  await family.settle();
+  const preview = await previewOf(family, { kind: 'rerun' });
+  const ofOlderVersion = { ...REQUEST, action: 'rerun', seen: effectHash(preview) };
+  expect(() => requireSameEffect({ ...ofOlderVersion, seenDoubts: [] }, preview)).toThrow(/has changed/);
+  expect(() => requireSameEffect({ ...ofOlderVersion, seenDoubts: ['signal:paid', 'lock'] }, preview)).not.toThrow();
+  expect(() => requireSameEffect(ofOlderVersion, preview)).not.toThrow();
+});

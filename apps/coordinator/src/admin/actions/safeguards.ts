@@ -70,8 +70,9 @@ export function addressedTo(gid: string, requested: RequestedAction): RequestedA
 }
 
 /** Throws `version_differs` if the effect no longer matches `seen`, the hash in the approval request. Passes if `seen` is absent. */
-export function requireSameEffect({ gid, seen }: RequestedAction, preview: ActionPreview): void {
-  if (seen === undefined || seen === effectHash(preview)) return;
+export function requireSameEffect({ gid, seen, seenDoubts }: RequestedAction, preview: ActionPreview): void {
+  const hasNewDoubt = seenDoubts !== undefined && preview.doubts?.some(({ name }) => !seenDoubts.includes(name));
+  if (seen === undefined || (seen === effectHash(preview) && !hasNewDoubt)) return;
   const detail = `The effect on transaction ${gid} has changed since the action was requested. Request it again.`;
   throw new ApiError('version_differs', detail, { gid });
 }
