@@ -131,6 +131,18 @@ describe('An older saga with the same key and payload', () => {
     expect(await doubts('b')).toEqual(['declined']);
   });
 
+  it.each([
+    [100, []],
+    [101, ['duplicate']],
+  ])('that is one of %i aborted attempts gives the doubts %j', async (attempts, expected) => {
+    const { family, aborted, doubts } = await aShop();
+    await aborted('a', KEY);
+    for (let copy = 1; copy < attempts; copy += 1)
+      family.world.database.transactions.set(`a-${copy}`, { ...family.world.row('a'), gid: `a-${copy}` });
+    await aborted('b', KEY);
+    expect(await doubts('b')).toEqual(expected);
+  });
+
   it('is no doubt if it had finished', async () => {
     const { committed, aborted, doubts } = await aShop();
     await committed('a', KEY);

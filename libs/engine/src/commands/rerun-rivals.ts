@@ -4,7 +4,7 @@ import { everyTransaction, type SearchFilter, type SearchPorts, type SearchPosit
 import type { TransactionStore } from '../transaction-store.js';
 import type { JobMembers, RerunSpec } from './operator-action.js';
 import { type Doubt, isAccepted } from './rerun-doubts.js';
-import { arrivalOf, byArrival, followLinks, type Outline, outlineOf, readOutline, sourceOf, startOf } from './rerun-origins.js';
+import { arrivalOf, byArrival, followLinks, MAX_LINKS, type Outline, outlineOf, readOutline, sourceOf, startOf } from './rerun-origins.js';
 
 interface RivalPorts extends SearchPorts {
   readonly store: Pick<TransactionStore, 'read'>;
@@ -30,6 +30,10 @@ interface Found {
 const PAGE = 200;
 /** A search that has not ended after this many pages becomes a doubt. */
 export const MAX_PAGES = 50;
+const UNCHECKED_ATTEMPTS: Doubt = {
+  name: 'duplicate',
+  detail: `Only ${MAX_LINKS} of the other attempts were checked for lasting effects.`,
+};
 
 export class Rivals {
   constructor(private readonly ports: RivalPorts) {}
@@ -62,12 +66,15 @@ export class Rivals {
     const duplicate = same.duplicate ?? similar.duplicate;
     const restart = rivals.find((one) => restarts.has(one));
     const attempts = new Set([...same.attempts.filter((one) => equal.has(one.gid) || restarts.has(one)), ...similar.attempts]);
+    const doubts = isComplete ? keyDoubtsOf(own, { rival: rivals[0], restart, duplicate }) : uncheckedKey(own);
+    const gids = [...lineage.slice(1), ...attempts].map(({ gid }) => gid);
+    const hidesAttempts = gids.length > MAX_LINKS && !doubts.some(({ name }) => name === 'duplicate');
     return {
       gid: started?.gid ?? next,
       isStarted: started !== undefined,
       superseded: repetition && `${newerThan(own, repetition)}, and ${stateOf(repetition)}.`,
-      doubts: isComplete ? keyDoubtsOf(own, { rival: rivals[0], restart, duplicate }) : uncheckedKey(own),
-      attempts: [...lineage.slice(1), ...attempts].map(({ gid }) => gid),
+      doubts: hidesAttempts ? [...doubts, UNCHECKED_ATTEMPTS] : doubts,
+      attempts: gids.slice(0, MAX_LINKS),
     };
   }
 
