@@ -24,7 +24,7 @@ import { type RerunPorts, Reruns } from './reruns.js';
 import { roundsOfWaiters } from './resume-order.js';
 
 interface FamilyPorts extends Pick<CommandPorts, 'random'>, Pick<DriverPorts, 'self'>, RerunPorts {
-  readonly store: Pick<TransactionStore, 'read' | 'readMany' | 'findAudit' | 'rowBytes'>;
+  readonly store: Pick<TransactionStore, 'read' | 'readMany' | 'findAudit' | 'readAudit' | 'rowBytes'>;
 }
 
 type Chosen = Pick<DescendantEffect, 'gid' | 'effect'>;

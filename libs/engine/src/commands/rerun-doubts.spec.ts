@@ -345,3 +345,13 @@ it('ignores a repeated signal that a predecessor has read, but takes one again t
   const next = (await signal(again, 'other')).view.gid;
   expect(await signal(next)).toMatchObject({ kind: 'repeated', view: { chain: { first: again } } });
 });
+
+it.each([
+  [['pause'], ['paused']],
+  [['pause', 'resume'], []],
+] as const)('gives a saga that has ended after the actions %j the doubts %j', async (kinds, expected) => {
+  const { family, abort, doubts } = await aShop();
+  for (const kind of kinds) await family.act({ kind });
+  await abort('g');
+  expect(await doubts('g')).toEqual(expected);
+});

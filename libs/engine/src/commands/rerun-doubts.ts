@@ -2,6 +2,8 @@
  * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them (docs/design/operators.md#doubts).
  */
 import { abortKindOf, type TransactionView } from '@assent/protocol';
+import type { AuditRow } from '../transaction-store.js';
+import { auditedOutcomeOf } from './operator-action.js';
 
 export interface Doubt {
   /** The word that accepts it, such as `key` or `step:mail`. */
@@ -52,6 +54,14 @@ export function declinedDoubtsOf(own: Pick<TransactionView, 'createdAtMs'>, atte
   const declined = attempts.find((one) => (one.decision?.atMs ?? one.createdAtMs) > own.createdAtMs && isDeclined(one));
   if (declined === undefined) return [];
   return [{ name: 'declined', detail: `The saga ${declined.gid} with the same name and key has since been cancelled or rejected.` }];
+}
+
+/** A deadline can end a paused saga, after which only the audit log knows of the pause. */
+export function pauseDoubtsOf(audit: readonly AuditRow[]): readonly Doubt[] {
+  const latest = audit.findLast((row) => ['pause', 'resume'].includes(row.action) && auditedOutcomeOf(row).outcome === 'done');
+  return latest?.action === 'pause'
+    ? [{ name: 'paused', detail: 'An operator had paused the saga, and the rerun would not be paused.' }]
+    : [];
 }
 
 function isDeclined(attempt: TransactionView): boolean {
