@@ -185,6 +185,22 @@ describeOnEachDialect('starts with a lock', (open) => {
     expect(coordinator.received).toEqual(['a', 'signal']);
   });
 
+  it.each([
+    ['waiting', 'state = 0'],
+    ['sent', 'state = 1, ended_at = 1'],
+  ])('in another service are awaited by an old %s signal for an hour after a resend', async (_state, columns) => {
+    await transactions.run(async (manager) => {
+      await outbox().signal(manager, 'lost', 'approved');
+      await manager.query(`UPDATE outbox_message SET created_at = 1, ${columns}`);
+    });
+    coordinator.send = async (_path, _text, _timeoutMs, read) => read({ status: 404, body: { code: 'not_found' } });
+    await restore();
+    const [signal] = await new TransactionRows(transactions, Date.now).waiting(0, 0, 1);
+    const sendAfter = (delayMs: number) => beginTransaction(coordinator as unknown as CoordinatorLink, signal!, Date.now() + delayMs);
+    expect(await sendAfter(0)).toMatchObject({ kind: 'early' });
+    expect(await sendAfter(3_700_000)).toMatchObject({ kind: 'failed' });
+  });
+
   it.each(['b', { saga: 'shop.b', key: KEY }])(
     'are resent when the previous one has finished, and before a signal to %j',
     async (target) => {
