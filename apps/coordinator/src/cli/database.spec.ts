@@ -90,6 +90,7 @@ it('deletes the undecided transactions of a restored backup, unless a coordinato
   await backup.store.close();
   const { lines } = await run('restored');
   expect(lines[0]).toMatch(/^2 undecided transactions deleted/);
+  expect(lines[0]).toContain('Before you start the coordinators');
   const beforeSkew = (timeMs: number) => `{ "since": "${new Date(timeMs - 300_000).toISOString()}" }`;
   expect(lines[1]).toContain(beforeSkew(BEGUN_AT_MS));
   expect((await run('restored')).lines[1]).toContain(beforeSkew(newer.createdAtMs));

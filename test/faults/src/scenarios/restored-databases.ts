@@ -112,8 +112,8 @@ class Restores {
   private async restoreCoordinator(): Promise<void> {
     await this.backups.restore('coordinator');
     const lost = await this.backups.prepareCoordinator();
-    await this.stack.coordinator.start();
     for (const service of [this.stack.order, this.stack.shipping]) await answerOf(`${service.baseUrl}/assent/outbox/resend`, lost);
+    await this.stack.coordinator.start();
     await this.audit('coordinator restored');
     await this.expectNothing();
   }
