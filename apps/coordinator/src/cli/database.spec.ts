@@ -157,6 +157,25 @@ it.each([
   expect(output.complaint).toMatch(complaint);
 });
 
+it.each([
+  ['a saga with a value', [{ id: 'price', value: '10' }], undefined],
+  ['a rerun', [], 'aborted'],
+])('keeps %s while it still sleeps, and otherwise lists it as deleted', async (_what, values, rerunOf) => {
+  const nowMs = Date.now();
+  const begins = Object.entries({ asleep: nowMs + 3_600_000, woken: nowMs - 60_000 }).map(([gid, untilMs]) => {
+    const code = { journal: true, notes: [...values, { id: 'nap', atMs: nowMs - 600_000, untilMs }] };
+    const definition = JSON.stringify({ code, rerunOf, branches: [] });
+    return aBegin(gid, null, { pattern: 'saga', dueAtMs: untilMs, createdAtMs: nowMs - 600_000, definition });
+  });
+  const backup = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  await (await Node.enter(backup.store)).commit({ begins });
+  await backup.dataSource.query('UPDATE coordinator_node SET seen_at = 1');
+  await backup.store.close();
+  const { lines, complaint } = await run('restored');
+  expect(lines.slice(1, -2)).toEqual(['  asleep']);
+  expect(complaint).toMatch(/^1 deleted sagas.*\s+woken$/);
+});
+
 it('lists the deleted waiters for a lock, and says how to resend them', async () => {
   const locks = { holder: { acquiredAtMs: 1 }, waiter: { queuedBehind: 'holder' } };
   const begins = Object.entries(locks).map(([gid, state]) =>

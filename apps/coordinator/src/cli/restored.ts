@@ -31,6 +31,8 @@ export interface Restored {
   readonly waiters: readonly string[] | null;
   /** The deleted transactions that an outbox may no longer have. */
   readonly expired: readonly string[];
+  /** The deleted sagas that a resend may not repeat, because they are reruns or have recorded a value. */
+  readonly doubtful: readonly string[];
   /** Services must resend the transactions that they have started since this time. */
   readonly sinceMs: number;
 }
@@ -84,12 +86,14 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
   const [row] = await dataSource.query<{ newest: number | string | null }[]>(`SELECT MAX(created_at) AS newest FROM ${all}`);
   const paused = new Set<string>();
   const waiters: string[] = [];
+  const doubtful: string[] = [];
   const isLocking = await usesLocks(dataSource);
   const resendableSinceMs = Math.round(await databaseNow(dataSource.manager)) - RESENDABLE_MS;
   const keepBeforeMs = Math.min(resendableSinceMs, (await lastHeartbeatMs(dataSource)) - IN_FLIGHT_MS);
   for (let from = 0; from < keys.length; from += BATCH) {
     const gids = keys.slice(from, from + BATCH).map(({ gid }) => gid);
     waiters.push(...(await waitersAmong(dataSource.manager, gids)));
+    doubtful.push(...(await doubtfulAmong(dataSource.manager, gids)));
     for (const gid of await inTransaction(dataSource, (manager) => setAside(manager, gids, keepBeforeMs))) paused.add(gid);
   }
   const deleted = keys.filter(({ gid }) => !paused.has(gid));
@@ -102,6 +106,7 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
     paused: [...paused].sort(),
     waiters: isLocking || waiters.length > 0 ? waiters.filter((gid) => !paused.has(gid)).sort() : null,
     expired: deleted.filter((key) => Number(key.created_at) < resendableSinceMs).map(({ gid }) => gid),
+    doubtful: doubtful.filter((gid) => !paused.has(gid)).sort(),
     sinceMs: Math.max(0, incompleteMs - CLOCKS_DIFFER_MS),
   };
 }
@@ -121,6 +126,12 @@ async function usesLocks(dataSource: DataSource): Promise<boolean> {
 async function waitersAmong(manager: EntityManager, gids: readonly string[]): Promise<readonly string[]> {
   const locking = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), definition: Like(WITH_LOCK) });
   return locking.filter(({ definition }) => lacksLock({ definition: JSON.parse(definition) as Definition })).map(({ gid }) => gid);
+}
+
+async function doubtfulAmong(manager: EntityManager, gids: readonly string[]): Promise<readonly string[]> {
+  const rows = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), pattern: 'saga' });
+  const sagas = await withStoredSegments(manager, rows);
+  return sagas.filter(({ definition }) => isDoubtful(JSON.parse(definition) as Definition)).map(({ gid }) => gid);
 }
 
 /** A backup that also has the application's tables is consistent. Deleting its transactions would leave their steps in effect forever. */
@@ -154,9 +165,13 @@ async function runningCoordinator(dataSource: DataSource): Promise<string | null
 /** Pauses the transactions that cannot be repeated safely, and deletes the others. Returns the paused gids. */
 async function setAside(manager: EntityManager, gids: readonly string[], keepBeforeMs: number): Promise<readonly string[]> {
   const sagas = await manager.findBy(GlobalTransactionEntity, { gid: In([...gids]), definition: Like('%"journal":true%') });
-  const unrepeatable = (await withStoredSegments(manager, sagas)).filter(({ definition }) =>
-    isUnrepeatable(JSON.parse(definition) as Definition),
-  );
+  const nowMs = Math.round(await databaseNow(manager));
+  const unrepeatable = (await withStoredSegments(manager, sagas)).filter((saga) => {
+    const definition = JSON.parse(saga.definition) as Definition;
+    // A saga that has woken may have committed since, and its deadline would undo it if it were kept.
+    const isAsleep = Number(saga.dueAtMs) > nowMs && definition.code?.notes.some(({ untilMs = 0 }) => untilMs > nowMs) === true;
+    return isUnrepeatable(definition) || (isAsleep && isDoubtful(definition));
+  });
   const others = { gid: In(gids.filter((gid) => unrepeatable.every((saga) => saga.gid !== gid))), pattern: 'saga' as const };
   // A resend would lift an operator's pause, and does not reach an old saga.
   const pausedOrOld = await manager.findBy(GlobalTransactionEntity, [
@@ -164,7 +179,6 @@ async function setAside(manager: EntityManager, gids: readonly string[], keepBef
     { ...others, createdAtMs: LessThan(keepBeforeMs) },
   ]);
   const kept = [...unrepeatable, ...pausedOrOld];
-  const nowMs = Math.round(await databaseNow(manager));
   for (const saga of kept) if (!saga.paused) await pause(manager, saga, nowMs);
   const paused = kept.map(({ gid }) => gid);
   const deleted = gids.filter((gid) => !paused.includes(gid));
@@ -185,6 +199,11 @@ function isUnrepeatable({ code, branches }: Definition): boolean {
     branches.some(({ child, inline, untilMs, attempts }) => (child ?? inline ?? untilMs ?? attempts) !== undefined) ||
     code.notes.some(({ signal, untilMs = 0, atMs = 0 }) => signal !== undefined || untilMs - atMs > MAX_REPEATED_SLEEP_MS)
   );
+}
+
+/** No outbox has the start of a rerun, and a saga that starts again reads its values again. */
+function isDoubtful({ code, rerunOf }: Definition): boolean {
+  return rerunOf !== undefined || code?.notes.some(({ value }) => value !== undefined) === true;
 }
 
 /** Pauses a transaction directly in the database, as the operator action `pause` would. It does not need to read the stored texts. */
