@@ -251,6 +251,19 @@ const program = findProgram('helm');
     expect(pod.containers[0]?.env).toContainEqual({ name: 'TAGS', value: '{"team":"a"}' });
   });
 
+  it('takes a minAvailable of zero', () => {
+    const [budget] = ofKind(render({ disruptionBudget: { minAvailable: 0 } }), 'PodDisruptionBudget');
+    expect(budget?.spec).toMatchObject({ minAvailable: 0 });
+  });
+
+  it.each([
+    [1, 'only'],
+    [3, 'east-$(POD)'],
+    [3, { valueFrom: { fieldRef: { fieldPath: 'metadata.uid' } } }],
+  ])('lets %i pods have the node name %j', (replicas, name) => {
+    expect(() => render({ replicas, extraEnv: { ASSENT_NODE_NAME: name } })).not.toThrow();
+  });
+
   it('uses an existing service account, and takes variables as a map', () => {
     const manifests = render({ serviceAccountName: 'shared', extraEnv: { TZ: 'UTC' } });
     expect([podOf(manifests), ofKind(manifests, 'ServiceAccount')]).toMatchObject([{ serviceAccountName: 'shared' }, []]);
@@ -277,6 +290,7 @@ const program = findProgram('helm');
     [{ extraEnv: { ASSENT_AUTH: 'off' } }, 'Remove ASSENT_AUTH from extraEnv'],
     [{ env: { ASSENT_AUTH: true } }, 'ASSENT_AUTH'],
     [{ env: { ASSENT_NODE_NAME: 'all' } }, 'Remove env.ASSENT_NODE_NAME'],
+    [{ extraEnv: { ASSENT_NODE_NAME: 'all' } }, 'Remove ASSENT_NODE_NAME from extraEnv'],
     [{ env: { ASSENT_API_KEYS: 'twice' } }, 'Remove env.ASSENT_API_KEYS'],
     [{ serviceMonitor: { enabled: true } }, 'Set serviceMonitor.secretKey'],
   ])('rejects %j', (values, message) => {

@@ -6,8 +6,9 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{ include "assent.labels" (list .) }}
 spec:
-  {{- with .Values.disruptionBudget.minAvailable }}
-  minAvailable: {{ . }}
+  {{- $minimum := .Values.disruptionBudget.minAvailable }}
+  {{- if or $minimum (eq (toString $minimum) "0") }}
+  minAvailable: {{ $minimum }}
   {{- else }}
   maxUnavailable: {{ .Values.disruptionBudget.maxUnavailable }}
   {{- end }}
