@@ -35,7 +35,7 @@ const settings = {
 
 const [file] = process.argv.slice(2);
 const former = file !== undefined && existsSync(file) ? readFileSync(file, 'utf8') : '';
-const isMissing = ([name]) => !new RegExp(`^(export +)?${name}=[^\\S\\n]*\\S`, 'm').test(former);
+const isMissing = ([name]) => !new RegExp(`^[ \\t]*(export +)?${name} *=[^\\S\\n]*\\S`, 'm').test(former);
 const missing = Object.entries(settings).filter(isMissing);
 const lines = missing.map(([name, value]) => `${name}=${value}\n`).join('');
 

@@ -82,12 +82,12 @@ describe('the compose file', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('keeps a value that is written with export', () => {
+  it.each(['export MYSQL_ROOT_PASSWORD=former', '  MYSQL_ROOT_PASSWORD = former'])('keeps the value in %j', (line) => {
     const folder = mkdtempSync(join(tmpdir(), 'assent env-'));
     const file = join(folder, '.env');
-    writeFileSync(file, 'export MYSQL_ROOT_PASSWORD=former\n');
+    writeFileSync(file, `${line}\n`);
     spawnSync(process.execPath, [join(deploy, 'make-env.mjs'), file]);
-    expect(readFileSync(file, 'utf8').match(/MYSQL_ROOT_PASSWORD=.*/g)).toEqual(['MYSQL_ROOT_PASSWORD=former']);
+    expect(readFileSync(file, 'utf8').match(/.*MYSQL_ROOT_PASSWORD.*/g)).toEqual([line]);
     rmSync(folder, { recursive: true });
   });
 
