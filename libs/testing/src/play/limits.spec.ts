@@ -88,3 +88,11 @@ describe('the limits of production', () => {
     expect((await playSaga(code, {}, { 'shop.do': refuses('NO', 'x'.repeat(900)) })).result).toBe(500);
   });
 });
+
+it('lets a function pass on the error of a step that has thrown half an emoji', async () => {
+  const fail = () => Promise.reject(new Error('😀'.slice(0, 1)));
+  const { status } = await play((saga) =>
+    saga.run('parse', fail, { undo: 'none', attempts: 1 }).catch(({ message }: Error) => saga.step('shop.do', { message })),
+  );
+  expect(status).toBe('committed');
+});
