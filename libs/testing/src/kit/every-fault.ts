@@ -16,6 +16,7 @@ const MAX_NAMED = 8;
 const MISSED = 'Some faults were not tested, usually because "before" does not reset all the data. Later runs did not reach these calls';
 const DELAYED = 'These calls follow a sleep or a delay, so they never ran inside a gap. Test them as a "meanwhile" that does not wait';
 const IDLE = 'This request never changed "state", so the overlaps may have tested nothing. Check its input and its response';
+const RETURNED_FALSE = '"check" has returned false, which does not fail the test. Make it throw if the data is wrong.';
 const CUT_SHORT =
   'These gaps ended after one second, because the other request seemed to wait for a mutex. If it is only slow, they were not tested';
 
@@ -31,7 +32,8 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
   const doubted = describeAll(runs.all.filter(({ failure }) => failure !== undefined));
   const warnings = [...runs.warnings, ...doubted, ...(overlaps?.warnings ?? [])];
   if (scenario.strict === true && warnings.length > 0) throw new Error(['The strict scenario has warnings.', ...warnings].join('\n\n'));
-  const logs = [...runs.all, ...(overlaps?.all ?? [])].map(({ calls }) => calls);
+  const all = [...runs.all, ...(overlaps?.all ?? [])];
+  const logs = all.map(({ calls }) => calls);
   const neverRan = neverRanIn(logs, stage.services.handlers);
   const ignored = overlaps?.ignored;
   const notes = [
@@ -41,6 +43,7 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
     ...naming(CUT_SHORT, overlaps?.cutShort ?? []),
     ...naming(DELAYED, overlaps?.delayed ?? []),
     ...naming(IDLE, overlaps?.idle ?? []),
+    ...(all.some(({ verdict }) => verdict === false) ? [RETURNED_FALSE] : []),
     ...(isPartial ? ['Only one overlap was tested. Remove "only" to test the faults and the other overlaps.'] : []),
   ];
   for (const warning of [...warnings, ...notes]) process.emitWarning(warning, 'AssentTestWarning');
@@ -61,6 +64,7 @@ function checkScenario(scenario: Partial<OverlapScenario<unknown>>): void {
   const overlaps = scenario.meanwhile !== undefined || (hasState && scenario.check === undefined);
   // A scenario with `check` may have a helper of its own with this name.
   if (hasState && !overlaps) process.emitWarning('"state" has no effect without "meanwhile".', 'AssentTestWarning');
+  if ('meanWhile' in scenario) process.emitWarning('"meanWhile" has no effect. Write "meanwhile".', 'AssentTestWarning');
   const overlapRules = {
     meanwhile: required(aFunction),
     state: { ...aFunction, allowed: 'a function, unless "check" judges the overlaps', isRequired: scenario.check === undefined },

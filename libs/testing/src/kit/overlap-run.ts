@@ -119,7 +119,7 @@ export class OverlapRun {
     else if (first !== undefined) {
       const [run, other] = [played.run.end, played.meanwhile.end];
       const meanwhile = other && { meanwhile: { result: other.result, error: other.error } };
-      await scenario.check?.({ result: run?.result, error: run?.error, transactions: [first, ...others], ...meanwhile });
+      played.verdict = await scenario.check?.({ result: run?.result, error: run?.error, transactions: [first, ...others], ...meanwhile });
     }
   }
 

@@ -44,6 +44,8 @@ export interface Played extends Readonly<Record<Side, SideOutcome>> {
   isCutShort?: boolean;
   /** True if it was released while a transaction of the second side was waiting for something else than its lock. */
   isDelayed?: boolean;
+  /** What the scenario's `check` has returned. */
+  verdict?: unknown;
   failure?: Error;
 }
 

@@ -155,3 +155,11 @@ it("takes a stub's BusinessRejection with another name for a rejection", async (
   const { cause } = await assent.saga('pay').step('wallet.charge', {}).run({ wait: 'final' });
   expect(cause?.code).toBe('NO_FUNDS');
 });
+
+it.each([
+  ['"check" has returned false', { check: () => false }],
+  ['"meanWhile" has no effect', { meanWhile: () => undefined }],
+])('prints that %s, and passes even if it is strict', async (text, slip) => {
+  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), { ...slip, strict: true });
+  expect(printed()).toEqual([expect.stringContaining(text)]);
+});

@@ -31,6 +31,8 @@ export interface Run {
   calls: readonly LoggedCall[];
   /** The transactions, once they have all ended. */
   views: readonly TransactionView[];
+  /** What the scenario's `check` has returned. */
+  verdict?: unknown;
   failure?: Error;
   /** True if the failure comes from the scenario's `check`. */
   isFromCheck?: true;
@@ -145,7 +147,7 @@ export class Runs<Result = unknown> {
     stage.mistakes.requireValidHandlers(calls);
     if (run.faults.length === 0) this.warn(stage.mistakes.reviewFirst(calls, [first, ...others]));
     try {
-      await scenario.check?.({ result, error, transactions: [first, ...others] });
+      run.verdict = await scenario.check?.({ result, error, transactions: [first, ...others] });
     } catch (thrown) {
       run.isFromCheck = true;
       throw thrown;
