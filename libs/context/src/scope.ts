@@ -116,10 +116,7 @@ export class Attempt {
   /** While this is true, the code that `run` has started does not belong to the attempt. */
   isSuspended = false;
   watcher: AttemptWatcher | undefined;
-  /** True once the library has decided to run the handler again, as after a deadlock. */
-  isSuperseded = false;
   private waiting: (() => void)[] | undefined;
-  private withdrawals: (() => void)[] | undefined;
 
   /** `database` identifies the database of the handler's transaction. */
   constructor(readonly database: object) {}
@@ -137,17 +134,6 @@ export class Attempt {
     if (this.state === 'undone' || this.state === 'released') return;
     this.state = state;
     for (const wake of this.waiting?.splice(0) ?? []) wake();
-  }
-
-  /** Calls `withdraw` before the handler runs again, for an effect that the rollback has not undone. */
-  whenSuperseded(withdraw: () => void): void {
-    this.withdrawals ??= [];
-    this.withdrawals.push(withdraw);
-  }
-
-  supersede(): void {
-    this.isSuperseded = true;
-    for (const withdraw of this.withdrawals?.splice(0) ?? []) withdraw();
   }
 
   /** Resolves when the state is no longer `returned`, which the time limits of the transaction guarantee. */

@@ -1,8 +1,8 @@
 /** The TCC branches that a local transaction adds before a conflict makes it run again. */
 import { AssentClient } from '@assent/client';
-import { RepeatableWorkError } from '@assent/context';
 import { aBranch, aTransaction, ScriptedCoordinator } from '@assent/testing';
 import { describeOnPostgres } from '../../../../../test/support/databases.js';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../../test/support/plain-pools.js';
 import { createParticipant } from './index.js';
 
@@ -14,6 +14,8 @@ describeOnPostgres('a local transaction inside a global one', (server) => {
   let shop: ReturnType<typeof createParticipant<Sql>>;
   let assent: AssentClient;
 
+  captureWarnings('has no id');
+  afterEach(() => jest.restoreAllMocks());
   beforeAll(async () => {
     plain = await openPlainPool(server);
     shop = createParticipant({ name: 'shop', keys: [], database: plain.database, logger: keptLog() });
@@ -44,21 +46,17 @@ describeOnPostgres('a local transaction inside a global one', (server) => {
     return { registered, submitted: coordinator.asked.at(-1)?.body?.branches };
   }
 
-  it('reaches the same branches in its second run, and leaves earlier and later ones alone', async () => {
-    const all = ['bank.hold', 'bank.hold-2', 'bank.hold-3', 'bank.hold-4'];
-    const branches = await branchesOf(async () => {
-      await hold();
-      await runTwice(async () => [await hold(), await hold()]);
-      await hold();
-    });
-    expect(branches).toEqual({ registered: all, submitted: all });
+  it('reaches the same branch in its second run if the try has an id', async () => {
+    expect(await branchesOf(() => runTwice(() => hold(1, 'deposit')))).toEqual({ registered: ['deposit'], submitted: ['deposit'] });
   });
 
   it.each([
-    ['payload', (run: number) => hold(run), ['bank.hold', 'bank.hold-2']],
-    ['id', (run: number) => hold(1, `order-${run}`), ['order-1', 'order-2']],
-  ])('does not submit the first branch if the second run has another %s', async (_what, work, registered) => {
-    expect(await branchesOf(() => runTwice(work))).toEqual({ registered, submitted: registered.slice(1) });
+    ['the same', 1],
+    ['another', 2],
+  ])('lets the second run go on to its next item, which has %s payload', async (_what, amount) => {
+    const both = ['bank.hold', 'bank.hold-2'];
+    const branches = await branchesOf(() => runTwice((run) => (run === 1 ? hold(1) : hold(amount))));
+    expect(branches).toEqual({ registered: both, submitted: both });
   });
 
   it('keeps a branch whose result the program has saved for the second run', async () => {
@@ -71,17 +69,17 @@ describeOnPostgres('a local transaction inside a global one', (server) => {
     expect((await branchesOf(() => failing().catch(() => undefined))).submitted).toEqual(['bank.hold']);
   });
 
-  it('refuses a try from code that the first run has left running', async () => {
-    let resume = (): void => undefined;
-    const resumed = new Promise<void>((resolve) => {
-      resume = resolve;
-    });
-    const tries: Promise<unknown>[] = [];
-    const { registered } = await branchesOf(async () => {
-      await runTwice(async () => tries.push(resumed.then(() => hold()).catch((error: unknown) => error)));
-      resume();
-      await Promise.all(tries);
-    });
-    expect([registered, await tries[0]]).toEqual([['bank.hold'], expect.any(RepeatableWorkError)]);
+  it('warns once of a try without an id, before any conflict', async () => {
+    const warn = jest.spyOn(process, 'emitWarning');
+    await branchesOf(() => shop.transaction(async () => [await assent.try('hall.seat', {}), await assent.try('hall.seat', {})]));
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('hall.seat has no id')]]);
+  });
+
+  it('does not warn of a try that a retry cannot add again', async () => {
+    const warn = jest.spyOn(process, 'emitWarning');
+    await branchesOf(() => assent.try('hall.box', {}));
+    await branchesOf(() => shop.transaction(() => assent.try('hall.box', {}, { id: 'box' })));
+    await shop.transaction(() => assent.globalTransaction('checkout', () => assent.try('hall.box', {}), { gid: 'order-1' }));
+    expect(warn).not.toHaveBeenCalled();
   });
 });
