@@ -38,6 +38,9 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  * Add branches with `client.try`, either in the method or in services that it calls with `assentFetch`. The
  * caller receives the method's return value after the decision to commit, unless the `wait` option specifies otherwise.
  *
+ * The commit can still fail after the method has returned, so do not respond through `@Res()` inside it. The commit does not wait for a
+ * returned Observable, and an abort does not undo the method's own database writes.
+ *
  * @example
  * ```ts
  * class Transfers {
