@@ -24,14 +24,16 @@ function reserve(): void {
 @Controller()
 class Points {
   @Get('returns')
-  returns(): void {
+  returns(@Res({ passthrough: true }) _reply: Reply): void {
     reserve();
   }
 
   @Get('responds')
+  @UseFilters(ignoresErrors)
   responds(@Res() reply: Reply): void {
     reserve();
-    reply.send('done');
+    reply.send('accepted');
+    currentContext()?.branches.add('third');
   }
 
   @Get('streams-later')
@@ -77,7 +79,7 @@ describe.each([
 
   it.each([
     ['lists the branches of a handler that returns', 'returns', 'first,second'],
-    ['lists the branches of a handler that responds through @Res()', 'responds', 'first,second'],
+    ['lists no branch of a handler that responds before its last try', 'responds', null],
     ['lists the branches of a handler that responds after it has returned', 'streams-later', 'first,second'],
     ['lists no branch of a handler that fails in the middle of its response', 'breaks-off', null],
     ['lists no branch after an error, even if a filter responds with 200', 'throws', null],
