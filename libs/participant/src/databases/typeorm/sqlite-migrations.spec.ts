@@ -1,0 +1,55 @@
+/** TypeORM turns foreign keys off while it rebuilds a table, which SQLite ignores as long as any transaction is open. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { sqliteDriver } from '@assent/database/sqlite';
+import { DataSource, type QueryRunner, TableColumn } from 'typeorm';
+import { LocalTransactions } from '../../index.js';
+
+describe('a migration of a running service on SQLite', () => {
+  let dataSource: DataSource;
+  let transactions: LocalTransactions;
+
+  beforeEach(async () => {
+    dataSource = await new DataSource({ type: 'better-sqlite3', database: ':memory:', driver: sqliteDriver() }).initialize();
+    await dataSource.query('CREATE TABLE "basket" ("id" integer PRIMARY KEY)');
+    await dataSource.query('CREATE TABLE line (basket integer REFERENCES basket (id) ON DELETE CASCADE)');
+    await dataSource.query('INSERT INTO basket VALUES (1)');
+    await dataSource.query('INSERT INTO line VALUES (1)');
+    transactions = LocalTransactions.of(dataSource);
+  });
+
+  afterEach(() => dataSource.destroy());
+
+  it('keeps the children of a table that it rebuilds, while other transactions keep their foreign keys', async () => {
+    const note = new TableColumn({ name: 'note', type: 'text', isNullable: true });
+    const runner = dataSource.createQueryRunner();
+    const settings = () => transactions.run((manager) => manager.query<unknown[]>('PRAGMA foreign_keys'));
+    const other = dataSource.createQueryRunner();
+    await other.startTransaction();
+    await Promise.all([runner.beforeMigration(), nextTurn().then(() => other.commitTransaction())]);
+    const meanwhile = await settings();
+    await runner.manager.transaction(() => runner.addColumn('basket', note));
+    await runner.afterMigration();
+    expect(await dataSource.query('SELECT * FROM line')).toEqual([{ basket: 1 }]);
+    expect(meanwhile).toEqual([{ foreign_keys: 1 }]);
+    expect(await runner.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
+  });
+
+  it('keeps the children if the writer is never idle', async () => {
+    const up = (runner: QueryRunner) => runner.addColumn('basket', new TableColumn({ name: 'note', type: 'text', isNullable: true }));
+    dataSource.migrations.push({ name: 'AddNote1700000000000', up, down: () => Promise.resolve() });
+    let isMigrating = true;
+    const keepBusy = async () => {
+      while (isMigrating) await transactions.run(() => nextTurn());
+    };
+    const migrated = dataSource.runMigrations().finally(() => {
+      isMigrating = false;
+    });
+    await Promise.all([migrated, keepBusy(), keepBusy()]);
+    expect(await dataSource.query('SELECT basket, note FROM line, basket')).toEqual([{ basket: 1, note: null }]);
+  });
+
+  it('leaves foreign keys on if it never finishes', async () => {
+    await dataSource.createQueryRunner().beforeMigration();
+    await expect(dataSource.query('INSERT INTO line VALUES (2)')).rejects.toThrow('FOREIGN KEY');
+  });
+});
