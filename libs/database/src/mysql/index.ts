@@ -22,6 +22,7 @@ export {
   READ_UP_TO_DATE,
   type RenewablePool,
   replaceUnfitConnections,
+  retireIfChanged,
   SESSION_DEFAULTS,
   sessionOf,
   setUpSession,

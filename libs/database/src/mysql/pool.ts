@@ -70,7 +70,7 @@ export function replaceUnfitConnections(
       const age = error ? undefined : ages.get(connection);
       const isOld = (of: ConnectionAge) =>
         of.openedAtMs < renewedAtMs || of.endsAtMs < performance.now() || idleMs(connection) >= longestIdleMs;
-      if (age !== undefined && (age.isUnfit || isOld(age))) {
+      if (age !== undefined && (age.isUnfit || retired.has(connection) || isOld(age))) {
         connection.destroy();
         pool.getConnection(callback);
         return;
@@ -167,6 +167,7 @@ function watchQueries(connection: PoolConnection, age: ConnectionAge, renew: () 
     if (onResult !== undefined) {
       command.onResult = (error, result, ...rest) => {
         age.isUnfit ||= isServerUnfit(error) || hasChangedSession(result);
+        if (Array.isArray(result) && result.some(reportsChange)) changedInString.add(connection);
         if (isWholeServerUnfit(error)) renew();
         onResult.call(command, error, result, ...rest);
       };
@@ -181,10 +182,25 @@ function watchQueries(connection: PoolConnection, age: ConnectionAge, renew: () 
  * temporary table. This requires `session_track_state_change`. For a stored procedure, the report is the last element of the result.
  */
 function hasChangedSession(result: unknown): boolean {
-  const { stateChanges } = ((Array.isArray(result) ? result.at(-1) : result) ?? {}) as {
-    readonly stateChanges?: { readonly trackStateChange: string | null };
-  };
-  return stateChanges !== undefined && stateChanges.trackStateChange !== null;
+  return reportsChange(Array.isArray(result) ? result.at(-1) : result);
+}
+
+/** `part` may also be a row, with a column of any name. */
+function reportsChange(part: unknown): boolean {
+  const { stateChanges } = (part ?? {}) as { readonly stateChanges?: { readonly trackStateChange?: unknown } | null };
+  return typeof stateChanges?.trackStateChange === 'string';
+}
+
+/** The connections on which any statement of a string has changed the session. */
+const changedInString = new WeakSet<PoolConnection>();
+const retired = new WeakSet<PoolConnection>();
+
+/**
+ * Has the pool replace a connection whose procedure or string of statements may have changed the session. An error carries no report, and
+ * may have skipped the statement that would have restored a setting.
+ */
+export function retireIfChanged(connection: PoolConnection, outcome: 'fulfilled' | 'rejected'): void {
+  if (outcome === 'rejected' || changedInString.has(connection)) retired.add(connection);
 }
 
 interface Command {

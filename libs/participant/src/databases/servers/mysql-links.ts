@@ -2,7 +2,7 @@
  * The `MysqlLink` of each driver, through which a local transaction checks that it is open
  * (docs/design/participants.md#unreported-rollbacks).
  */
-import { UNKNOWN_VARIABLE } from '@assent/database/mysql';
+import { retireIfChanged, UNKNOWN_VARIABLE } from '@assent/database/mysql';
 import type { PoolConnection, ResultSetHeader } from 'mysql2';
 import { driverErrorOf, type MysqlLink, type MysqlServer } from '../../core/local/index.js';
 
@@ -60,6 +60,10 @@ export class Mysql2Link extends DriverLink {
         else resolve(rows);
       });
     });
+  }
+
+  retireIfChanged(outcome: 'fulfilled' | 'rejected'): void {
+    retireIfChanged(this.connection, outcome);
   }
 
   protected statusOf(response: unknown): number {

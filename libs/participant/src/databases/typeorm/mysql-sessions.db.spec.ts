@@ -42,6 +42,36 @@ describeOnEachServer('sessions of local transactions', (server) => {
   });
 });
 
+describeOnEachServer('a session that has run several statements at once', (server) => {
+  let dataSource: DataSource;
+  let close: () => Promise<void>;
+  const run = (sql: string) => LocalTransactions.of(dataSource).run((manager) => manager.query<unknown[]>(sql));
+
+  beforeAll(async () => {
+    ({ dataSource, close } = await openDataSource(openOn(server), { poolSize: 1, multipleStatements: true }));
+    await dataSource.query("CREATE PROCEDURE give_up() BEGIN SET foreign_key_checks = 0; SIGNAL SQLSTATE '45000'; END");
+  });
+  afterAll(() => close());
+
+  it.each([
+    ['CALL give_up()', 'rejected'],
+    ['SET foreign_key_checks = 0; SELECT missing', 'rejected'],
+    ['SET foreign_key_checks = 0; DO 1', 'fulfilled'],
+  ])('does not pass on the setting of %s', async (sql, status) => {
+    const [end] = await Promise.allSettled([run(sql)]);
+    expect(end.status).toBe(status);
+    expect(await run('SELECT 1 FROM DUAL WHERE @@foreign_key_checks')).toHaveLength(1);
+  });
+
+  it('is reused if nothing has changed, and after the failure of an ordinary statement', async () => {
+    const before = await run('SELECT CONNECTION_ID()');
+    await run('DO 1; SELECT 1');
+    await run("SELECT 'none' AS stateChanges UNION SELECT NULL");
+    await expect(run('SELECT missing')).rejects.toThrow('missing');
+    expect(await run('SELECT CONNECTION_ID()')).toEqual(before);
+  });
+});
+
 describeOnEachServer('sessions of a service whose data source has another character set', (server) => {
   it.each(['latin1', 'cp1251'])('keep every letter with %s', async (charset) => {
     const { dataSource, close } = await openDataSource(openOn(server), { charset });
