@@ -38,6 +38,16 @@ describe('a read outside a transaction on SQLite', () => {
     expect(await dataSource.query("SELECT * FROM person WHERE name LIKE '%DA'")).toHaveLength(matches);
   });
 
+  it("keeps SQLite's own LIKE, which can use an index, after case_sensitive_like = OFF", async () => {
+    await open((connection) => connection.exec('PRAGMA case_sensitive_like = OFF'));
+    expect(await dataSource.query("SELECT name FROM pragma_function_list WHERE name = 'like' AND NOT builtin")).toEqual([]);
+  });
+
+  itOnBetterSqlite3('uses a replaced LIKE', async () => {
+    await open((connection) => connection.function('like', {}, (_pattern, _text) => 1));
+    expect(await dataSource.query("SELECT * FROM person WHERE name LIKE 'other'")).toHaveLength(1);
+  });
+
   itOnBetterSqlite3('uses a replaced function and its index, without waiting for a transaction or seeing its rows', async () => {
     const transactions = await open((connection) =>
       connection.function('lower', { deterministic: true }, (text) => String(text).toLowerCase()),

@@ -47,7 +47,9 @@ function imitate(writer: Connection, reader: Connection): void {
   for (const own of functionsOf(writer).filter(({ builtin, type }) => !builtin && type === 's')) {
     const namesakes = present.filter(({ name }) => name === own.name);
     const replacesBuiltIn = namesakes.length > 0 && namesakes.every(({ builtin }) => builtin);
-    if (replacesBuiltIn) forward(own, writer, reader);
+    // `case_sensitive_like = OFF` registers SQLite's own LIKE again, which could use no index if it were forwarded.
+    const isOfPragma = own.name === 'like' && Number(own.flags) === SQLITE_INNOCUOUS;
+    if (replacesBuiltIn && !isOfPragma) forward(own, writer, reader);
   }
 }
 
@@ -61,6 +63,7 @@ interface SqlFunction {
 }
 
 const SQLITE_DETERMINISTIC = 0x8_00;
+const SQLITE_INNOCUOUS = 0x20_00_00;
 
 function functionsOf(connection: Connection): SqlFunction[] {
   return connection.prepare('PRAGMA function_list').all() as SqlFunction[];
