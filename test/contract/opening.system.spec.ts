@@ -51,6 +51,14 @@ describe('opening a store on SQLite', () => {
     await second.store.close();
   });
 
+  it('opens a symbolic link whose lock file is linked too', async () => {
+    const open = (name: string) => openTransactionStore({ url: `sqlite:${join(folder, name)}`, leaseMs: LEASE_MS });
+    for (const suffix of ['', '.lock']) symlinkSync(`kept${suffix}`, join(folder, `current${suffix}`));
+    const opened = await open('current');
+    await expect(open('kept')).rejects.toThrow(/^Another coordinator is using/);
+    await opened.store.close();
+  });
+
   it('locks a file against every symbolic link to it, even one that was made before the file', async () => {
     const open = (name: string) => openTransactionStore({ url: `sqlite:${join(folder, name)}`, leaseMs: LEASE_MS });
     for (const link of ['blue', 'green']) symlinkSync('shared', join(folder, link));

@@ -85,6 +85,9 @@ function lockWithTarget(driver: SqliteDriver, file: string): { release(): void }
   if (!isLink(file)) return own;
   try {
     createForOwner(file);
+    const targetLock = `${targetOf(file)}.lock`;
+    const sharesLock = existsSync(targetLock) && realpathSync(targetLock) === realpathSync(`${file}.lock`);
+    if (sharesLock) return own;
     const target = lockFile(driver, targetOf(file));
     return {
       release() {
