@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { step as applyEvent, load, shippedPolicies } from '@assent/protocol';
 import { openTransactionStore } from '@assent/store';
 import { aBegin, BEGUN_AT_MS, Node } from '../../../../test/contract/support/rows.js';
 import { runCommand } from '../../../../test/support/coordinator/run-command.js';
@@ -174,6 +175,29 @@ it.each([
   const { lines, complaint } = await run('restored');
   expect(lines.slice(1, -2)).toEqual(['  asleep']);
   expect(complaint).toMatch(/^1 deleted sagas.*\s+woken$/);
+});
+
+it.each(['paused', 'old'])('starts the deadline of a restored saga that is %s anew when it is resumed', async (gid) => {
+  const nowMs = Date.now();
+  const policy = Object.values(shippedPolicies)[0]!;
+  const branches = [{ id: 'a', endpoint: { contract: 'a.work' }, payload: '{}', after: [], compensate: 'default', run: 'coordinator' }];
+  const definition = JSON.stringify({ pattern: 'saga', driver: 'coordinator', policy, deadlineMs: 60_000, branches });
+  const createdAtMs = nowMs - (gid === 'old' ? 48 : 2) * 3_600_000;
+  const begin = aBegin(gid, null, { pattern: 'saga', dueAtMs: 1, createdAtMs, definition, progress: '{}', paused: gid === 'paused' });
+  const backup = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  await (await Node.enter(backup.store)).commit({ begins: [begin] });
+  await backup.dataSource.query(`UPDATE coordinator_node SET seen_at = ${nowMs - 3_600_000}`);
+  await backup.store.close();
+  await run('restored');
+  const after = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  const row = (await after.store.readMany([gid]))[0]!;
+  await after.store.close();
+  const restored = load({ origin: row, image: row, policy, version: row.version, finishedAtMs: null });
+  const woken = applyEvent(restored, { kind: 'woke', atMs: nowMs }).tx;
+  expect(woken.status).toBe('active');
+  const resumed = applyEvent(woken, { kind: 'resumed', by: 'ada', atMs: nowMs }).tx;
+  const statuses = [59_999, 60_000].map((ms) => applyEvent(resumed, { kind: 'woke', atMs: nowMs + ms }).tx.status);
+  expect(statuses).toEqual(['active', 'aborting']);
 });
 
 it('lists the deleted waiters for a lock, and says how to resend them', async () => {

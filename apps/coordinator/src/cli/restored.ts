@@ -180,6 +180,8 @@ async function setAside(manager: EntityManager, gids: readonly string[], keepBef
   ]);
   const kept = [...unrepeatable, ...pausedOrOld];
   for (const saga of kept) if (!saga.paused) await pause(manager, saga, nowMs);
+  const asleep = unrepeatable.filter(({ definition }) => !isUnrepeatable(JSON.parse(definition) as Definition));
+  for (const { gid } of [...asleep, ...pausedOrOld]) await holdDeadline(manager, gid, nowMs);
   const paused = kept.map(({ gid }) => gid);
   const deleted = gids.filter((gid) => !paused.includes(gid));
   if (deleted.length > 0) for (const table of tables) await manager.delete(table, { gid: In(deleted) });
@@ -212,4 +214,13 @@ async function pause(manager: EntityManager, { gid, version, progress }: GlobalT
   await manager.update(GlobalTransactionEntity, { gid }, { paused: true, progress: JSON.stringify(paused), version: version + 1 });
   await manager.insert(AttentionEntity, { gid, branch: '', kind: 'paused', code: 'paused', participant: '', sinceMs: atMs });
   await recordAudit(manager, auditEntry(COMMAND_LINE, 'pause', gid, REASON, { outcome: 'done', version }));
+}
+
+/** The paused saga may have committed after the backup. Its old deadline would undo it, whereas a resend would have given it a new one. */
+async function holdDeadline(manager: EntityManager, gid: string, atMs: number): Promise<void> {
+  const row = await manager.findOneByOrFail(GlobalTransactionEntity, { gid });
+  const progress = JSON.parse(row.progress || '{}') as { readonly paused?: object };
+  const paused = { by: COMMAND_LINE, atMs, ...progress.paused, holdsDeadline: true };
+  await manager.update(GlobalTransactionEntity, { gid }, { progress: JSON.stringify({ ...progress, paused }) });
+  await manager.update(AttentionEntity, { gid }, { abortsAtMs: null });
 }

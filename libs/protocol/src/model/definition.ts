@@ -101,6 +101,8 @@ export interface Pause {
   readonly via?: Gid;
   readonly by: string;
   readonly atMs: EpochMs;
+  /** Set by `assent restored`: the deadline does not apply during this pause, and starts anew at its end. */
+  readonly holdsDeadline?: true;
 }
 
 /** What a saga has taken over from the sagas that it continues (docs/design/sagas.md#continuing). */

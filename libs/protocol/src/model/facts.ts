@@ -178,6 +178,7 @@ export function preparedBranches({ branches }: Transaction): number {
 
 /** Returns the deadline under the current policy, even if it has passed or the transaction is decided, or `null` if there is none. */
 export function deadlineAtMs(tx: Transaction): EpochMs | null {
+  if (tx.paused?.holdsDeadline) return null;
   const deadlineMs = tx.timing?.stoppedAtMs === undefined ? presentDeadlineMs(tx) : null;
   return deadlineMs === null || isCommittedAtBegin(tx) ? null : momentAfter(tx.timing?.deadlineFromMs ?? tx.createdAtMs, deadlineMs);
 }

@@ -25,7 +25,7 @@ import { askRefOf, endCall, isWaiting, type OpRef, opRefOf, opStateAt, renewed, 
 import { RESOLVED_BY_HAND, type Refusal } from '../model/outcome.js';
 import { type Decision, type OpState, type Transaction, withChanges } from '../model/transaction.js';
 import { isUnconfirmed, unconfirmedOf } from '../model/tries.js';
-import { checkBackNow, needsCheckBack } from './deadline.js';
+import { checkBackNow, needsCheckBack, restartDeadline } from './deadline.js';
 import { afterReturn, decideAbort, decideCommit, settle } from './decide.js';
 import { undone } from './journal.js';
 import { done, type EventOf, ignored, persistNow, refused, repeated, type StepResult } from './step-result.js';
@@ -40,8 +40,9 @@ export function pause(tx: Transaction, event: EventOf<'paused'>): StepResult {
   return done(persistNow(tx, { paused: { by, atMs, ...(via !== undefined && { via }) } }));
 }
 
-export function resume(tx: Transaction, { via }: EventOf<'resumed'>): StepResult {
+export function resume(tx: Transaction, { via, atMs }: EventOf<'resumed'>): StepResult {
   if (via !== undefined && tx.paused?.via === undefined) return repeated(tx);
+  if (tx.paused?.holdsDeadline) return done(persistNow(restartDeadline(tx, atMs), { paused: null }));
   return tx.paused === null ? repeated(tx) : done(persistNow(tx, { paused: null }));
 }
 
