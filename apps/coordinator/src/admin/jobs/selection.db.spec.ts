@@ -42,6 +42,14 @@ describeEveryDatabase('The dry run of a job', (opened) => {
     expect(await jobs.createFrom(preview!, { ...job, id: 'second' }, anAudit(''))).toBe(false);
   });
 
+  it('is found whatever the order of the filters and parameters, but not if their values differ', async () => {
+    const selections = new JobSelections(new StoreHandle().open(opened()));
+    const { id } = await selections.keep({ ...body, query: { name: 'sorted', status: 'active' } }, { code: 'X', children: true }, ada);
+    const reordered = { ...body, query: { status: 'active', name: 'sorted' } };
+    expect(await selections.find(reordered, { children: true, code: 'X' }, ada)).toMatchObject({ id });
+    expect(await selections.find(reordered, { children: false, code: 'X' }, ada)).toBeNull();
+  });
+
   it('is not taken for the next job once a job has covered it, unless it is named', async () => {
     const store = new StoreHandle().open(opened());
     const selections = new JobSelections(store);
