@@ -7,6 +7,7 @@ export function DoubtFields({ doubts = {} }: { readonly doubts?: JobPreview['dou
   const found = Object.entries(doubts);
   return (
     <>
+      <p>Even without a doubt, an order may be fulfilled, cancelled or on hold. Check your own data.</p>
       {found.length > 0 && (
         <fieldset>
           <legend>A saga is skipped unless you accept all its doubts</legend>
