@@ -200,6 +200,11 @@ describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {
     expect(response).toContain('gid_conflict');
   });
 
+  it('then declines an unknown name that contains a character which no key may have', async () => {
+    const response = await terminals.run(commandWith('"id": "a1"').text.replace('"a1"', '"c1"').replace('"ada"', '"b\\tob"'));
+    expect(response).toContain('cannot pay');
+  });
+
   it('then reports a repeated order as committed, although its payloads are gone', async () => {
     const erase = `${asAdmin('/v1/transactions/a1/erase')} -H 'content-type: application/json' -d '{ "reason": "test" }'`;
     await until('the order is erased', async () => (await terminals.run(erase)).includes('"outcome":"done"'));
