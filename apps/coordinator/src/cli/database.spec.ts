@@ -200,6 +200,19 @@ it.each(['paused', 'old'])('starts the deadline of a restored saga that is %s an
   expect(statuses).toEqual(['active', 'aborting']);
 });
 
+it('warns that a second run on one backup prints too late a time, but not after the next restore', async () => {
+  const backup = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  await Node.enter(backup.store);
+  await backup.dataSource.query('UPDATE coordinator_node SET seen_at = 2');
+  await backup.store.close();
+  expect((await run('restored')).complaint).toBe('');
+  expect((await run('restored')).complaint).toContain('Use the time and the lists of its first run');
+  const later = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
+  await later.dataSource.query('UPDATE audit_log SET at = 1');
+  await later.store.close();
+  expect((await run('restored')).complaint).toBe('');
+});
+
 it('lists the deleted waiters for a lock, and says how to resend them', async () => {
   const locks = { holder: { acquiredAtMs: 1 }, waiter: { queuedBehind: 'holder' } };
   const begins = Object.entries(locks).map(([gid, state]) =>

@@ -18,7 +18,7 @@ import {
 import { type DataSource, type EntityManager, In, LessThan, Like } from 'typeorm';
 import { LOCAL_ADDRESS } from '../calling/local-participants.js';
 import { COMMAND_LINE } from '../rest/access/index.js';
-import { auditEntry, recordAudit } from '../rest/audit-log.js';
+import { auditEntry, recordAudit, searchAudit } from '../rest/audit-log.js';
 
 /** What the operator has said about the tables that were restored. */
 export type Extent = 'coordinator only' | 'unknown';
@@ -33,6 +33,8 @@ export interface Restored {
   readonly expired: readonly string[];
   /** The deleted sagas that a resend may not repeat, because they are reruns or have recorded a value. */
   readonly doubtful: readonly string[];
+  /** True if the command has already run on this backup, so that this result lacks what it deleted then. */
+  readonly isRepeated: boolean;
   /** Services must resend the transactions that they have started since this time. */
   readonly sinceMs: number;
 }
@@ -89,7 +91,9 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
   const doubtful: string[] = [];
   const isLocking = await usesLocks(dataSource);
   const resendableSinceMs = Math.round(await databaseNow(dataSource.manager)) - RESENDABLE_MS;
-  const keepBeforeMs = Math.min(resendableSinceMs, (await lastHeartbeatMs(dataSource)) - IN_FLIGHT_MS);
+  const backupAtMs = await lastHeartbeatMs(dataSource);
+  const earlierRuns = await searchAudit(dataSource, { action: 'restored', fromMs: backupAtMs, limit: 1 });
+  const keepBeforeMs = Math.min(resendableSinceMs, backupAtMs - IN_FLIGHT_MS);
   for (let from = 0; from < keys.length; from += BATCH) {
     const gids = keys.slice(from, from + BATCH).map(({ gid }) => gid);
     waiters.push(...(await waitersAmong(dataSource.manager, gids)));
@@ -107,6 +111,7 @@ export async function setUndecidedAside(dataSource: DataSource, extent: Extent):
     waiters: isLocking || waiters.length > 0 ? waiters.filter((gid) => !paused.has(gid)).sort() : null,
     expired: deleted.filter((key) => Number(key.created_at) < resendableSinceMs).map(({ gid }) => gid),
     doubtful: doubtful.filter((gid) => !paused.has(gid)).sort(),
+    isRepeated: earlierRuns.rows.length > 0,
     sinceMs: Math.max(0, incompleteMs - CLOCKS_DIFFER_MS),
   };
 }
