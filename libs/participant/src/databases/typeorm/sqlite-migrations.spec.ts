@@ -48,6 +48,27 @@ describe('a migration of a running service on SQLite', () => {
     expect(await dataSource.query('SELECT basket, note FROM line, basket')).toEqual([{ basket: 1, note: null }]);
   });
 
+  it.each([
+    ['ON', 'its runner', []],
+    ['OFF', 'the data source', [{ basket: 1 }]],
+  ])('obeys its own foreign_keys = %s in a statement through %s, and turns them on at its end', async (setting, through, lines) => {
+    const runner = dataSource.createQueryRunner();
+    await runner.beforeMigration();
+    await runner.query(`PRAGMA foreign_keys = ${setting}`);
+    await (through === 'its runner' ? runner : dataSource).manager.query('DELETE FROM basket');
+    await runner.afterMigration();
+    expect(await dataSource.query('SELECT * FROM line')).toEqual(lines);
+    expect(await dataSource.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
+  });
+
+  it('keeps foreign keys off if it only reads the setting, or changes it inside a transaction', async () => {
+    const runner = dataSource.createQueryRunner();
+    await runner.beforeMigration();
+    await runner.query('PRAGMA foreign_keys');
+    await runner.manager.transaction(() => runner.query('PRAGMA foreign_keys = ON'));
+    expect(await runner.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 0 }]);
+  });
+
   it('leaves foreign keys on if it never finishes', async () => {
     await dataSource.createQueryRunner().beforeMigration();
     await expect(dataSource.query('INSERT INTO line VALUES (2)')).rejects.toThrow('FOREIGN KEY');

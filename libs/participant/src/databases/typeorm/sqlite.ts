@@ -17,6 +17,7 @@ import {
   isPlainRead,
   type LocalTransactionLimits,
   LockWaitError,
+  occursInCode,
   RefusedTransaction,
   refuseOutsideWrite,
   refuseStatement,
@@ -213,6 +214,8 @@ class SqliteGate {
 /** Matches statements that are certain to be read-only. All others wait for the writer connection. */
 const READS = /^\s*SELECT\b/i;
 
+const SETS_FOREIGN_KEYS = /\bPRAGMA\s+(?:\w+\.)?foreign_keys\s*[=(]/i;
+
 /** Recognizes a read that starts with a comment or a common table expression. */
 function isOtherRead(sql: string): boolean {
   return isPlainRead(sql, 'sqlite') && !/\b(?:INTO|UPDATE|DELETE)\b/i.test(sql);
@@ -223,6 +226,8 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
   /** True while this runner holds the writer connection, which is for the duration of its transaction. */
   private holdsLock = false;
   private foreignKeys: ForeignKeys = 'ON';
+  /** True once a migration has set foreign keys itself, after which the gate leaves them alone until its end. */
+  private hasOwnPragma = false;
   private readonly refused = new RefusedTransaction('manager');
 
   constructor(private readonly gate: SqliteGate) {
@@ -245,6 +250,10 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
       const refusal = refusalOfRead(statement[0]);
       return refusal === undefined ? this.gate.reader.query(...statement) : Promise.reject(refusal);
     }
+    if (this.foreignKeys === 'OFF' && occursInCode(SETS_FOREIGN_KEYS, statement[0], 'sqlite')) {
+      this.foreignKeys = 'ON';
+      this.hasOwnPragma = true;
+    }
     return this.gate.alone(purpose, sent, this.foreignKeys, () => this.gate.writer.query(...statement));
   }
 
@@ -254,9 +263,10 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
     return Promise.resolve();
   }
 
-  override afterMigration(): Promise<void> {
+  override async afterMigration(): Promise<void> {
     this.foreignKeys = 'ON';
-    return Promise.resolve();
+    if (this.hasOwnPragma) await this.query('PRAGMA foreign_keys = ON');
+    this.hasOwnPragma = false;
   }
 
   /** Uses BEGIN IMMEDIATE, because a deferred transaction could find the file locked at its first write, after it has already read. */
