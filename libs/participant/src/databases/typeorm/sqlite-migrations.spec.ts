@@ -19,18 +19,15 @@ describe('a migration of a running service on SQLite', () => {
 
   afterEach(() => dataSource.destroy());
 
-  it('keeps the children of a table that it rebuilds, while other transactions keep their foreign keys', async () => {
+  it('keeps the children of a table that it rebuilds, although another transaction was open', async () => {
     const note = new TableColumn({ name: 'note', type: 'text', isNullable: true });
     const runner = dataSource.createQueryRunner();
-    const settings = () => transactions.run((manager) => manager.query<unknown[]>('PRAGMA foreign_keys'));
     const other = dataSource.createQueryRunner();
     await other.startTransaction();
     await Promise.all([runner.beforeMigration(), nextTurn().then(() => other.commitTransaction())]);
-    const meanwhile = await settings();
     await runner.manager.transaction(() => runner.addColumn('basket', note));
     await runner.afterMigration();
     expect(await dataSource.query('SELECT * FROM line')).toEqual([{ basket: 1 }]);
-    expect(meanwhile).toEqual([{ foreign_keys: 1 }]);
     expect(await runner.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
   });
 
@@ -46,6 +43,7 @@ describe('a migration of a running service on SQLite', () => {
     });
     await Promise.all([migrated, keepBusy(), keepBusy()]);
     expect(await dataSource.query('SELECT basket, note FROM line, basket')).toEqual([{ basket: 1, note: null }]);
+    expect(await dataSource.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
   });
 
   it.each([
@@ -69,8 +67,9 @@ describe('a migration of a running service on SQLite', () => {
     expect(await runner.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 0 }]);
   });
 
-  it('leaves foreign keys on if it never finishes', async () => {
+  it('keeps the children of a table that it drops through the data source', async () => {
     await dataSource.createQueryRunner().beforeMigration();
-    await expect(dataSource.query('INSERT INTO line VALUES (2)')).rejects.toThrow('FOREIGN KEY');
+    await dataSource.query('DROP TABLE basket');
+    expect(await dataSource.query('SELECT * FROM line')).toEqual([{ basket: 1 }]);
   });
 });

@@ -17,7 +17,6 @@ import {
   isPlainRead,
   type LocalTransactionLimits,
   LockWaitError,
-  occursInCode,
   RefusedTransaction,
   refuseOutsideWrite,
   refuseStatement,
@@ -117,9 +116,6 @@ class ConnectionRunner extends BetterSqlite3QueryRunner {
   }
 }
 
-/** Foreign keys are `OFF` for a migration, because rebuilding a table would otherwise delete the rows that refer to it. */
-type ForeignKeys = 'ON' | 'OFF';
-
 /** Grants the writer connection to one transaction or statement at a time, in order. Plain reads see committed data without waiting. */
 class SqliteGate {
   readonly driver: BetterSqlite3Driver;
@@ -133,8 +129,6 @@ class SqliteGate {
   private readonly inside = new Scope();
   /** The scope that identifies read-only code running without a transaction. */
   readonly readOnly = new Scope();
-  /** What the gate has last set. The application's own PRAGMA stays in effect until a migration runs. */
-  private foreignKeys: ForeignKeys = 'ON';
 
   constructor(
     dataSource: DataSource,
@@ -168,32 +162,23 @@ class SqliteGate {
    * `OutsideTransactionError` for a forbidden write, and also for a read inside a local transaction, which would deadlock with that
    * transaction.
    */
-  async enter(purpose: 'read' | 'write', statement: SentStatement, foreignKeys: ForeignKeys): Promise<void> {
+  async enter(purpose: 'read' | 'write', statement: SentStatement): Promise<void> {
     const attempt = currentAttempt();
     if (attempt?.state === 'returned') await attempt.settled();
     if (purpose === 'read' ? this.inside.isOpen : this.isForbidden) throw refuseStatement('manager', statement, attempt);
     await this.lock.acquire(this.limits.lockWaitMs);
     // A plain BEGIN statement may have left a transaction open.
     if (this.inTransaction) this.connection.exec('ROLLBACK');
-    this.setForeignKeys(foreignKeys);
   }
 
   /** Releases the writer connection. */
   leave(): void {
     this.lock.release();
-    this.setForeignKeys('ON');
-  }
-
-  /** SQLite ignores this setting in a transaction. If one was left open, the next `enter` sets it. */
-  private setForeignKeys(foreignKeys: ForeignKeys): void {
-    if (foreignKeys === this.foreignKeys || this.inTransaction) return;
-    this.connection.exec(`PRAGMA foreign_keys = ${foreignKeys}`);
-    this.foreignKeys = foreignKeys;
   }
 
   /** Runs one plain statement with exclusive use of the writer connection. */
-  async alone<T>(purpose: 'read' | 'write', statement: SentStatement, foreignKeys: ForeignKeys, send: () => Promise<T>): Promise<T> {
-    await this.enter(purpose, statement, foreignKeys);
+  async alone<T>(purpose: 'read' | 'write', statement: SentStatement, send: () => Promise<T>): Promise<T> {
+    await this.enter(purpose, statement);
     try {
       return await send();
     } finally {
@@ -214,8 +199,6 @@ class SqliteGate {
 /** Matches statements that are certain to be read-only. All others wait for the writer connection. */
 const READS = /^\s*SELECT\b/i;
 
-const SETS_FOREIGN_KEYS = /\bPRAGMA\s+(?:\w+\.)?foreign_keys\s*[=(]/i;
-
 /** Recognizes a read that starts with a comment or a common table expression. */
 function isOtherRead(sql: string): boolean {
   return isPlainRead(sql, 'sqlite') && !/\b(?:INTO|UPDATE|DELETE)\b/i.test(sql);
@@ -225,9 +208,6 @@ function isOtherRead(sql: string): boolean {
 class GatedQueryRunner extends BetterSqlite3QueryRunner {
   /** True while this runner holds the writer connection, which is for the duration of its transaction. */
   private holdsLock = false;
-  private foreignKeys: ForeignKeys = 'ON';
-  /** True once a migration has set foreign keys itself, after which the gate leaves them alone until its end. */
-  private hasOwnPragma = false;
   private readonly refused = new RefusedTransaction('manager');
 
   constructor(private readonly gate: SqliteGate) {
@@ -250,23 +230,20 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
       const refusal = refusalOfRead(statement[0]);
       return refusal === undefined ? this.gate.reader.query(...statement) : Promise.reject(refusal);
     }
-    if (this.foreignKeys === 'OFF' && occursInCode(SETS_FOREIGN_KEYS, statement[0], 'sqlite')) {
-      this.foreignKeys = 'ON';
-      this.hasOwnPragma = true;
-    }
-    return this.gate.alone(purpose, sent, this.foreignKeys, () => this.gate.writer.query(...statement));
+    return this.gate.alone(purpose, sent, () => this.gate.writer.query(...statement));
   }
 
-  /** TypeORM would change the connection at once, although another transaction may be using it. */
   override beforeMigration(): Promise<void> {
-    this.foreignKeys = 'OFF';
-    return Promise.resolve();
+    return this.betweenTransactions(() => super.beforeMigration());
   }
 
-  override async afterMigration(): Promise<void> {
-    this.foreignKeys = 'ON';
-    if (this.hasOwnPragma) await this.query('PRAGMA foreign_keys = ON');
-    this.hasOwnPragma = false;
+  override afterMigration(): Promise<void> {
+    return this.betweenTransactions(() => super.afterMigration());
+  }
+
+  /** TypeORM switches foreign keys directly on the connection, which SQLite ignores while another transaction is open. */
+  private betweenTransactions(change: () => Promise<void>): Promise<void> {
+    return this.holdsLock ? change() : this.gate.alone('write', ['PRAGMA foreign_keys', undefined], change);
   }
 
   /** Uses BEGIN IMMEDIATE, because a deferred transaction could find the file locked at its first write, after it has already read. */
@@ -280,7 +257,7 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
   }
 
   private async beginImmediate(): Promise<void> {
-    await this.gate.enter('write', ['BEGIN', undefined], this.foreignKeys);
+    await this.gate.enter('write', ['BEGIN', undefined]);
     this.holdsLock = true;
     try {
       await this.broadcaster.broadcast('BeforeTransactionStart');
