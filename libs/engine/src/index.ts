@@ -31,7 +31,6 @@ export {
   type RefusedByCaller,
   readActionAudit,
   readOutline,
-  requestedLockOf,
   type SealOutcome,
   type SealReport,
   unappliedAuditId,

@@ -62,16 +62,13 @@ describe('An aborted successor with a shared key', () => {
   });
 });
 
-it.each([
-  ['reject', 'aborted'],
-  ['wait', 'active'],
-] as const)('reruns a successor with the lock of its start, which says %s while another saga holds it', async (ifHeld, status) => {
+it.each(['reject', 'wait'] as const)('lets the rerun of a successor wait for its lock if its start said %s', async (ifHeld) => {
   const { family, begin, abortSuccessor, rerun } = await aShop();
   await begin('a', subscription('tea'), ifHeld);
   const aborted = await abortSuccessor('a');
   await begin('b', subscription('coffee'), ifHeld);
   const again = await rerun(aborted);
-  expect(family.stored(again).status).toBe(status);
+  expect(family.stored(again).status).toBe('active');
 });
 
 describe('An action on a rerun', () => {

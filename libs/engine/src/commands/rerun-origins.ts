@@ -71,12 +71,6 @@ export async function startOf(store: Reader, saga: Outline): Promise<Outline> {
   return (await followLinks(store, saga, sourceOf)).findLast(({ definition }) => definition.code !== undefined) ?? saga;
 }
 
-/** The lock as the application has requested it. That of a successor always waits, because it queues behind its predecessor. */
-export async function requestedLockOf(store: Reader, saga: Outline): Promise<Definition['lock']> {
-  const { lock } = (await startOf(store, saga)).definition;
-  return lock && { name: lock.name, ifHeld: lock.ifHeld };
-}
-
 export async function arrivalOf(store: Reader, saga: Outline): Promise<Arrival> {
   const { gid, createdAtMs } = (await followLinks(store, saga, sourceOf)).at(-1)!;
   return { gid, createdAtMs };

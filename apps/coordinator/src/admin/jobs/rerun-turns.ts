@@ -2,7 +2,7 @@
  * Decides when a `rerun` job may start a saga that has a lock, so that the sagas of one lock run in order
  * (docs/design/operators.md#rerun-jobs).
  */
-import { type Outline, readOutline, requestedLockOf } from '@assent/engine';
+import { type Outline, readOutline } from '@assent/engine';
 import { isFinal, lockIdOf } from '@assent/protocol';
 import type { StoreHandle } from '../../rest/handles.js';
 import type { Outcome } from './item-outcomes.js';
@@ -36,7 +36,7 @@ export class RerunTurns {
     if (oldestRerun?.definition.rerunOf === gid) return 'now';
     if (oldestRerun !== null && this.handle.clock.nowMs() - oldestRerun.createdAtMs < LOCK_PATIENCE_MS) return 'later';
     const holder = this.held.get(lock) ?? first;
-    if (holder === undefined || (await requestedLockOf(this.handle.get().store, saga))?.ifHeld !== 'reject') return 'now';
+    if (holder === undefined || saga.definition.lock?.ifHeld !== 'reject') return 'now';
     this.held.set(lock, holder);
     const detail = `It was not rerun, because ${holder} held its lock. Retry the job once the lock is free.`;
     return { state: 'failed', code: 'lock_held', detail };
