@@ -76,9 +76,6 @@ const otherSql = { ORACLE: 'they understand no PL/SQL', EMPTY_STRING_IS_NULL: "t
 
 const MYSQL_SETTINGS = 'SELECT @@GLOBAL.sql_mode AS modes, @@GLOBAL.innodb_flush_log_at_trx_commit AS `flush`';
 
-const SNAPSHOT_ISOLATION_OFF =
-  'The server has innodb_snapshot_isolation. The sessions of this service turn it off, also for your own transactions: read a row with FOR UPDATE before you overwrite it, or a concurrent update can be lost.';
-
 /** Returns a one-sentence startup warning for each database setting that could cause branches to be lost or only partly rolled back. */
 export async function findDatabaseRisks({ name: database, outside }: Dialect): Promise<string[]> {
   if (database === 'sqlite') return [];
@@ -86,7 +83,6 @@ export async function findDatabaseRisks({ name: database, outside }: Dialect): P
   const [{ modes, flush } = { modes: '', flush: 1 }] = await outside.query<{ modes: string; flush: number | string }[]>(MYSQL_SETTINGS);
   const tables = (await outside.query<{ name: string }[]>(TABLES_WITHOUT_ROLLBACK)).map(({ name }) => name);
   const group = await outside.query<{ Variable_name: string; Value: string }[]>("SHOW VARIABLES LIKE 'group_replication%'");
-  const [snapshots] = await outside.query<{ Value: string }[]>("SHOW GLOBAL VARIABLES LIKE 'innodb_snapshot_isolation'");
   const primaries = severalPrimariesIn(new Map(group.map((row) => [row.Variable_name, row.Value])));
   return [
     // MariaDB's value 3 is as durable as 1.
@@ -98,7 +94,6 @@ export async function findDatabaseRisks({ name: database, outside }: Dialect): P
     ...Object.entries(otherSql)
       .filter(([mode]) => modes.split(',').includes(mode))
       .map(([mode, meaning]) => `The server's sql_mode has ${mode}. The sessions of this service turn it off: ${meaning}.`),
-    ...(snapshots?.Value === 'ON' ? [SNAPSHOT_ISOLATION_OFF] : []),
     ...(primaries === null ? [] : [`${primaries.detail}. Use one: ${primaries.remedy}`]),
     ...(tables.length === 0
       ? []

@@ -79,12 +79,5 @@ describeOnFurtherServersInMatrix(
       const modes = (await storageOf(dataSource).findRisks()).map((risk) => /sql_mode has (\w+)/.exec(risk)?.[1]);
       expect(modes).toEqual(type === 'mariadb' ? ['ORACLE', 'EMPTY_STRING_IS_NULL'] : []);
     });
-
-    (type === 'mariadb' ? it : it.skip)("is told that it lacks the server's snapshot isolation", async () => {
-      await dataSource.query('SET GLOBAL innodb_snapshot_isolation = ON');
-      const risks = await storageOf(dataSource).findRisks();
-      await dataSource.query('SET GLOBAL innodb_snapshot_isolation = OFF');
-      expect(risks).toContainEqual(expect.stringContaining('innodb_snapshot_isolation'));
-    });
   },
 );
