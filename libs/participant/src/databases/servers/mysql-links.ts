@@ -31,7 +31,9 @@ abstract class DriverLink implements MysqlLink {
   }
 
   async isInTransaction(): Promise<boolean> {
-    return (this.statusOf(await this.query('DO 0')) & IN_TRANSACTION) !== 0;
+    // On MySQL, any other statement would clear the errors that the handler may still read. Some compatible servers lack this one.
+    const response = await this.query('GET DIAGNOSTICS @assent_conditions = NUMBER').catch(() => this.query('DO 0'));
+    return (this.statusOf(response) & IN_TRANSACTION) !== 0;
   }
 
   private async isOn(variable: string): Promise<boolean> {

@@ -98,6 +98,14 @@ describeOnEachServer('a local transaction', (server) => {
     await expect(send(statements)).rejects.toThrow('Use affectedRows');
   });
 
+  it.each([
+    ['SELECT @@error_count AS n', { n: 1 }],
+    ['SHOW ERRORS', { Code: 1048 }],
+  ])('reports a caught error to %s', async (sql, expected) => {
+    const [rows] = await onPool().run((tx) => tx.query('INSERT INTO stock VALUES (NULL, 0)').catch(() => tx.query(sql)));
+    expect(rows).toMatchObject([expected]);
+  });
+
   it('shows the warnings of the last statement', async () => {
     expect(await send(['INSERT IGNORE INTO stock VALUES (1, 0)', 'SHOW WARNINGS'])).toMatchObject([{ Code: 1062 }]);
   });
