@@ -14,6 +14,7 @@ import pg from 'pg';
 import { z } from 'zod';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnStoreServers, postgres, storeServers, type TestDatabase, type TestServer } from '../support/databases.js';
+import { captureWarnings } from '../support/warnings.js';
 import { type TestFolder, testFolder, until } from './support/coordinators.js';
 import { variablesIn } from './support/embedded.js';
 
@@ -145,6 +146,7 @@ function underFaults(): void {
     return app.shop.start();
   });
   afterAll(() => app.close());
+  captureWarnings('These handlers never ran in the scenario: shop.charge compensate');
 
   it.each([
     ['sells an order completely or not at all', 2, ['aborted', 'committed']],
