@@ -37,7 +37,7 @@ export const beginSchema = requestOf([], {
   from: {
     ...momentSchema,
     description:
-      'Compare transactions that began at this time or later, such as 2026-11-22T08:00:00Z. Default: all whose branches are still stored.',
+      'Compare transactions that began at this time or later, such as 2026-11-22T08:00:00Z. The default and earliest time is `ASSENT_KEEP_FINISHED_DAYS` ago, plus an hour.',
   },
   to: {
     ...momentSchema,
