@@ -6,18 +6,17 @@
 import { spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { descendants } from './processes.mjs';
 import { cache } from './programs/provide.mjs';
 import { root } from './root.mjs';
-import { V8_OPTIONS } from './test-workers.mjs';
+import { folderForTests, V8_OPTIONS } from './test-workers.mjs';
 
 /** A process that waits for a device does not end at once when it is killed. */
 const MAX_END_MS = 60_000;
 
-const folder = mkdtempSync(join(tmpdir(), 'assent-'));
+const folder = mkdtempSync(join(folderForTests(), 'assent-'));
 // For PostgreSQL, which runs as another user if the tests run as root.
 chmodSync(folder, 0o711);
 

@@ -1,11 +1,13 @@
-/** The number of concurrent suites, limited by the cores and the memory that this process may use, and the options of their processes. */
-import { readFileSync } from 'node:fs';
-import { availableParallelism, totalmem } from 'node:os';
+/** Fits the tests to the cores and the memory that they may use: the number of workers, their options, and the place of their files. */
+import { readFileSync, statfsSync } from 'node:fs';
+import { availableParallelism, tmpdir, totalmem } from 'node:os';
 
 /** Jest itself and the SQL servers, in bytes. */
 const SHARED = 1.25 * 2 ** 30;
 /** A worker and the processes that its suite starts. */
 const EACH = 1.25 * 2 ** 30;
+/** The databases and projects that the suites have at one time. */
+const FILES = 8 * 2 ** 30;
 /** Jest replaces a worker that uses more than this after a suite. */
 export const WORKER_MEMORY_LIMIT = '1GB';
 
@@ -21,6 +23,17 @@ export const V8_OPTIONS = [
 
 export function testWorkers(cores = availableCores(), memory = availableMemory()) {
   return Math.max(1, Math.min(Math.floor(cores), Math.floor((memory - SHARED) / EACH)));
+}
+
+/** A folder in memory if there is enough, because the suites otherwise spend much time waiting for the disk. They run programs from it. */
+export function folderForTests() {
+  const mount = read('/proc/mounts')
+    ?.match(/^\S+ \/dev\/shm .*/gm)
+    ?.at(-1);
+  if (process.env.TMPDIR || !mount?.includes(' tmpfs rw') || mount.includes('noexec')) return tmpdir();
+  const { bavail, bsize } = statfsSync('/dev/shm');
+  const spare = availableMemory() - SHARED - EACH * (availableCores() + 1);
+  return Math.min(bavail * bsize, spare) < FILES ? tmpdir() : '/dev/shm';
 }
 
 /** Node 20 ignores the CPU quota of control groups. */

@@ -44,10 +44,10 @@ export async function run(given) {
     // Processes, and the thread of an embedded coordinator, run from the build.
     build('test');
     await (await import('../pack/coordinator.mjs')).bundleForTests();
-    // System suites spend much of their time waiting.
-    if (!args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
-      process.argv.push(`--maxWorkers=${testWorkers(availableCores() + 1)}`);
   }
+  // Suites with servers spend much of their time waiting.
+  if (withServers.length > 0 && !args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
+    process.argv.push(`--maxWorkers=${testWorkers(availableCores() + 1)}`);
   await import(jest);
 }
 

@@ -1,5 +1,6 @@
 /** Explores every order of events for two and three branches. See `explore.ts`. */
 import { imageOf, load, planFor, step } from '@assent/protocol';
+import { describeInMatrix } from '../support/databases.js';
 import { type Exploration, explore } from './explore.js';
 import { mutants } from './mutants.js';
 import { scenarios } from './scenarios.js';
@@ -27,7 +28,7 @@ describe('every order of events', () => {
   }
 });
 
-describe('the exploration detects a state machine in which', () => {
+describeInMatrix('the exploration detects a state machine in which', () => {
   for (const mutant of mutants) {
     it(mutant.breaks, () => {
       const scenario = scenarios.find(({ name }) => name === mutant.scenario)!;

@@ -1,5 +1,6 @@
 /** A small campaign for the test suite; `npm run sim` runs a large one. */
 
+import { itInMatrix } from '../support/databases.js';
 import { defaultSqliteDriver } from '../support/sqlite-drivers.js';
 import { Backends } from './backends.js';
 import { judgeSeal } from './judge-seal.js';
@@ -128,7 +129,7 @@ describe('a simulated installation', () => {
     }
   });
 
-  it('detects a violated invariant, and finds a smaller simulation that shows it', async () => {
+  itInMatrix('detects a violated invariant, and finds a smaller simulation that shows it', async () => {
     const { options, report } = await firstFailing(forgetful);
     const { options: smaller, report: smallest } = await shrink(options, report);
     expect(smallest.findings.map(({ invariant }) => invariant)).toContain(report.findings[0]?.invariant);
