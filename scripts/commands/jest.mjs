@@ -52,7 +52,7 @@ export async function run(given) {
 }
 
 function listSuites(args) {
-  const choice = args.filter((arg) => !/^--(?:watch|json|outputFile)/.test(arg));
+  const choice = args.filter((arg, at) => !/^--(?:watch|json|outputFile)/.test(arg) && args[at - 1] !== '--outputFile');
   const { stdout } = spawnSync(process.execPath, [jest, ...choice, '--listTests'], { cwd: root, encoding: 'utf8' });
   return stdout.match(/^\/.+/gm) ?? [];
 }
