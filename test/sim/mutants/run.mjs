@@ -11,8 +11,8 @@ import { compileTree, root, sources } from '../compile.mjs';
 import { mutants } from './registry.mjs';
 
 const SEEDS = 2_000;
-/** The time limit of one mutant in milliseconds, because a mutation may cause an endless loop. */
-const MAX_DURATION_MS = 300_000;
+/** The time limit of one mutant in milliseconds, because a mutation may cause an endless loop. All seeds must fit on a slow machine. */
+const MAX_DURATION_MS = SEEDS * 1_000;
 
 const { values: options } = parseArgs({
   options: { only: { type: 'string' }, list: { type: 'boolean', default: false } },
