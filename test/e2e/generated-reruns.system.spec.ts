@@ -32,7 +32,9 @@ function sagasOf(name: string, customer: number, random: SeededRandom): readonly
 function violationsOf(shop: BrokenShop, sagas: readonly Placed[], paidBefore: readonly string[], accept: readonly string[], job: Report) {
   const paid = shop.effectsOf('pay');
   const all = [...paidBefore, ...paid];
-  const itemsOf = (id: string) => job.items.filter((item) => sagas.some(({ gid, order }) => gid === item.gid && order.id === id));
+  // The coordinator shares this thread, and would lose its lease during a slow search.
+  const orderIds = new Map(sagas.map(({ gid, order }) => [gid, order.id]));
+  const itemsOf = (id: string) => job.items.filter(({ gid }) => orderIds.get(gid) === id);
   const isListed = (id: string) => itemsOf(id).some(({ state, detail }) => state === 'failed' && detail?.includes('accept'));
   const ids = [...new Set(sagas.map(({ order }) => order.id))];
   const locks = new Map(sagas.map(({ order, lock }) => [order.id, lock?.name]));

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { sqliteDriver } from '@assent/database/sqlite';
 import { describeInMatrix } from '../support/databases.js';
+import { captureWarnings } from '../support/warnings.js';
 import { canRunGo, prepareGo } from './support/hotel-process.js';
 import { type Example, hotelSuite } from './support/hotel-suite.js';
 
@@ -24,5 +25,6 @@ async function prepare(folder: string): Promise<Example> {
 }
 
 (canRunGo ? describeInMatrix : describe.skip)('the example in Go', () => {
+  captureWarnings('does not serve dry-run-', 'does not serve "deliver"');
   hotelSuite(prepare, { age: "UPDATE branch_barrier SET written_at = unixepoch('now', '-40 days')" });
 });
