@@ -45,6 +45,13 @@ it('confirms or cancels each try as its saga decides, through errors, crashes an
   expect(counts['tries: left alone by an older node'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : 10);
 });
 
+it('lets a successor of the coordinator send its due calls in a tick in which signals arrive', async () => {
+  const totals = new Invariants(currentBuild, undefined);
+  await checkTries(totals, 335, undefined);
+  expect(totals.violations.map(({ detail }) => detail)).toEqual([]);
+  expect(totals.counts['tries: the same result as with steps']).toBe(2);
+});
+
 describeWithRelease('version 0.4.0', () => {
   it('loses the effect of a signal without a warning', async () => {
     const { counts } = await effectsOn(released!);

@@ -134,8 +134,8 @@ export class Run {
     const tick = Math.min(service.books.nextTick, service.isDown ? this.conditions.outage!.to : Number.POSITIVE_INFINITY);
     if (!Number.isFinite(tick)) return false;
     coordinator.nowMs += (tick - service.tick) * TICK_MS;
-    // The engine must renew a short lease before it does anything else.
-    if (this.hasCrashed) this.busyUntilMs = coordinator.nowMs + 1;
+    // The jump ends a short lease. The engine renews it at once, but sends the calls that have waited for it only 100 ms later.
+    if (this.hasCrashed) this.stayBusy(STRIDE_MS);
     return true;
   }
 
