@@ -130,7 +130,9 @@ export class Attendant {
   ): Promise<Done> {
     const { byHand, marks, judgeSeal } = this.context;
     if ((await engine.previewAction(this.gid, action)).refusal === null) {
-      const objection = judgeSeal(await engine.seal(this.gid, branch, op as Op), op, outcome);
+      const sealing = await engine.seal(this.gid, branch, op as Op);
+      const objection = judgeSeal(sealing, op, outcome);
+      if (objection === null) byHand.mayResolve(this.gid, branch, sealing);
       const isForced = objection === 'not_sealed' && stance === 'insists';
       if (objection !== null && !isForced) {
         await engine.auditRefusal(this.gid, { ...action, action: 'resolve', refusal: { code: objection, detail: '' }, metadata: {} });

@@ -2,7 +2,7 @@
  * Checks operator actions against their answers (L) and their effects (A, I): a sealed op never takes effect, nor does a resolved one. A
  * forced resolution is not checked, because its operator has taken the responsibility.
  */
-import { type ActionSpec, type AuditRow, type FlushBatch, type OperatorAction, unappliedAuditId } from '@assent/engine';
+import { type ActionSpec, type AuditRow, type FlushBatch, type OperatorAction, type SealOutcome, unappliedAuditId } from '@assent/engine';
 import { attentionOf, type Transaction } from '@assent/protocol';
 import type { Durable } from './durable.js';
 import { type EffectKind, type Effects, effectOf } from './effects.js';
@@ -43,6 +43,11 @@ export class ByHand {
 
   asks(action: OperatorAction): void {
     this.asked.set(action.id, action);
+  }
+
+  /** The coordinator permits a resolution without `force`. If the participant has not responded, a late call could still take effect. */
+  mayResolve(gid: string, branch: string, { kind }: SealOutcome): void {
+    if (kind === 'unreachable') this.findings.add('I', gid, `${branch} may be resolved, although its participant has confirmed no seal`);
   }
 
   /** An operator is about to resolve an op of this branch; by `force` if it could not be sealed. */
