@@ -161,9 +161,10 @@ function judgeMessages({ durable, findings, services }: World): void {
   }
 }
 
-function judgeBatches({ durable, findings, isTimeSteady }: World): void {
+function judgeBatches({ durable, findings, faults }: World): void {
+  const clocks = faults.classes.includes('clock-jump') ? 'disturbed' : 'steady';
   for (const gid of durable.gids) {
-    const fault = faultOfBatch(durable.state(gid)!, isTimeSteady ? 'steady' : 'disturbed');
+    const fault = faultOfBatch(durable.state(gid)!, clocks);
     if (fault !== null) findings.add('J', gid, fault);
   }
 }
