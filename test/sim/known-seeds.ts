@@ -31,4 +31,5 @@ export const knownSeeds: readonly KnownSeed[] = [
   { seed: 3884, showed: 'a parked saga that still polled its parked child, which the judge took for one that is not parked' },
   { seed: 409, showed: 'the end of a replaced process, which the judge took for the end of an outage at its successor' },
   { seed: 3248, showed: 'signals with the time of a clock that had jumped, which the judge took for later than a timer' },
+  { seed: 1000000524, showed: 'a backup with a pause but without its end, which the judge took for a saga that hangs' },
 ];

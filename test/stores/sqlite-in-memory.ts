@@ -55,7 +55,7 @@ export class SqliteInMemory {
   }
 
   delete(gids: readonly string[]): void {
-    for (const table of ['global_transaction', 'outbox'])
+    for (const table of ['global_transaction', 'outbox', 'command'])
       for (const gid of gids) this.database.prepare(`DELETE FROM ${table} WHERE gid = ?`).run(gid);
   }
 

@@ -63,16 +63,22 @@ async function restoreAndJudge(world: World, restore: () => Promise<void>): Prom
   if (world.shop === null && world.durable.unfinished > 0) return;
   const before = quantitiesIn(world);
   world.durable.distrust();
-  let isRestored = false;
-  const restoring = restore().finally(() => {
-    isRestored = true;
-  });
-  await world.timeline.run(CONVERGENCE_MS, () => isRestored);
-  if (!isRestored) throw new Error('the repair of a restored database does not end');
-  await restoring;
-  await untilSettled(world);
+  await carryOut(world, restore());
+  if (world.durable.unfinished > 0) await carryOut(world, world.resumePaused());
   world.shop?.judge();
   if (world.shop === null) judgeRestoredTries(world, before);
+}
+
+/** Lets time pass until this part of a repair is done and the transactions have settled. */
+async function carryOut(world: World, repair: Promise<void>): Promise<void> {
+  let isDone = false;
+  const done = repair.finally(() => {
+    isDone = true;
+  });
+  await world.timeline.run(CONVERGENCE_MS, () => isDone);
+  if (!isDone) throw new Error('the repair of a restored database does not end');
+  await done;
+  await untilSettled(world);
 }
 
 /** A saga that had aborted before its first call may commit at its second start, so only a repair must restore the same quantities. */

@@ -5,7 +5,16 @@
 import type { Difference } from '@assent/engine';
 import { Network, SimNode } from './coordinator/index.js';
 import { SimDatabase } from './database/sim-database.js';
-import { Api, type AttendantContext, Initiator, policies, RequestMaker, type Shelves, shortestRetryMs } from './initiator/index.js';
+import {
+  Api,
+  type AttendantContext,
+  Initiator,
+  Operator,
+  policies,
+  RequestMaker,
+  type Shelves,
+  shortestRetryMs,
+} from './initiator/index.js';
 import { Faults, Journal, Marks, SimRandom, Timeline } from './kernel/index.js';
 import { type Handlers, Shop, shopServices } from './orders/index.js';
 import { LocalDatabase } from './participant/local-database.js';
@@ -162,6 +171,13 @@ export class World {
   async sendAgain(): Promise<void> {
     this.shop?.sendAgain();
     await Promise.all(this.initiators.map((initiator) => initiator.sendAgain()));
+  }
+
+  /** A backup may have a pause without its end, so the operator repeats that after a restore. */
+  async resumePaused(): Promise<void> {
+    const { api, promises, durable, database } = this;
+    const context = { api, promises, random: this.fork('resumes'), nowMs: () => database.nowMs() };
+    for (const gid of durable.gids) if (durable.state(gid)!.paused !== null) await new Operator(gid, context).resume();
   }
 
   /** Ends all faults, and restarts everything that is down. */

@@ -35,6 +35,7 @@ export const openMemory: OpenBackend = (nowMs) => {
     store: new MemoryTransactionStore(database),
     delete: (gids) => {
       for (const gid of gids) database.transactions.delete(gid);
+      for (const { id, gid } of database.commands.values()) if (gids.includes(gid)) database.commands.delete(id);
     },
     snapshot: () => {
       const copies = tables.map((table) => new Map(table));

@@ -26,7 +26,11 @@ export class Operator {
     promises.pauses(this.gid);
     await this.ask({ kind: 'pause' });
     await api.pause(random.between(...PAUSED_FOR_MS));
-    promises.resumes(this.gid);
+    await this.resume();
+  }
+
+  async resume(): Promise<void> {
+    this.context.promises.resumes(this.gid);
     await this.ask({ kind: 'resume' });
   }
 
