@@ -173,7 +173,7 @@ export class World {
     await Promise.all(this.initiators.map((initiator) => initiator.sendAgain()));
   }
 
-  /** A backup may have a pause without its end, so the operator repeats that after a restore. */
+  /** A backup may have a pause without its end, so the operator resumes what is paused after a restore. */
   async resumePaused(): Promise<void> {
     const { api, promises, durable, database } = this;
     const context = { api, promises, random: this.fork('resumes'), nowMs: () => database.nowMs() };
