@@ -44,6 +44,7 @@ function adaptTokens({ tokens, env }) {
 /** The examples and the reference tables are wider than the default theme's column. */
 const STYLE = `:root:root { --vp-layout-max-width: 1680px; --vp-code-font-size: 0.82em; }
   #app .VPDoc .content-container { max-width: none; }
+  @media (min-width: 960px) { #app [class*='language-']:not(.language-text) code { white-space: pre-wrap; } }
   #app .mermaid p { line-height: 1.5; }`;
 
 export default withMermaid({
