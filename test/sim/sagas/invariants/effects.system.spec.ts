@@ -1,4 +1,6 @@
 /** Generated programs that act on each signal, reserve or make a mistake, and the programs of the other invariants beside version 0.4.0. */
+import { performance } from 'node:perf_hooks';
+import { Books } from './books.js';
 import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { checkEffects } from './effects.js';
 import { Invariants } from './invariants.js';
@@ -48,6 +50,22 @@ it('confirms or cancels each try as its saga decides, through errors, crashes an
 it('lets a successor of the coordinator send its due calls in a tick in which signals arrive', async () => {
   const totals = new Invariants(currentBuild, undefined);
   await checkTries(totals, 335, undefined);
+  expect(totals.violations.map(({ detail }) => detail)).toEqual([]);
+  expect(totals.counts['tries: the same result as with steps']).toBe(2);
+});
+
+it('passes no result on to later runs if the machine stalls during an inline step', async () => {
+  const now = performance.now.bind(performance);
+  const { perform } = Books.prototype;
+  let stalledMs = 0;
+  jest.spyOn(performance, 'now').mockImplementation(() => now() + stalledMs);
+  jest.spyOn(Books.prototype, 'perform').mockImplementation(function (this: Books, work) {
+    if (this.served.op === 'run') stalledMs += 1_000;
+    return perform.call(this, work);
+  });
+  const totals = new Invariants(currentBuild, undefined);
+  await checkTries(totals, 2272, undefined).finally(() => jest.restoreAllMocks());
+  expect(stalledMs).toBeGreaterThan(0);
   expect(totals.violations.map(({ detail }) => detail)).toEqual([]);
   expect(totals.counts['tries: the same result as with steps']).toBe(2);
 });

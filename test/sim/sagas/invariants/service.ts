@@ -28,6 +28,8 @@ export interface Conditions {
 
 /** The programs do no I/O, so the library never needs this time. */
 const REMAINING_MS = 500;
+/** All runs have the same gid and start time, so the result of a callback that a busy machine made late would reach later runs. */
+const INLINE_CALL = { remainingMs: 60_000, isLocal: true };
 
 const json = (status: number, body: unknown): LocalResponse => ({ status, headers: {}, body: JSON.stringify(body) });
 
@@ -139,6 +141,7 @@ export class Service {
     const own = contract === 'shop.saga' && { version: this.version, ...(schema && { schema }) };
     const warn = (message: string) => void this.warnings.push(message);
     const mistakes = this.conditions.slip && ('park' as const);
-    return { gid, branch, op, begunAtMs, remainingMs: REMAINING_MS, strict: this.isStrict, mistakes, warn, ...own };
+    const timing = op === 'run' || op === 'undo' ? INLINE_CALL : { remainingMs: REMAINING_MS };
+    return { gid, branch, op, begunAtMs, ...timing, strict: this.isStrict, mistakes, warn, ...own };
   }
 }
