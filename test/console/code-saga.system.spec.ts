@@ -46,6 +46,8 @@ describeInBrowser('A saga as code in the console', () => {
     await page.getByRole('link', { name: 'trip', exact: true }).click();
     await act(page, 'Send a signal', 'The signal "approved" ends the wait for it');
     await state(page).getByText('Asleep in nap until').waitFor();
+    // The plan is loaded separately, and the console refuses an action if the saga has moved on from the plan on the page.
+    await page.locator('.stages > li', { hasText: 'nap' }).getByText('asleep').waitFor();
     await act(page, 'Wake', 'The sleep "nap" ends 24 h early.');
     await state(page).getByText('6 of 6').waitFor();
     await page.getByRole('row', { name: /approved ada .* Yes/ }).waitFor();
