@@ -14,6 +14,7 @@ function runPlanted(names: readonly string[], variables: NodeJS.ProcessEnv = {})
     // Without a limit, Jest would use its own process instead of a worker.
     '--workerIdleMemoryLimit=1GB',
     '--no-cache',
+    '--testTimeout=60000',
     '--reporters=default',
     `--reporters=${join(root, 'test/support/run-reporter.mjs')}`,
   ];

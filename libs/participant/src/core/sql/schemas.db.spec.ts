@@ -83,8 +83,8 @@ describeOnPostgres('the tables of the library', (server) => {
     warnings.length = 0;
     closers.push(() => (dataSource.isInitialized ? dataSource.destroy() : Promise.resolve()));
     await dataSource.query(whileStarting);
-    await app.init();
     closers.unshift(() => app.close());
+    await app.init();
     const transactions = app.get(LocalTransactions);
     const begin = (manager: EntityManager, gid: string) =>
       app.get(Outbox).begin(manager, { request: () => ({ gid }) }, { sentBy: 'caller' });
