@@ -2,7 +2,7 @@
  * The permitted imports between libraries and apps: apps -> adapters -> engine -> protocol, never the other way. The lint rule and its test
  * read this table.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 
@@ -173,6 +173,9 @@ export const participantLayers = {
   },
 };
 
+/** The files that choose between today's behaviour and that of an earlier release. Only they and entry points may import from `compat`. */
+const compatChoices = ['libs/client/src/choose-scope.ts', 'libs/client/src/nest/assent.module.ts'];
+
 const frameworkPackages = { nest: /^(@nestjs\/|reflect-metadata$|rxjs)/, typeorm: /^(@nestjs\/)?typeorm(\/|$)/ };
 
 /** The problem of one import as `{ messageId, data }`, or null. `file` and `root` are absolute paths, `source` is the imported path. */
@@ -238,12 +241,25 @@ function problemOfRelativeImport(root, file, from, target) {
       ? { messageId: 'pastTheDoor', data: { source: relative(root, target), door: `@assent/${to.slice('libs/'.length)}` } }
       : { messageId: 'direction', data: { from: from ?? relative(root, dirname(file)), to } };
   }
+  if (to !== null && isInCompat(root, target) && !mayImportCompat(root, file))
+    return { messageId: 'compat', data: { source: relative(root, target) } };
   const [room, other] = [roomOf(root, file), roomOf(root, target)];
   if (room !== null && room !== other && !file.endsWith('.spec.ts') && !rooms[room].includes(other)) {
     return { messageId: 'direction', data: { from: room, to: other ?? relative(root, target) } };
   }
   const door = closedDoorBetween(dirname(file), target);
   return door === null ? null : { messageId: 'pastTheDoor', data: { source: relative(root, target), door: relative(root, door) } };
+}
+
+function isInCompat(root, path) {
+  return relative(root, path).split(sep).includes('compat');
+}
+
+function mayImportCompat(root, file) {
+  if (isInCompat(root, file)) return true;
+  const { paths } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).compilerOptions;
+  const entryPoints = Object.values(paths).flat();
+  return [...entryPoints, ...compatChoices].some((permitted) => join(root, permitted) === file);
 }
 
 /** Apps may import only each other's contracts. */

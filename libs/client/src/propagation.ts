@@ -6,19 +6,19 @@
 import {
   type ContractMap,
   contextHeaders,
-  currentContext,
   fetchService,
   type OptionNames,
   refuseInRepeatableWork,
   reportUnknownOptions,
   unknownOptionsIn,
 } from '@assent/context';
-import { header, isLegalId } from '@assent/protocol';
+import { currentScope, joinableScope } from './choose-scope.js';
+import type { Send } from './scope.js';
 import { AssentClient } from './assent-client.js';
 import type { GlobalTransactionOptions, GlobalTransaction as RunningTransaction } from './global-transaction.js';
 import { refuseUnknownOptions } from './option-names.js';
 import { checkWaiting } from './requests.js';
-import { CarriedRequest, contentOf, currentUnit, headersForFetch, isPropagating, READ_METHODS } from './units/index.js';
+import { contentOf, headersForFetch, isPropagating, READ_METHODS } from './units/index.js';
 
 /**
  * A running TCC transaction, which `client.globalTransaction` passes to its callback. The name `GlobalTransaction` refers to both this type
@@ -84,10 +84,8 @@ export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}):
     if (typeof method !== 'function')
       throw new Error(`@GlobalTransaction() can only decorate methods, but "${String(methodName)}" is not one`);
     const wrapped: Method = async function (...parameters) {
-      const inner = currentUnit()?.open({ name: `the method ${String(methodName)}` });
-      if (inner !== undefined) return inner.run(() => method.apply(this, parameters));
-      const role = currentContext()?.role;
-      if (role === 'initiator' || role === 'joined') return method.apply(this, parameters);
+      const scope = joinableScope();
+      if (scope !== undefined) return scope.join(String(methodName), () => method.apply(this, parameters));
       const client = clientOf(this, property);
       refuseUnknownOptions(client, unknownOptions);
       const { value } = await client.globalTransaction(name, () => method.apply(this, parameters), transactionOptions);
@@ -152,53 +150,12 @@ function isMockOfClient(candidate: unknown): candidate is AssentClient {
 export async function assentFetch(input: string | URL, init: RequestInit = {}): Promise<Response> {
   const method = (init.method ?? 'GET').toUpperCase();
   if (!READ_METHODS.has(method)) refuseInRepeatableWork('send a request that modifies another service');
-  const unit = currentUnit();
-  if (unit !== undefined) {
-    const name = `a ${method} request of assentFetch`;
-    return carry(input, init, new CarriedRequest(unit, { name, method, content: contentOf(input, init) }));
-  }
-  if (isPropagating()) return send(input, init, headersForFetch(contextHeaders()));
-  const context = currentContext();
-  if (context?.gid === undefined) return send(input, init, contextHeaders(context));
-  const call = { kind: '', content: contentOf(input, init) };
-  const number = context.calls.take(call);
-  let response: Response | null = null;
-  try {
-    response = await send(input, init, contextHeaders(context, number));
-  } finally {
-    if (response?.ok !== true) context.calls.giveBack(call, number);
-  }
-  if (response.ok) {
-    for (const branch of (response.headers.get(header.branches) ?? '').split(',')) {
-      if (isLegalId(branch)) context.branches.add(branch);
-    }
-  }
-  return response;
-}
-
-async function carry(input: string | URL, init: RequestInit, request: CarriedRequest): Promise<Response> {
-  const cancel = () => request.fail();
-  init.signal?.addEventListener('abort', cancel);
-  try {
-    const response = await send(input, init, headersForFetch(request.headers));
-    if (!response.ok) return response;
-    const report = response.headers.get(header.branches);
-    const hasBody = response.headers.get('content-length') !== '0';
-    // A body that breaks off invites a retry, which must reach the same branches.
-    if (report !== null && hasBody) await response.clone().arrayBuffer();
-    request.succeed(report);
-    return response;
-  } catch (error) {
-    request.fail(error);
-    throw error;
-  } finally {
-    request.fail();
-    init.signal?.removeEventListener('abort', cancel);
-  }
-}
-
-function send(input: string | URL, init: RequestInit, context: Readonly<Record<string, string>>): Promise<Response> {
-  const headers = new Headers(init.headers);
-  for (const [name, value] of Object.entries(context)) headers.set(name, value);
-  return fetchService(input, { ...init, headers });
+  const send: Send = (added) => {
+    const headers = new Headers(init.headers);
+    for (const [name, value] of Object.entries(added)) headers.set(name, value);
+    return fetchService(input, { ...init, headers });
+  };
+  const scope = currentScope();
+  if (scope !== undefined) return scope.carry({ method, content: contentOf(input, init), signal: init.signal }, send);
+  return send(isPropagating() ? headersForFetch(contextHeaders()) : contextHeaders());
 }

@@ -5,7 +5,7 @@ export {
   type AssentModuleAsyncOptions,
   type AssentModuleOptions,
   type AssentOptionsFactory,
-  PropagationInterceptor,
 } from './assent.module.js';
+export { PropagationInterceptor } from './compat/propagation-interceptor.js';
 export type { ErrorStatusOptions } from './error-status.js';
 export { propagate } from './propagation/index.js';

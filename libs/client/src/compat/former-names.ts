@@ -4,15 +4,15 @@
  */
 
 import type { CoordinatorKey } from '@assent/context';
-import type { AssentClient } from './assent-client.js';
-import type { AssentClientOptions } from './client-options.js';
-import type * as Nest from './nest/index.js';
+import type { AssentClient } from '../assent-client.js';
+import type { AssentClientOptions } from '../client-options.js';
+import type * as Nest from '../nest/index.js';
 
-export type { ProblemDetails as Problem } from './errors.js';
-export type { RetryEnvironment as Ambient } from './retrier.js';
+export type { ProblemDetails as Problem } from '../errors.js';
+export type { RetryEnvironment as Ambient } from '../retrier.js';
 
 /** The path is kept in a variable so that most bundlers do not follow the `import()` and pull Nest into programs that do not use it. */
-const nestModule = './nest/index.js';
+const nestModule = '../nest/index.js';
 
 function loadNest(): Promise<typeof Nest> {
   return import(nestModule) as Promise<typeof Nest>;
