@@ -6,7 +6,11 @@ import type { Scope } from './scope.js';
 import { applicationsByClient, currentUnit, Unit, UnitScope } from './units/index.js';
 
 /** Returns the scope of a transaction that `client` has just started. */
-export function startScope(client: object, context: Omit<TransactionContext, 'branches'>, { propagation }: Pick<AssentClientOptions, 'propagation'>): Scope {
+export function startScope(
+  client: object,
+  context: Omit<TransactionContext, 'branches'>,
+  { propagation }: Pick<AssentClientOptions, 'propagation'>,
+): Scope {
   if (!propagation) return new SharedBranches({ ...context, branches: new Set() });
   return new UnitScope(new Unit(context, applicationsByClient.get(client)));
 }

@@ -24,20 +24,25 @@ interface Sending {
 }
 
 /** Repeats the registration, which is idempotent, until the `try` has ended or the time is up. */
-export async function registerAndWait({ requester, retrier }: Sending, gid: string, request: RegisterRequest, timeoutMs: number): Promise<BranchView> {
-    const deadlineMs = requester.deadlineOf({ timeoutMs });
-    const headers = currentUnit()?.registrationHeaders(gid);
-    for (;;) {
-      const send = () => {
-        const waitMs = request.run === 'self' ? 0 : requester.nextWaitMs(deadlineMs);
-        const wait = request.run === 'self' ? {} : { timeoutMs: waitMs };
-        return requester.send({ method: 'POST', path: `${pathOf(gid)}/branches`, headers, body: { ...request, ...wait } }, waitMs);
-      };
-      const answer = await retrier.untilAnswered(gid, send, request.run === 'self' ? 0 : deadlineMs);
-      const branch = branchIn(gid, answer);
-      const undecided = request.run === 'coordinator' && !hasEnded(branch);
-      if (!undecided || !(await requester.canWaitLonger(deadlineMs))) return branch;
-    }
+export async function registerAndWait(
+  { requester, retrier }: Sending,
+  gid: string,
+  request: RegisterRequest,
+  timeoutMs: number,
+): Promise<BranchView> {
+  const deadlineMs = requester.deadlineOf({ timeoutMs });
+  const headers = currentUnit()?.registrationHeaders(gid);
+  for (;;) {
+    const send = () => {
+      const waitMs = request.run === 'self' ? 0 : requester.nextWaitMs(deadlineMs);
+      const wait = request.run === 'self' ? {} : { timeoutMs: waitMs };
+      return requester.send({ method: 'POST', path: `${pathOf(gid)}/branches`, headers, body: { ...request, ...wait } }, waitMs);
+    };
+    const answer = await retrier.untilAnswered(gid, send, request.run === 'self' ? 0 : deadlineMs);
+    const branch = branchIn(gid, answer);
+    const undecided = request.run === 'coordinator' && !hasEnded(branch);
+    if (!undecided || !(await requester.canWaitLonger(deadlineMs))) return branch;
+  }
 }
 
 /** Throws unless the `try` of the branch has succeeded. */
@@ -57,4 +62,3 @@ export function rethrowRefusal(error: unknown): never {
   if (rejection === undefined) throw error;
   throw new BranchRejectedError((error as AssentRequestError).gid, rejection.branch, rejection.code, rejection.message, rejection.details);
 }
-

@@ -1,7 +1,6 @@
 /** The part of the option `propagation` that does not depend on Nest (docs/internals/calls.md#propagation-of-a-transaction). */
 export { CarriedRequest, contentOf, headersForFetch, isCarriedByHand, READ_METHODS } from './carried-request.js';
 export { resuming, runOutside } from './leaving.js';
-export { UnitScope } from './unit-scope.js';
 export {
   type Application,
   applicationsByClient,
@@ -11,3 +10,4 @@ export {
   runWithoutUnit,
   Unit,
 } from './unit.js';
+export { UnitScope } from './unit-scope.js';

@@ -38,26 +38,25 @@ export class UnitScope implements Scope {
 
   async carry({ method, content, signal }: OutgoingRequest, send: Send): Promise<Response> {
     const request = new CarriedRequest(this.unit, { name: `a ${method} request of assentFetch`, method, content });
-  const cancel = () => request.fail();
-  signal?.addEventListener('abort', cancel);
-  try {
-    const response = await send(headersForFetch(request.headers));
-    if (!response.ok) return response;
-    const report = response.headers.get(header.branches);
-    const hasBody = response.headers.get('content-length') !== '0';
-    // A body that breaks off invites a retry, which must reach the same branches.
-    if (report !== null && hasBody) await response.clone().arrayBuffer();
-    request.succeed(report);
-    return response;
-  } catch (error) {
-    request.fail(error);
-    throw error;
-  } finally {
-    request.fail();
-    signal?.removeEventListener('abort', cancel);
+    const cancel = () => request.fail();
+    signal?.addEventListener('abort', cancel);
+    try {
+      const response = await send(headersForFetch(request.headers));
+      if (!response.ok) return response;
+      const report = response.headers.get(header.branches);
+      const hasBody = response.headers.get('content-length') !== '0';
+      // A body that breaks off invites a retry, which must reach the same branches.
+      if (report !== null && hasBody) await response.clone().arrayBuffer();
+      request.succeed(report);
+      return response;
+    } catch (error) {
+      request.fail(error);
+      throw error;
+    } finally {
+      request.fail();
+      signal?.removeEventListener('abort', cancel);
+    }
   }
-}
-
 
   explain(cause: unknown, state: TransactionResult): unknown {
     return explained(cause, state, this.unit);
