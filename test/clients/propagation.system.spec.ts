@@ -11,8 +11,8 @@ import { ClsModule } from 'nestjs-cls';
 import { DataSource, type EntityManager } from 'typeorm';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
 import * as transactional from 'typeorm-transactional';
-import { until } from '../../libs/participant/test/support/latch.js';
 import { postgres } from '../support/databases.js';
+import { until } from '../support/until.js';
 import { openPrisma } from './support/adapters.js';
 import { article, describeShop, KEY, runHandler } from './support/shop.js';
 

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { sqliteDriver } from '@assent/database/sqlite';
-import { startCoordinator, testFolder, until } from '../e2e/support/coordinators.js';
+import { startCoordinator, testFolder } from '../e2e/support/coordinators.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { resume } from './a1c1f12c/program.js';
 
 const key = `whsec_${Buffer.alloc(32, 'key').toString('base64')}`;

@@ -1,8 +1,9 @@
 /** Programs written for released builds, with today's libraries and coordinator. They never change; `npm run typecheck` checks them, too. */
 import { join } from 'node:path';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from '../e2e/support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { run as run98c74411 } from './98c74411/program.js';
 import { run as runA1c1f12c } from './a1c1f12c/program.js';
 import { run as runB8be670 } from './b8be670/program.js';

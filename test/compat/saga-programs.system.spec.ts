@@ -6,14 +6,9 @@ import type { AssentClient } from 'assent/client';
 import { BusinessRejection, createParticipant, type Participant, type SagaContext } from 'assent/participant/standalone';
 import { TestCoordinator } from 'assent/testing';
 import { keptLog } from '../../libs/participant/test/support/plain-pools.js';
-import {
-  type TestCoordinator as StartedCoordinator,
-  startCoordinator,
-  type TestFolder,
-  testFolder,
-  until,
-} from '../e2e/support/coordinators.js';
+import { type TestCoordinator as StartedCoordinator, startCoordinator, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const log = keptLog();
 let folder: TestFolder;

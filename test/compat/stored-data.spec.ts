@@ -3,8 +3,9 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { sqliteDriver } from '@assent/database/sqlite';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from '../e2e/support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { ScriptedParticipant } from '../e2e/support/scripted-participant.js';
+import { until } from '../support/until.js';
 import { differences } from './differences.js';
 
 const folders = readdirSync(__dirname).filter((name) => existsSync(join(__dirname, name, 'coordinator.sqlite.gz')));

@@ -21,9 +21,10 @@ import { OnMessage, OutcomesModule, outcomeMigrations, type ServiceEvent } from 
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from '../e2e/support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const folders = readdirSync(__dirname).filter((name) => existsSync(join(__dirname, name, 'outbox.sqlite.gz')));
 const operatorKey = 'the key of the operators';

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { schemaStatements } from '@assent/participant/schema';
-import { until } from '../e2e/support/coordinators.js';
 import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
+import { until } from '../support/until.js';
 import { resume, run } from './30150dad/program.js';
 
 const RELEASED_SCHEMA_VERSION = 9;

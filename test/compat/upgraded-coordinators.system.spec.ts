@@ -7,12 +7,13 @@ import { createParticipant } from 'assent/participant/standalone';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { keptLog } from '../../libs/participant/test/support/plain-pools.js';
 import { aBegin, Node } from '../contract/support/rows.js';
-import { send, startCoordinator, type TestCoordinator, testFolder, until } from '../e2e/support/coordinators.js';
+import { send, startCoordinator, type TestCoordinator, testFolder } from '../e2e/support/coordinators.js';
 import { ScriptedParticipant } from '../e2e/support/scripted-participant.js';
 import { serveStages, stagedSaga } from '../e2e/support/staged-saga.js';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
 import { administer } from '../support/postgres-client.js';
+import { until } from '../support/until.js';
 
 describeOnPostgres('a coordinator', (server) => {
   let database: TestDatabase;

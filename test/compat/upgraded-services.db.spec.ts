@@ -6,10 +6,10 @@ import { databaseConformance } from 'assent/testing';
 import { Pool } from 'pg';
 import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../libs/participant/test/support/barriers.js';
 import { openDataSource, openSqlite } from '../../libs/participant/test/support/data-sources.js';
-import { until } from '../../libs/participant/test/support/latch.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { describeOnPostgres } from '../support/databases.js';
+import { until } from '../support/until.js';
 
 describeOnPostgres('a service', (server) => {
   let db: PlainPool;

@@ -7,9 +7,10 @@ import { type AbortOptions, AssentClient, type BeginRequest, GlobalTransaction }
 import { BusinessRejection } from '@assent/context';
 import type { AbortKind } from '@assent/protocol';
 import { ConflictException } from '@nestjs/common';
-import { testFolder, until } from '../e2e/support/coordinators.js';
+import { testFolder } from '../e2e/support/coordinators.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
 import { findProgram } from '../support/programs.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, type Seat, START_WITHIN_MS, Stage } from './support/stage.js';
 
 /** Causes one abort of a transaction with this name. */

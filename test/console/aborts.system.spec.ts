@@ -1,9 +1,9 @@
 /** How an operator finds the bug that has aborted sagas: on Now, on the page of a transaction, and with `assent show`. */
 import type { Overview, Timeline } from '../../apps/console/src/data/types.js';
-import { until } from '../e2e/support/coordinators.js';
 import { ScriptedParticipant } from '../e2e/support/scripted-participant.js';
 import { EXPIRED, startStuckSagas } from '../e2e/support/stuck-sagas.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 const BUG = "TypeError: Cannot read properties of undefined (reading 'city')";
@@ -102,10 +102,10 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     payment.on('payment.ship', 'action', () => ({ status: 500 }));
     const branches = [{ id: 'ship', contract: 'payment.ship' }];
     await stage.post('/v1/transactions', { gid: 'parcel', name: 'shipping', pattern: 'saga', policy: 'once', branches });
-    await until('it is listed', async () => (await names()).includes('shipping'), 60_000);
+    await until('it is listed', async () => (await names()).includes('shipping'), { withinMs: 60_000 });
     payment.reset();
     await stage.post('/v1/transactions/parcel/actions/rerun', { reason: 'fixed' });
-    await until('it is gone', async () => !(await names()).includes('shipping'), 60_000);
+    await until('it is gone', async () => !(await names()).includes('shipping'), { withinMs: 60_000 });
     expect(await names()).toEqual(['buggy']);
   });
 });

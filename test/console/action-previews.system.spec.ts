@@ -1,7 +1,7 @@
 /** What the page of a transaction offers an operator, and whether its dialogs say what will happen. */
 import { randomUUID } from 'node:crypto';
-import { until } from '../e2e/support/coordinators.js';
 import { ScriptedParticipant } from '../e2e/support/scripted-participant.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('The actions on a transaction', () => {

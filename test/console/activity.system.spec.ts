@@ -1,5 +1,6 @@
 /** What waits for a second person, what a job says when it fails, and the audit log. */
-import { until } from '../e2e/support/coordinators.js';
+
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('The screen Activity', () => {

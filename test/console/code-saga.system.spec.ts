@@ -1,7 +1,7 @@
 /** A saga as code in the console: what its function has named, what it waits for, and the actions that move it on. */
 import type { Page } from 'playwright-core';
-import { until } from '../e2e/support/coordinators.js';
 import { everyStage, serveStages, stagedSaga } from '../e2e/support/staged-saga.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('A saga as code in the console', () => {

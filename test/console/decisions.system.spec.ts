@@ -1,6 +1,6 @@
 /** What a person decides in the console applies to what it has shown, or is refused. */
 import type { Page } from 'playwright-core';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('A decision in the console', () => {

@@ -1,8 +1,8 @@
 /** One day of a shop whose initiator sends its tries itself, as Now and Flows show it: idle, healthy, and without its payment service. */
 import { AssentClient } from '@assent/client';
 import type { Flows } from '../../apps/console/src/data/types.js';
-import { until } from '../e2e/support/coordinators.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
+import { until } from '../support/until.js';
 import { expectAccessible, windowFor } from './support/axe.js';
 import { describeInBrowser, type Seat, START_WITHIN_MS, Stage } from './support/stage.js';
 

@@ -1,7 +1,7 @@
 /** A parked holder of a lock, as an operator sees it in the console and on the command line. */
 
-import { until } from '../e2e/support/coordinators.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('A lock whose holder is parked', () => {

@@ -1,5 +1,6 @@
 /** The screen Now while a participant goes away and returns, and where its links lead. */
-import { until } from '../e2e/support/coordinators.js';
+
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('The screen Now', () => {

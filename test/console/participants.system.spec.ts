@@ -1,5 +1,6 @@
 /** What an operator sees of a participant, and does about one that has lost its records. */
-import { send, until } from '../e2e/support/coordinators.js';
+import { send } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('The screen Participants', () => {

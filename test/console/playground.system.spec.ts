@@ -1,9 +1,10 @@
 /** The playground of `assent dev`: whatever fails, goods and money stay equal. */
 import type { Browser } from 'playwright-core';
 import { type LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
-import { send, type TestFolder, testFolder, until } from '../e2e/support/coordinators.js';
+import { send, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { develop, STARTS_WITHIN_MS } from '../e2e/support/development.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { expectAccessible, WIDTHS, windowFor } from './support/axe.js';
 import { describeInBrowser, openBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
@@ -21,9 +22,9 @@ describeInBrowser('The playground', () => {
     url = `http://localhost:${port}`;
     assent = develop(folder, ['--port', port, 'shop=http://localhost:1']);
     browser = await openBrowser();
-    await until('it has started', () => assent.output.includes('curl'), STARTS_WITHIN_MS);
+    await until('it has started', () => assent.output.includes('curl'), { withinMs: STARTS_WITHIN_MS });
     // The page waits for the process of the participant, too, but only until the deadline of a transaction.
-    await until('the participant answers', () => answers(url), STARTS_WITHIN_MS);
+    await until('the participant answers', () => answers(url), { withinMs: STARTS_WITHIN_MS });
   }, START_WITHIN_MS);
   afterAll(async () => {
     await browser.close();

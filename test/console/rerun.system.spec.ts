@@ -1,6 +1,6 @@
 /** Rerunning aborted sagas in the console: one from its page, and all that match from the list. */
-import { until } from '../e2e/support/coordinators.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('Sagas that a bug has aborted', () => {

@@ -6,7 +6,7 @@ import { BusinessRejection, Cancel, Confirm, Saga, type SagaContext, TccBranch, 
 import { Injectable } from '@nestjs/common';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, type Seat, START_WITHIN_MS, Stage } from './support/stage.js';
 
 interface Order {
@@ -114,7 +114,7 @@ describeInBrowser('The page of a stuck order', () => {
     await dialog.getByLabel('Reason').fill('corrected');
     await dialog.locator('[type=submit]').click();
     await dialog.waitFor({ state: 'hidden' });
-    await until(`it is ${status}`, async () => (await stage.shown(`order-${key}`)).status === status, 60_000);
+    await until(`it is ${status}`, async () => (await stage.shown(`order-${key}`)).status === status, { withinMs: 60_000 });
   }
 
   it.each([

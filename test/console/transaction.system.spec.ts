@@ -1,6 +1,7 @@
 /** What an operator does with one transaction. Things are found by role and name, so the tests check the accessibility tree as well. */
 import type { Locator, Page, Route } from 'playwright-core';
-import { send, until } from '../e2e/support/coordinators.js';
+import { send } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 const ADDRESS = (stage: Stage, gid: string) => `${stage.assent.url}/console/transactions/${gid}`;

@@ -2,7 +2,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { send, until } from '../e2e/support/coordinators.js';
+import { send } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { windowFor } from './support/axe.js';
 import { describeInBrowser, type Seat, START_WITHIN_MS, Stage } from './support/stage.js';
 

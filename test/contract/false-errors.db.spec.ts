@@ -6,9 +6,9 @@ import { systemClock } from '../../apps/coordinator/src/rest/handles.js';
 import { Writer } from '../../libs/engine/src/writer/writer.js';
 import { RecordingMonitor } from '../../libs/engine/test/recording-monitor.js';
 import { describeOnStoreServers, type TestDatabase } from '../support/databases.js';
+import { until } from '../support/until.js';
 import { FalseErrors } from './support/false-errors.js';
 import { aBegin, bits63, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 /** `unlisted` has codes that say nothing about the commit, and `listed` one code for each kind of refusal. */
 const codes = {

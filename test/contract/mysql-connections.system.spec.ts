@@ -2,9 +2,9 @@ import { StoreUnavailableError } from '@assent/engine';
 import { type OpenedStore, openTransactionStore } from '@assent/store';
 import mysql from 'mysql2/promise';
 import { describeOnFurtherServersInMatrix, type TestDatabase } from '../support/databases.js';
+import { until } from '../support/until.js';
 import { DatabaseProxy } from './support/proxy.js';
 import { aBegin, anAudit, anImage, anUpdate, bits63, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 describeOnFurtherServersInMatrix('two connections', (server) => {
   let database: TestDatabase;

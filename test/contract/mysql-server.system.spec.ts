@@ -11,8 +11,8 @@ import { describeOnFurtherServersInMatrix } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
 import { startMysql } from '../support/mysql.js';
 import type { SqlServer } from '../support/sql-server.js';
+import { until } from '../support/until.js';
 import { aBegin, anAttempt, anUpdate, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 const LEASE_MS = 3_000;
 

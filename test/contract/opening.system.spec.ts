@@ -12,8 +12,8 @@ import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
 import { describeOnFurtherServersInMatrix, describeOnMysql, type TestDatabase } from '../support/databases.js';
 import { startTcpProxy } from '../support/tcp-proxy.js';
+import { until } from '../support/until.js';
 import { aBegin, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 const LEASE_MS = 5_000;
 

@@ -4,9 +4,9 @@ import { inTransaction, type OpenedStore, openTransactionStore, type StoreOption
 import pg from 'pg';
 import { CREATE_FLUSH_PROCEDURE, FLUSH_PROCEDURE } from '../../libs/store/src/postgres/procedure.js';
 import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { until } from '../support/until.js';
 import { DatabaseProxy } from './support/proxy.js';
 import { aBegin, anUpdate, bits63, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 const LEASE_MS = 60_000;
 

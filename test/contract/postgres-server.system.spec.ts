@@ -12,8 +12,8 @@ import { freePort } from '../support/ports.js';
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 import { administer } from '../support/postgres-client.js';
 import { findProgram } from '../support/programs.js';
+import { until } from '../support/until.js';
 import { aBegin, anAttempt, anAudit, anImage, anUpdate, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 const LEASE_MS = 60_000;
 

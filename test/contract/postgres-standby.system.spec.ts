@@ -4,8 +4,8 @@ import { inspectDatabase, inTransaction, type OpenedStore, openTransactionStore 
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 import { changeSetting, makeSynchronous, promote, startStandby } from '../support/postgres-standby.js';
 import { queryOnce } from '../support/sql-connection.js';
+import { until } from '../support/until.js';
 import { aBegin, bits63, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 const LONG_LEASE_MS = 60_000;
 /** For tests that wait until the store gives up on a server. */

@@ -4,8 +4,8 @@ import { inTransaction, isInserted, type OpenedStore, openTransactionStore, Shar
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 import { changeSetting, makeSynchronous, startStandby } from '../support/postgres-standby.js';
 import { queryOnce } from '../support/sql-connection.js';
+import { until } from '../support/until.js';
 import { aBegin, aCommand, anAudit, Node } from './support/rows.js';
-import { until } from './support/until.js';
 
 const WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
 const NOT_CONFIRMED = 'standby has not confirmed';

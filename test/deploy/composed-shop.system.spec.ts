@@ -1,8 +1,8 @@
 /** The shop as deploy/compose.yml ships it takes the manual's first order, and one in each pattern. */
 import { readFileSync } from 'node:fs';
-import { until } from '../e2e/support/coordinators.js';
 import { mysqlIsInstalled } from '../support/mysql.js';
 import { natsIsInstalled } from '../support/nats.js';
+import { until } from '../support/until.js';
 import { ComposedShop } from './support/composed-shop.js';
 
 const START_WITHIN_MS = 900_000;

@@ -1,6 +1,6 @@
 /** Details in which clients and services rely on what dtm does: order, late options, retries, and the form of errors. */
 import { answer, type Script } from '../../libs/transport/test/scripted-server.js';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { SUCCESS, Wire } from './support/wire.js';
 
 let wire: Wire;

@@ -2,9 +2,10 @@
 import type { ServerResponse } from 'node:http';
 import { type ReceivedCall, ScriptedServer } from '../../libs/transport/test/scripted-server.js';
 import { CoordinatorProcess } from '../e2e/support/coordinator-process.js';
-import { testFolder, until } from '../e2e/support/coordinators.js';
+import { testFolder } from '../e2e/support/coordinators.js';
 import { describeOnMysql } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { BankDatabase, BankProcess, canRunGo, PREPARE_WITHIN_MS, prepareGoBank } from './support/bank.js';
 
 const COUNT = 500;
@@ -66,7 +67,7 @@ describeOnMysql('a coordinator with clients of dtm', (server) => {
 
       const second = CoordinatorProcess.spawn(folder, port, environment);
       await second.ready();
-      await until('all have ended', async () => (await unfinished(second)) === 0, 600_000);
+      await until('all have ended', async () => (await unfinished(second)) === 0, { withinMs: 600_000 });
       expect(await database.balances()).toEqual({ ada: REFUSED, bob: COUNT - REFUSED });
 
       second.signal('SIGTERM');

@@ -1,6 +1,6 @@
 /** A client of dtm asks for a retry as soon as a call has failed, which is before the coordinator writes that failure. */
 import { answer } from '../../libs/transport/test/scripted-server.js';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { SUCCESS, Wire } from './support/wire.js';
 
 let wire: Wire;

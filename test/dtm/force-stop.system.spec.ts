@@ -1,6 +1,6 @@
 /** What `forceStop` cannot stop, and how an operator ends it instead. */
 import { answer } from '../../libs/transport/test/scripted-server.js';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { SUCCESS, Wire } from './support/wire.js';
 
 let wire: Wire;

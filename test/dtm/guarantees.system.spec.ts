@@ -1,6 +1,6 @@
 /** What Assent guarantees to clients of dtm (docs/start/coming-from-dtm.md#guarantees). */
 import { answer, type Script } from '../../libs/transport/test/scripted-server.js';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { SUCCESS, Wire } from './support/wire.js';
 
 let wire: Wire;

@@ -1,6 +1,6 @@
 /** TCC, XA and messages over the protocol of dtm, request by request. */
 import { answer } from '../../libs/transport/test/scripted-server.js';
-import { until } from '../e2e/support/coordinators.js';
+import { until } from '../support/until.js';
 import { SUCCESS, Wire } from './support/wire.js';
 
 let wire: Wire;

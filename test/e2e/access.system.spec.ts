@@ -4,7 +4,8 @@ import { AssentClient, AssentRequestError, assentFetch } from '@assent/client';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { decorated, job, Services } from '../propagation/support/services.js';
 import { describeOnCoordinatorServer } from '../support/databases.js';
-import { type Answer, send, type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { type Answer, send, type TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase, Ground } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 

@@ -4,7 +4,8 @@ import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Webhook } from 'standardwebhooks';
 import { routes } from '../../apps/coordinator/src/features.js';
-import { send, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 interface Received {
   readonly path: string;

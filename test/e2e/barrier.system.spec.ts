@@ -3,7 +3,8 @@ import { v7 as uuidv7 } from 'uuid';
 import { BusinessRejection } from '../../libs/participant/src/index.js';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
-import { type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 import { type HeldCall, SlowNetwork } from './support/slow-network.js';
 
@@ -55,10 +56,10 @@ describeOnEveryDatabase('the barrier of a participant', (ground) => {
       { id: 'curtain', contract: 'theatre.print', after: ['ticket'], payload: { on: { action: 'pending' } } },
     ];
     await assent.post('/v1/transactions', { gid, pattern: 'saga', branches });
-    await until('the second step is pending', async () => (await service.rows(gid)).includes('1 action pending'), 30_000);
+    await until('the second step is pending', async () => (await service.rows(gid)).includes('1 action pending'), { withinMs: 30_000 });
     await service.barrier.purge();
     await service.barrier.reject(gid, 'curtain', new BusinessRejection('TORN', 'the curtain is torn'));
-    await until('it is aborted', async () => (await assent.get(`/v1/transactions/${gid}`)).body.status === 'aborted', 30_000);
+    await until('it is aborted', async () => (await assent.get(`/v1/transactions/${gid}`)).body.status === 'aborted', { withinMs: 30_000 });
     expect(await service.effects(gid)).toEqual(['action', 'action', 'compensate']);
   });
 });

@@ -7,7 +7,8 @@ import { text } from 'node:stream/consumers';
 import { createParticipant, type Participant } from '../../libs/participant/src/bindings/standalone/index.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { coordinatorServer, describeOnCoordinatorServer } from '../support/databases.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 5).toString('base64')}`;
 const SAGAS = 12;

@@ -7,7 +7,8 @@ import { createParticipant, type SagaContext } from 'assent/participant/standalo
 import { keptLog } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { describeOnNginx, startNginx } from '../support/nginx.js';
-import { startCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, testFolder } from './support/coordinators.js';
 
 /** The coordinator notices a delay of one second. */
 const SLOW_MS = 2_500;

@@ -1,6 +1,7 @@
 /** The client library against a whole coordinator: what an initiator writes is what happens. */
 import { AssentClient, AssentRequestError, BranchRejectedError } from '@assent/client';
-import { startCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { Instances } from './support/embedded.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 

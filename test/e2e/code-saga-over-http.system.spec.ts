@@ -1,8 +1,9 @@
 /** Sagas as code through whole coordinators. Their function is served over plain HTTP: it has no library and no state. */
 import { randomUUID } from 'node:crypto';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
 
 interface Order {

@@ -8,8 +8,9 @@ import { openSqlite } from '../../libs/participant/test/support/data-sources.js'
 import { runServiceOnNats } from '../../libs/participant/test/support/nats-service.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { describeOnNats, startNats } from '../support/nats.js';
+import { until } from '../support/until.js';
 import { Catalogue, Checkout, type ShopContracts } from './support/checkout.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const others = ['inventory', 'payment', 'shipping', 'mail', 'points'];

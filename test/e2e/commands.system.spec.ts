@@ -3,7 +3,8 @@
  * every database.
  */
 import { randomUUID } from 'node:crypto';
-import { type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 

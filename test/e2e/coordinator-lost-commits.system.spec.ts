@@ -1,5 +1,6 @@
 /** The coordinator's database loses commits: the alarm at the start, `assent restored --keep` and `assent recover`. */
-import { until } from './support/coordinators.js';
+
+import { until } from '../support/until.js';
 import { ForgetfulTheatre } from './support/forgetful-theatre.js';
 
 const HOUR_MS = 3_600_000;

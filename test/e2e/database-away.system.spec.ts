@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { describeOnCoordinatorServer } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
 import { startPostgres } from '../support/postgres.js';
-import { runsOnPostgres, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { runsOnPostgres, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const LEASE_MS = '1500';

@@ -12,7 +12,8 @@ import { bodyOf, KEY, signedHeaders } from '../../libs/participant/test/support/
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnPostgres } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
-import { send, startCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, startCoordinator, testFolder } from './support/coordinators.js';
 import { sqliteIn, variablesIn } from './support/embedded.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 

@@ -4,7 +4,8 @@ import { createParticipant, type Participant, type SagaDefaults } from '@assent/
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY, newGid } from '../../libs/participant/test/support/running-service.js';
 import { describeOnPostgres } from '../support/databases.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const HOUR = 3_600_000;

@@ -4,7 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../support/ports.js';
-import { send, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, type TestFolder, testFolder } from './support/coordinators.js';
 import { abandonPlayground, develop, STARTS_WITHIN_MS } from './support/development.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
@@ -14,7 +15,7 @@ async function survivesACrash(url: string): Promise<void> {
   const branches = [{ contract: 'playground.take', payload: { of: 'money', amount: 100, fault: 'crash' } }];
   const { body } = await send(url, 'POST', '/v1/transactions', { pattern: 'saga', policy: 'patient', branches });
   const status = async () => (await send(url, 'GET', `/v1/transactions/${body.gid}`)).body.status;
-  await until('the transaction is committed', async () => (await status()) === 'committed', STARTS_WITHIN_MS);
+  await until('the transaction is committed', async () => (await status()) === 'committed', { withinMs: STARTS_WITHIN_MS });
 }
 
 describe('assent dev', () => {
@@ -37,7 +38,7 @@ describe('assent dev', () => {
     const port = String(await freePort());
     const running = develop(folder, ['--port', port, `shop=${shop.url}`]);
     try {
-      await until('it has started', () => running.output.includes('curl'), STARTS_WITHIN_MS);
+      await until('it has started', () => running.output.includes('curl'), { withinMs: STARTS_WITHIN_MS });
       shop.key = /SHOP_KEY=(\S+)/.exec(running.output)?.[1] ?? '';
       const [request = ''] = /curl .*/.exec(running.output) ?? [];
       const { stdout } = await promisify(execFile)('sh', ['-c', request]);
@@ -55,14 +56,16 @@ describe('assent dev', () => {
   it('serves other machines in the container image, with a key, and says what goes wrong', async () => {
     const running = develop(folder, ['--port', '0', `shop=${shop.url}`], { ASSENT_CONTAINER: 'yes' });
     try {
-      await until('it has started', () => running.output.includes('curl'), STARTS_WITHIN_MS);
+      await until('it has started', () => running.output.includes('curl'), { withinMs: STARTS_WITHIN_MS });
       const [, url = ''] = /runs at (\S+)\./.exec(running.output) ?? [];
       expect(await send(url, 'GET', '/v1/transactions')).toMatchObject({ status: 401 });
       // The participant refuses the signature, because it has another key.
       const [request = ''] = /curl .*/.exec(running.output) ?? [];
       const { stdout } = await promisify(execFile)('sh', ['-c', request]);
       const { gid } = JSON.parse(stdout) as { gid: string };
-      await until('the call is reported', () => running.output.includes(`${gid} retries try of shop.reserve at shop: `), STARTS_WITHIN_MS);
+      await until('the call is reported', () => running.output.includes(`${gid} retries try of shop.reserve at shop: `), {
+        withinMs: STARTS_WITHIN_MS,
+      });
       expect(running.output).toContain('write shop=http://host.docker.internal:');
       expect(readFileSync(join(folder.path, '.assent/.gitignore'), 'utf8')).toMatch(/^\*$/m);
     } finally {

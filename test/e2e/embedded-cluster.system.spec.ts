@@ -13,7 +13,8 @@ import {
 } from '../support/databases.js';
 import { freePort, isFree } from '../support/ports.js';
 import { administer } from '../support/postgres-client.js';
-import { startCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { type Handler, Instances, respond, succeeds, untilFinal } from './support/embedded.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
@@ -149,7 +150,9 @@ describeOnPostgres('An application whose event loop is blocked', (server) => {
       { name: 'bank', variables },
     );
     void post('hang', 'long', 600_000).catch(() => undefined);
-    await until('the other instance has finished it', async () => (await other.assent.get('long'))?.status === 'committed', 90_000);
+    await until('the other instance has finished it', async () => (await other.assent.get('long'))?.status === 'committed', {
+      withinMs: 90_000,
+    });
     expect(other.heard('long')).toContain('bank.transfer next');
   });
 });

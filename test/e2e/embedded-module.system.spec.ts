@@ -36,7 +36,8 @@ import {
   type TestDatabase,
   type TestServer,
 } from '../support/databases.js';
-import { type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { type TestFolder, testFolder } from './support/coordinators.js';
 import { sqliteIn, untilFinal, variablesIn } from './support/embedded.js';
 
 interface Note {

@@ -6,7 +6,8 @@ import { BusinessRejection, createParticipant } from '@assent/participant/standa
 import { type Context, context, ROOT_CONTEXT, SpanStatusCode, trace } from '@opentelemetry/api';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { AggregatorRegistry, collectDefaultMetrics, type OpenMetricsContentType, Registry } from 'prom-client';
-import { testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { testFolder } from './support/coordinators.js';
 import { Instances, respond, sqliteIn, untilFinal, variablesIn } from './support/embedded.js';
 
 const exporter = new InMemorySpanExporter();

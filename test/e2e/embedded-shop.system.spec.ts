@@ -14,8 +14,9 @@ import pg from 'pg';
 import { z } from 'zod';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnStoreServers, postgres, storeServers, type TestDatabase, type TestServer } from '../support/databases.js';
+import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
-import { type TestFolder, testFolder, until } from './support/coordinators.js';
+import { type TestFolder, testFolder } from './support/coordinators.js';
 import { variablesIn } from './support/embedded.js';
 
 const Order = z.object({ id: z.string(), quantity: z.number() });

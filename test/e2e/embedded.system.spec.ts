@@ -7,8 +7,9 @@ import { AssentClient, startCoordinator } from '@assent/client';
 import { createParticipant } from '@assent/participant/standalone';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { runService } from '../../libs/participant/test/support/running-service.js';
+import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
-import { send, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { send, type TestFolder, testFolder } from './support/coordinators.js';
 import { type Handler, type Instance, Instances, respond, sqliteIn, succeeds, untilFinal } from './support/embedded.js';
 import { opsOfMixedSaga, shopProviders } from './support/saga-service.js';
 

@@ -5,7 +5,8 @@ import { childGidOf, successorGidOf } from '@assent/protocol';
 import { openTransactionStore } from '@assent/store';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { TestCoordinator } from './support/coordinators.js';
 import { describeOnServerFirst } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
@@ -29,7 +30,8 @@ describeOnServerFirst('erasing a transaction', (ground) => {
   let shop: ScriptedParticipant;
   const post = (path: string, body: object, key = keys.root) => assent.post(`/v1/${path}`, body, { 'x-api-key': key });
   const read = async (path: string) => (await fetch(`${assent.url}/v1/${path}`, { headers: { 'x-api-key': keys.root } })).text();
-  const shows = (gid: string, text: string) => until(text, async () => (await read(`transactions/${gid}`)).includes(text), 60_000);
+  const shows = (gid: string, text: string) =>
+    until(text, async () => (await read(`transactions/${gid}`)).includes(text), { withinMs: 60_000 });
   const cli = async (key: string, ...args: readonly string[]) => {
     const { lines, complaint } = await runCommand({ ASSENT_URL: assent.url, ASSENT_KEY: key }, ...args, '--reason', 'request 4711');
     return [...lines, complaint].join('\n');

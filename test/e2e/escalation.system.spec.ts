@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 
 interface Message {

@@ -5,7 +5,8 @@ import { AckPolicy, type JetStreamManager, jetstream, jetstreamManager } from '@
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { describeOnCoordinatorServer } from '../support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 
@@ -190,7 +191,7 @@ describeOnNats('Events of a coordinator', () => {
     };
     expect([await change(0, 'discard'), await change(2, 'retry')]).toMatchObject([{ outcome: 'done' }, { outcome: 'done' }]);
     // Sooner than the relay offers refused events by itself.
-    await until('no event is refused any more', async () => (await refused()).length === 0, 30_000);
+    await until('no event is refused any more', async () => (await refused()).length === 0, { withinMs: 30_000 });
     const published = [...(await eventsIn(server)).values()];
     const statusesOf = (gid: string) => published.filter((event) => event.gid === gid).map(({ status }) => status);
     expect(statusesOf('discarded')).toEqual(['active', 'aborted']);

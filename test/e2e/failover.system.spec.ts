@@ -10,7 +10,8 @@ import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { coordinatorServer, describeOnMariadb, type TestDatabase } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { startTcpProxy, type TcpProxy } from '../support/tcp-proxy.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { deployment, shopProviders } from './support/saga-service.js';
 
 const VALID = `assent_${'v'.repeat(43)}`;

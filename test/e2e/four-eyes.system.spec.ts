@@ -1,7 +1,8 @@
 /** Four eyes through a whole coordinator: an action that a rule holds back is done when somebody else agrees, and the audit has both names. */
 import { randomUUID } from 'node:crypto';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
-import { send, type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, type TestCoordinator } from './support/coordinators.js';
 import { describeOnServerFirst } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 

@@ -2,8 +2,9 @@
  * Runs rerun jobs on generated orders, with shared keys, locks, repetitions, children and steps without a compensation. The oracle is the
  * promise of docs/operations/reruns.md#run-aborted-sagas-again, checked against what the shop has received.
  */
-import { SeededRandom } from '../../libs/engine/test/seeded-random.js';
+
 import { runsAllDatabases } from '../support/databases.js';
+import { SeededRandom } from '../support/random.js';
 import { BrokenShop, type Order, type Report, type Start } from './support/broken-shop.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 

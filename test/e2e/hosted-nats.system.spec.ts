@@ -4,7 +4,8 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeys } from '@nats-io/transport-node';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
-import { databaseOf, startCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { databaseOf, startCoordinator, testFolder } from './support/coordinators.js';
 import { writeFiles } from './support/files.js';
 
 type KeyPair = ReturnType<typeof nkeys.createUser>;

@@ -12,9 +12,10 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { request } from 'undici';
-import { Latch, until } from '../../libs/participant/test/support/latch.js';
+import { Latch } from '../../libs/participant/test/support/latch.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
 import { testFolder } from './support/coordinators.js';
 

@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { createParticipant } from '@assent/participant/standalone';
 import { NotFoundException } from '@nestjs/common';
 import type { Overview, Timeline, Transaction } from '../../apps/console/src/data/types.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 'shop').toString('base64')}`;
 const GATEWAY_MS = 1_000;
@@ -18,7 +19,9 @@ const gateway = createServer(forward);
 let assent: TestCoordinator;
 let cutOff = 0;
 
-const render = jest.fn(() => until('the gateway has also cut off a retry', () => cutOff >= 2, 60_000).then(() => 'report.pdf'));
+const render = jest.fn(() =>
+  until('the gateway has also cut off a retry', () => cutOff >= 2, { withinMs: 60_000 }).then(() => 'report.pdf'),
+);
 const refund = jest.fn();
 shop.saga('report', (_order, saga) => saga.run('render', render, { undo: 'none', callTimeoutMs: 120_000 }));
 shop.saga('pay', (_order, saga) => saga.run('card', () => Promise.reject(new NotFoundException()), { undo: refund, attempts: 1 }));
@@ -56,7 +59,9 @@ afterAll(async () => {
 
 it('runs a step once and commits, although it outlasts the timeout of the gateway', async () => {
   await start('shop.report', 'patient');
-  await until('the saga commits', async () => (await read<Transaction>('transactions/shop.report')).status === 'committed', 60_000);
+  await until('the saga commits', async () => (await read<Transaction>('transactions/shop.report')).status === 'committed', {
+    withinMs: 60_000,
+  });
   expect(render).toHaveBeenCalledTimes(1);
 });
 
@@ -64,7 +69,7 @@ it('blames the repeated action for a stuck rollback, and not the compensation', 
   await assent.post('/v1/policies', { name: 'brief', reason: 'tests', endAttempts: 2, initialIntervalMs: 50, onExhausted: 'park' });
   await start('shop.pay', 'brief');
   const parked = async () => (await read<Overview>('now')).causes.find(({ kind }) => kind === 'parked');
-  await until('the saga is parked', async () => (await parked()) !== undefined, 60_000);
+  await until('the saga is parked', async () => (await parked()) !== undefined, { withinMs: 60_000 });
   expect((await parked())?.title).toBe('The action of the step card in shop.pay throws an error while it is being repeated');
   const { lastError } = await read<Timeline>('transactions/shop.pay/timeline');
   expect(lastError?.where).toContain('the repeated action of card');

@@ -3,8 +3,8 @@ import { openTransactionStore } from '@assent/store';
 import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { anAudit } from '../contract/support/rows.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { until } from '../support/until.js';
 import { BrokenShop, historyIn, type Report, requests } from './support/broken-shop.js';
-import { until } from './support/coordinators.js';
 import { describeOnServerFirst } from './support/databases.js';
 
 /** Gids whose alphabetical order is not that of their arrival. */

@@ -5,8 +5,9 @@ import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-ta
 import { anAudit } from '../contract/support/rows.js';
 import { describeOnCoordinatorServer } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { type Answer, type TestCoordinator, until } from './support/coordinators.js';
+import type { Answer, TestCoordinator } from './support/coordinators.js';
 import { describeOnServerFirst, Ground } from './support/databases.js';
 
 interface Poster {
@@ -194,7 +195,7 @@ describeOnCoordinatorServer('a job of a thousand transactions whose coordinator 
     const second = CoordinatorProcess.spawn(ground.folder, port, environment);
     await second.ready();
     expect((await countsOf(second, id)).pending).toBeGreaterThan(0);
-    await until('it has finished', async () => (await stateOf(second, id)) === 'finished', 240_000);
+    await until('it has finished', async () => (await stateOf(second, id)) === 'finished', { withinMs: 240_000 });
     expect(await countsOf(second, id)).toMatchObject({ pending: 0, done: 1_000, repeated: 0, failed: 0 });
     const ends = new Map<string, number>();
     for (const gid of gids) {

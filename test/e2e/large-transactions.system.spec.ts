@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { describeOnFurtherServersInMatrix, describeOnMariadb, postgres, type TestServer, testServers } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
-import { type Answer, runsOnPostgres, startCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { type Answer, runsOnPostgres, startCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 interface Step {

@@ -1,7 +1,8 @@
 /** Several coordinators on one database: commands and waits at any node, hand-over, a rolling restart. */
 import { randomUUID } from 'node:crypto';
 import { describeOnCoordinatorServer } from '../support/databases.js';
-import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 

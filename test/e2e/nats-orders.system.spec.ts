@@ -15,7 +15,8 @@ import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { coordinatorServer, createTestDatabase, describeOnMariadb, type TestDatabase } from '../support/databases.js';
 import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { EventCounter } from './support/event-counter.js';
 
 const ORDERS = Number(process.env.ASSENT_NATS_ORDERS ?? '240');
@@ -134,7 +135,7 @@ suite('Orders over NATS', () => {
             status = String((await coordinator.get(`/v1/transactions/${String(order.gid)}`)).body.status);
             return false;
           },
-          WITHIN_MS,
+          { withinMs: WITHIN_MS },
         );
         ends.push(status);
         onEnd(ends.length);
@@ -158,7 +159,7 @@ suite('Orders over NATS', () => {
 
   /** Against what the coordinator's database says: nothing is missing, nothing is there twice, nothing is there that was not durable. */
   async function expectEachEventOnce(by: EventCounter): Promise<void> {
-    await until('every event has been counted', () => by.isAtRest(), 60_000 + ORDERS * 10);
+    await until('every event has been counted', () => by.isAtRest(), { withinMs: 60_000 + ORDERS * 10 });
     const announced = await by.announced();
     expect(new Set(announced).size).toBe(announced.length);
     const known = new Set(announced);
@@ -239,7 +240,7 @@ suite('Orders over NATS', () => {
       const order = { gid: randomUUID(), pattern: 'tcc', policy: 'unhurried', branches: [goods, money], wait: 'final', timeoutMs: 30_000 };
       await coordinator.post('/v1/transactions', order);
       const isAborted = async () => (await coordinator.get(`/v1/transactions/${order.gid}`)).body.status === 'aborted';
-      await until('the order is aborted', isAborted, WITHIN_MS);
+      await until('the order is aborted', isAborted, { withinMs: WITHIN_MS });
       expect([forged > 0, await totals()]).toEqual([true, expectedAfter(0)]);
       await thief.close();
     },

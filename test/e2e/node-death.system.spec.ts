@@ -4,8 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeOnCoordinatorServer } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { type TestFolder, testFolder, until } from './support/coordinators.js';
+import { type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 
@@ -70,7 +71,7 @@ describeOnCoordinatorServer('A coordinator beside another', () => {
     const { gids, release } = await inFlight(a, 40);
     const owner = (await database.rows(gids))[0]!.owner;
     a.signal('SIGKILL');
-    await until('another node drives them', () => isOwnerOfNone(owner, gids), TAKEOVER_MS.killed);
+    await until('another node drives them', () => isOwnerOfNone(owner, gids), { withinMs: TAKEOVER_MS.killed });
     release();
     await until('all are committed', () => database.areAll('committed', gids));
     expect((await b.get(`/v1/transactions/${gids[0]}/wait`)).body.status).toBe('committed');
@@ -82,7 +83,7 @@ describeOnCoordinatorServer('A coordinator beside another', () => {
     const { gids, release } = await inFlight(a, 20);
     const owner = (await database.rows(gids))[0]!.owner;
     a.signal('SIGSTOP');
-    await until('another node drives them', () => isOwnerOfNone(owner, gids), TAKEOVER_MS.stopped);
+    await until('another node drives them', () => isOwnerOfNone(owner, gids), { withinMs: TAKEOVER_MS.stopped });
     release();
     await until('all are committed', () => database.areAll('committed', gids));
     const before = await database.rows(gids);

@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { request } from 'undici';
 import { describeOnCoordinatorServer } from '../support/databases.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 

@@ -1,6 +1,7 @@
 /** Moving transactions by hand over HTTP: what is legal, what it does, who is told, and that a repeated request does nothing twice. */
 import { v7 as uuidv7 } from 'uuid';
-import { type Answer, type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { Answer, TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 

@@ -1,7 +1,8 @@
 /** An outage as an operator sees it who has nothing but HTTP: the cause in two calls, one job after the repair, and what became of each order. */
 import { v7 as uuidv7 } from 'uuid';
 import { describeOnCoordinatorServer } from '../support/databases.js';
-import { type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { TestCoordinator } from './support/coordinators.js';
 import { Ground } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
@@ -39,7 +40,7 @@ describeOnCoordinatorServer('a participant that is down while 500 orders wait', 
     const branches = [{ contract: 'payment.charge' }];
     const order = (gid: string) => assent.post('/v1/transactions', { gid, name: 'order', pattern: 'saga', policy: 'patient', branches });
     for (let from = 0; from < ORDERS; from += 50) await Promise.all(gids.slice(from, from + 50).map(order));
-    await until('all of them wait', async () => (await find('attention=any&limit=1')).counts.matching === ORDERS, 90_000);
+    await until('all of them wait', async () => (await find('attention=any&limit=1')).counts.matching === ORDERS, { withinMs: 90_000 });
   });
   afterAll(async () => {
     await assent.stop();
@@ -72,7 +73,7 @@ describeOnCoordinatorServer('a participant that is down while 500 orders wait', 
     await until('it has found all of them', async () => String((await assent.get(job)).body.state) !== 'collecting');
     bank.on('payment.charge', 'action', () => ({ status: 204 }));
     await assent.post('/v1/participants/payment/breaker/reset', { reason: 'repaired' });
-    await until('it has finished', async () => String((await assent.get(job)).body.state) === 'finished', 240_000);
+    await until('it has finished', async () => String((await assent.get(job)).body.state) === 'finished', { withinMs: 240_000 });
     expect((await assent.get(job)).body).toMatchObject({ total: ORDERS, counts: { pending: 0, failed: 0 } });
     const told: JobItem[] = [];
     for (let after: number | null = 0; after !== null; ) {
@@ -83,6 +84,6 @@ describeOnCoordinatorServer('a participant that is down while 500 orders wait', 
     expect(told.map(({ gid }) => gid).toSorted()).toEqual(gids.toSorted());
     expect(told.filter(({ state }) => state !== 'done' && state !== 'repeated')).toEqual([]);
     const committed = async () => (await find('name=order&status=committed&limit=1')).counts.matching;
-    await until('all are committed', async () => (await committed()) === ORDERS, 60_000);
+    await until('all are committed', async () => (await committed()) === ORDERS, { withinMs: 60_000 });
   });
 });

@@ -8,7 +8,8 @@ import type { EntityManager } from 'typeorm';
 import { migrations, type OpenedDatabase, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { freePort } from '../support/ports.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { deployment, shopProviders } from './support/saga-service.js';
 
 const folder = testFolder();

@@ -1,5 +1,7 @@
 /** Limits that protect the coordinator: what is beyond them is refused with 429 and a time to come back, and what was accepted is not hurt. */
-import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+
+import { until } from '../support/until.js';
+import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 /** One participant may fill only a quarter of the memory, and its other transactions are evicted as fast as the store takes them. */

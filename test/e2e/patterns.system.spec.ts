@@ -7,8 +7,9 @@ import { Webhook } from 'standardwebhooks';
 import { CoordinatorLink } from '../../libs/participant/src/core/coordinator/link.js';
 import { requestOver } from '../../libs/participant/src/transports/nats/branch-server.js';
 import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
+import { until } from '../support/until.js';
 import { signedAnnouncement } from './support/announcer.js';
-import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 3).toString('base64')}`;

@@ -3,8 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { type TestFolder, testFolder, until } from './support/coordinators.js';
+import { type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 describe('A coordinator process', () => {

@@ -1,7 +1,8 @@
 /** Participants that fail, hang, are paused and come back: what is sent to them, what an operator sees and orders, and that nobody else is slowed down. */
 import { randomUUID } from 'node:crypto';
 import { describeOnCoordinatorServer } from '../support/databases.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 

@@ -1,6 +1,7 @@
 /** Looking for transactions and into them, over HTTP, as somebody does who was woken at night. */
 import { v7 as uuidv7 } from 'uuid';
-import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 import { copyTransaction } from './support/stored.js';
 
@@ -104,7 +105,7 @@ describe("an operator's search", () => {
     const gids = await Promise.all(
       ['a', 'b', 'c'].map(async (key) => gidOf(await begin(key, { pattern: 'saga', policy, branches: abortingSaga }))),
     );
-    await until('all of them wait', async () => gidsOf(await list('attention=any')).length === 3, 30_000);
+    await until('all of them wait', async () => gidsOf(await list('attention=any')).length === 3, { withinMs: 30_000 });
     const { body } = await list('attention=any&participant=payment');
     expect(gidsOf({ body } as Answer).toSorted()).toEqual(gids.toSorted());
     expect(body.counts).toMatchObject({
@@ -135,7 +136,7 @@ describe("an operator's search", () => {
     ];
     const query = `name=${name}&order=oldest&counts=no`;
     const nextCall = async () => (await list(query)).body.items as unknown as { nextAt: string | null }[];
-    await until('the compensation is to be repeated', async () => (await nextCall())[0]?.nextAt !== null, 30_000);
+    await until('the compensation is to be repeated', async () => (await nextCall())[0]?.nextAt !== null, { withinMs: 30_000 });
     const { body } = await list(query);
     expect(body).not.toHaveProperty('counts');
     expect(gidsOf({ body } as Answer)).toEqual(gids);

@@ -4,7 +4,8 @@ import { Invariant, type InvariantContext } from '../../libs/participant/src/ind
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { HoldSeat, PrintTicket } from '../../libs/participant/test/support/test-service.js';
-import { type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import type { TestCoordinator } from './support/coordinators.js';
 import { describeOnServerFirst } from './support/databases.js';
 
 class Books {

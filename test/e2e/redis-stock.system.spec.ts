@@ -9,7 +9,8 @@ import { RedisLog } from '../lab/src/schemes/redis-log.js';
 import { createTestDatabase, mariadb, type TestDatabase } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { type RedisServer, redisIsInstalled, startRedis } from '../support/redis.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 const warehouse = fileURLToPath(new URL('./support/redis-warehouse.ts', import.meta.url));
 const typescript = new URL('./support/typescript.mjs', import.meta.url).href;

@@ -1,8 +1,9 @@
 /** Participants that announce themselves: who is heard, who gets calls, and what is seen of it. */
 import { randomUUID } from 'node:crypto';
 import { makeParticipantKey } from '@assent/transport';
+import { until } from '../support/until.js';
 import { announce, announcementOf, sendAnnouncement, signedAnnouncement } from './support/announcer.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 /** Nobody falls silent by this while a test is slow. */

@@ -6,7 +6,8 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { Action, Cancel, Compensate, Confirm, ParticipantModule, SagaStep, TccBranch, Try } from '../../libs/participant/src/index.js';
 import { type OpenedDatabase, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { freePort } from '../support/ports.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 const keyOf = (byte: number) => `whsec_${Buffer.alloc(32, byte).toString('base64')}`;
 const [SHOP_KEY, STORE_KEY] = [keyOf(7), keyOf(8)];

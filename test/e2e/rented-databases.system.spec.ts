@@ -12,7 +12,8 @@ import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnStoreServers, itInMatrix, mariadb, postgres } from '../support/databases.js';
 import { RentedDatabase } from '../support/rented-database.js';
 import { queryOnce } from '../support/sql-connection.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { Instances, variablesIn } from './support/embedded.js';
 import { writeFiles } from './support/files.js';
 

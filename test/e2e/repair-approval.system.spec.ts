@@ -3,7 +3,8 @@ import { v7 as uuidv7 } from 'uuid';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
-import { send, type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, type TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 
 const roles = { root: 'admin', ada: 'operator', ben: 'operator', order: 'service', eve: 'viewer' } as const;

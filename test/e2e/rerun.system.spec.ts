@@ -1,7 +1,8 @@
 /** Repair after a bad deployment through a whole coordinator: finding the sagas that a bug has aborted, and running each of them once more. */
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { send, type TestCoordinator, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, type TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 

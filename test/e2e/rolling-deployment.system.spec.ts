@@ -4,8 +4,9 @@ import { Saga, type SagaContext } from '@assent/participant';
 import { Injectable, type Provider } from '@nestjs/common';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
+import { until } from '../support/until.js';
 import { announce, announcementOf } from './support/announcer.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 type Code = (saga: SagaContext) => Promise<unknown>;

@@ -1,7 +1,8 @@
 /** Who may send a signal to a saga as code, and who may see its results. */
 import { AssentClient } from '@assent/client';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
-import { send, startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { send, startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { serveStages } from './support/staged-saga.js';
 

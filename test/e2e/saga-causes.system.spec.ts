@@ -4,7 +4,8 @@ import { Webhook } from 'standardwebhooks';
 import type { Overview, Timeline, TransactionPage } from '../../apps/console/src/data/types.js';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { EXPIRED, startStuckSagas } from './support/stuck-sagas.js';
 
 const keys = { root: makeApiKey(), eve: makeApiKey() };
@@ -37,7 +38,7 @@ beforeAll(async () => {
   await until(
     'all are parked',
     async () => (await read<Overview>('now')).causes.filter(({ kind }) => kind === 'parked').length === sagas.length,
-    60_000,
+    { withinMs: 60_000 },
   );
 });
 

@@ -2,7 +2,8 @@
 import { AssentClient } from '@assent/client';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 interface History {
@@ -92,7 +93,7 @@ it('forwards the actions of an operator, who lowers the version after a rollback
   expect(await cli('show', 'old')).toContain(`CONTINUED as ${gid}`);
   deployed = 1;
   await cli('signal', 'old', 'add', '{"amount":2}', '--reason', 'by phone');
-  await until('the cause is shown', async () => (await cli('show', gid)).includes('outdated code'), 60_000);
+  await until('the cause is shown', async () => (await cli('show', gid)).includes('outdated code'), { withinMs: 60_000 });
   expect(await cli('lower-version', 'old', '--to', '1', '--reason', 'rolled back')).toContain('Done: lower-version');
   expect(await clients.shop.wait('old', 'suspended', 60_000)).toMatchObject({ progress: { total: 3 } });
   await cli('abort', 'old', '--reason', 'enough');

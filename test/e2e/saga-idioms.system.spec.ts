@@ -8,8 +8,9 @@ import { KEY, runService } from '../../libs/participant/test/support/running-ser
 import { runCommand } from '../support/coordinator/run-command.js';
 import { describeOnCoordinatorServer, itInMatrix } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
+import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
-import { startCoordinator, testFolder, until } from './support/coordinators.js';
+import { startCoordinator, testFolder } from './support/coordinators.js';
 import { itRaces } from './support/race-cases.js';
 import { effects, effectsOf, reserveAll, type SagaCase, sagaCases, undoWork, work } from './support/saga-cases.js';
 import {

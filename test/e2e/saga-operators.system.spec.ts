@@ -1,7 +1,8 @@
 /** What operators see of a saga as code, and how they move it on, over the REST API and the command line. */
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { everyStage, serveStages, stagedSaga } from './support/staged-saga.js';
 
@@ -42,7 +43,7 @@ async function showing(gid: string, text: string): Promise<string> {
     shown = await cli('show', gid);
     return shown.includes(text);
   };
-  await until(`${gid} shows ${text}`, isShown, 60_000).catch(() => expect(shown).toContain(text));
+  await until(`${gid} shows ${text}`, isShown, { withinMs: 60_000 }).catch(() => expect(shown).toContain(text));
   // The command sends several requests, so other parts of that output may be older than the text.
   return cli('show', gid);
 }
@@ -149,7 +150,7 @@ it('finds, pauses and aborts an independent child through its parent', async () 
   const kid = { child: 'payment.staged', compensate: 'none', payload: { stages: [{ go: { signal: 'paid', timeoutMs: 86_400_000 } }] } };
   await post('/v1/transactions', stagedSaga('payout', { kid }));
   const filters = ['--parent', 'payout', '--saga', 'payment.staged', '--signal', 'paid'];
-  await until('the child waits', async () => (await cli('list', ...filters)).includes('(child of payout)'), 60_000);
+  await until('the child waits', async () => (await cli('list', ...filters)).includes('(child of payout)'), { withinMs: 60_000 });
   expect(await cli('abort', 'payout', '--reason', 'x', '--dry-run')).toMatch(/not affected and keep running.*: kid \(child-/);
   expect(await cli('pause', 'payout', '--reason', 'x', '--dry-run')).toContain('"kid/paid" times out in 24 h');
   expect(await cli('pause', 'payout', '--reason', 'x')).toContain('Done: pause of transaction payout and 1 child saga.');

@@ -11,7 +11,8 @@ import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '.
 import { runCommand } from '../support/coordinator/run-command.js';
 import { coordinatorServer, describeOnCoordinatorServer } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 6).toString('base64')}`;

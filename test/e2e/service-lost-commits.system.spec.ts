@@ -1,7 +1,7 @@
 /** A service loses commits: the alarm, `assent recover`, and what reconciliation reports. */
 import { Latch } from '../../libs/participant/test/support/latch.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
-import { until } from './support/coordinators.js';
+import { until } from '../support/until.js';
 import { ForgetfulTheatre, Parcel } from './support/forgetful-theatre.js';
 
 const ALARM = 'participant_lost_commits';

@@ -2,8 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { routes } from '../../apps/coordinator/src/features.js';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
+import { until } from '../support/until.js';
 import { signedAnnouncement } from './support/announcer.js';
-import { send, type TestCoordinator, until } from './support/coordinators.js';
+import { send, type TestCoordinator } from './support/coordinators.js';
 import { describeOnEveryDatabase } from './support/databases.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
 

@@ -13,8 +13,9 @@ import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { certificate, keyOfNobody, nameServedAt, renewedCertificate, renewedKey } from '../support/certificate.js';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { cli } from './support/built.js';
-import { testFolder, until } from './support/coordinators.js';
+import { testFolder } from './support/coordinators.js';
 import { writeFiles } from './support/files.js';
 
 const folder = testFolder();

@@ -5,8 +5,9 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { send, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { send, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const TRACE = '0af7651916cd43dd8448eb211c80319c';

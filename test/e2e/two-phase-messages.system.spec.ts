@@ -5,8 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { type TestFolder, testFolder, until } from './support/coordinators.js';
+import { type TestFolder, testFolder } from './support/coordinators.js';
 import type { Window } from './support/message-sender.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
@@ -72,7 +73,7 @@ describe('A two-phase message', () => {
     await coordinator.ended;
     await startCoordinator();
     const isOver = ({ status }: Message) => ['committed', 'aborted'].includes(status);
-    await until('all messages have ended', async () => (await messages()).every(isOver), 120_000);
+    await until('all messages have ended', async () => (await messages()).every(isOver), { withinMs: 120_000 });
     const ended = await messages();
     for (const { gid, status } of ended) {
       const isSold = (await shop.effects(gid)).length > 0;

@@ -14,8 +14,9 @@ import { programOf } from '../compat/promises.js';
 import { describeOnFurtherServersInMatrix, runsAllDatabases, type TestServer } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
 import { findProgram } from '../support/programs.js';
+import { until } from '../support/until.js';
 import { cli } from './support/built.js';
-import { testFolder, until } from './support/coordinators.js';
+import { testFolder } from './support/coordinators.js';
 
 const PORTS_OF_PAGE = ['3000', '3001', '4100', '9091'];
 /** The commands that keep running, with the ports on which they listen. */
@@ -86,7 +87,7 @@ class Terminals {
       output = await this.run(text);
       return expected.every((part) => output.includes(part));
     };
-    if (/^curl(?![\s\S]* -d )|"SELECT /.test(text)) await until(`${text} prints ${expected.join(' and ')}`, matches, 120_000);
+    if (/^curl(?![\s\S]* -d )|"SELECT /.test(text)) await until(`${text} prints ${expected.join(' and ')}`, matches, { withinMs: 120_000 });
     else await matches();
     for (const part of expected) expect(output).toContain(part);
   }

@@ -1,7 +1,8 @@
 /** A coordinator on a machine whose clock is wrong, such as a virtual machine that was restored: it works by the clock of the database. */
 import { SynchronizedClock } from '../../apps/coordinator/src/rest/handles.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 
 const DAY_MS = 86_400_000;
 /** A node's estimate of the database clock can be off by the duration of a query, which is long if the database stalls. */

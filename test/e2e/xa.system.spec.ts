@@ -9,7 +9,8 @@ import { KEY, type RunningService, runService } from '../../libs/participant/tes
 import { Order, Stage } from '../../libs/participant/test/support/test-service.js';
 import { mysqlIsInstalled, startMysql } from '../support/mysql.js';
 import type { SqlServer } from '../support/sql-server.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './support/coordinators.js';
+import { until } from '../support/until.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { SlowNetwork } from './support/slow-network.js';
 
 @XaBranch('theatre.box', { payload: Order })

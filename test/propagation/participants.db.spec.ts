@@ -3,9 +3,9 @@ import { Injectable } from '@nestjs/common';
 import { ClientProxyFactory } from '@nestjs/microservices';
 import { concatMap, lastValueFrom } from 'rxjs';
 import { describeOnEachDialect } from '../../libs/participant/test/support/data-sources.js';
-import { until } from '../../libs/participant/test/support/latch.js';
 import { reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../libs/participant/test/support/scripted-service.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { job, reserve, type Service, Services } from './support/services.js';
 
 const services = new Services();

@@ -3,12 +3,12 @@ import { contextHeaders, currentContext } from '@assent/client';
 import { headers as natsHeaders } from '@nats-io/transport-node';
 import { type ClientKafka, type KafkaContext, type NatsContext, type RmqContext, Transport } from '@nestjs/microservices';
 import { catchError, lastValueFrom, NEVER, of, timeout } from 'rxjs';
-import { until } from '../contract/support/until.js';
 import { brokerKinds } from '../support/brokers.js';
 import { describeInMatrix } from '../support/databases.js';
 import { natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { redisIsInstalled, startRedis } from '../support/redis.js';
+import { until } from '../support/until.js';
 import { cancelledOnce, messageRules, type Pair } from './support/message-rules.js';
 import { createTopics, type Kit, servicesOnNest } from './support/versions.js';
 

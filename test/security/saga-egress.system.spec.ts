@@ -2,8 +2,9 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CoordinatorProcess } from '../e2e/support/coordinator-process.js';
-import { type TestFolder, testFolder, until } from '../e2e/support/coordinators.js';
+import { type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const spellings = [
   '127.0.0.1',

@@ -28,7 +28,7 @@ const folders = [
   ...['memory', 'fake', 'kit', 'node', 'play'].map((name) => `libs/testing/src/${name}`),
 ];
 /** What the simulator needs of other tests. */
-const others = ['test/support/page-rows.ts'];
+const others = ['test/support/page-rows.ts', 'test/support/random.ts'];
 const entryPoints = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).compilerOptions.paths;
 const options = {
   jsc: {

@@ -2,10 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
 import { type Broker, clientEnvironment, runClient } from './brokers.js';
 import { freePort } from './ports.js';
 import { queryOnce } from './sql-connection.js';
+import { until } from './until.js';
 
 /** `careless` is a consumer of RabbitMQ that does not follow the recipe, and `hasty` is one that also returns messages quickly. */
 export type Style = 'plain' | 'nest' | 'careless' | 'hasty';
@@ -110,12 +110,9 @@ export class BrokerBank {
     return rows.map(({ id }) => String(id));
   }
 
-  async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    const untilMs = performance.now() + WITHIN_MS;
-    while (!(await condition())) {
-      if (performance.now() > untilMs) throw new Error(`Timed out until ${what}:\n${this.services.map(({ log }) => log).join('\n---\n')}`);
-      await pause(200);
-    }
+  until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    const details = () => this.services.map(({ log }) => log).join('\n---\n');
+    return until(what, condition, { everyMs: 200, withinMs: WITHIN_MS, details });
   }
 
   async close(): Promise<void> {

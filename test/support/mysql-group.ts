@@ -1,14 +1,15 @@
 /** A private MySQL replication group on loopback: three members, one of which is the primary. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import { startMysql } from './mysql.ts';
 import { freePortsInARow } from './ports.ts';
 import { queryOnce } from './sql-connection.ts';
 import type { SqlServer } from './sql-server.ts';
+import { until } from './until.ts';
 
 const MEMBERS = 3;
 /** On a busy machine. */
 const WITHIN_MS = 300_000;
+const POLLING = { everyMs: 250, withinMs: WITHIN_MS };
 const START = "START GROUP_REPLICATION USER = 'root'";
 const BOOTSTRAP = 'SET GLOBAL group_replication_bootstrap_group';
 const OWN_STATE = `SELECT member_state AS state, @@super_read_only AS readOnly
@@ -35,11 +36,15 @@ export class MysqlGroup {
   }
 
   /** Waits until a member accepts writes. No member may be frozen. */
-  primary(): Promise<SqlServer> {
-    return until('the group has a primary', async () => {
+  async primary(): Promise<SqlServer> {
+    let at = -1;
+    const hasPrimary = async () => {
       const roles = await Promise.all(this.members.map(roleOf));
-      return this.members[roles.indexOf('primary')];
-    });
+      at = roles.indexOf('primary');
+      return at >= 0;
+    };
+    await until('the group has a primary', hasPrimary, POLLING);
+    return this.members[at]!;
   }
 
   /** Freezes both secondaries until the primary gives up its open commits, which the secondaries may then apply without it. */
@@ -49,7 +54,7 @@ export class MysqlGroup {
     await ask(primary, 'SET GLOBAL group_replication_unreachable_majority_timeout = 1');
     for (const { process } of others) process.kill('SIGSTOP');
     try {
-      await until('the primary has given up', async () => ((await roleOf(primary)) === 'outside' ? true : undefined));
+      await until('the primary has given up', async () => (await roleOf(primary)) === 'outside', POLLING);
     } finally {
       for (const { process } of others) process.kill('SIGCONT');
     }
@@ -60,12 +65,16 @@ export class MysqlGroup {
     for (const [at, { process }] of this.members.entries()) {
       if (process.signalCode !== null) await this.startMember(at);
       const member = this.members[at]!;
-      await until(`member ${at + 1} has joined`, async () => {
-        const role = await roleOf(member);
-        // The group refuses a member until it has expelled its earlier run.
-        if (role === 'outside') await ask(member, START).catch(() => undefined);
-        return role === 'primary' || role === 'secondary' ? true : undefined;
-      });
+      await until(
+        `member ${at + 1} has joined`,
+        async () => {
+          const role = await roleOf(member);
+          // The group refuses a member until it has expelled its earlier run.
+          if (role === 'outside') await ask(member, START).catch(() => undefined);
+          return role === 'primary' || role === 'secondary';
+        },
+        POLLING,
+      );
     }
   }
 
@@ -106,14 +115,4 @@ async function roleOf(member: SqlServer): Promise<'primary' | 'secondary' | 'rec
   const [own] = await ask(member, OWN_STATE).catch(() => []);
   if (own?.state === 'ONLINE') return Number(own.readOnly) === 0 ? 'primary' : 'secondary';
   return own?.state === 'RECOVERING' ? 'recovering' : 'outside';
-}
-
-async function until<Found>(what: string, find: () => Promise<Found | undefined>): Promise<Found> {
-  const deadlineMs = performance.now() + WITHIN_MS;
-  while (performance.now() < deadlineMs) {
-    const found = await find();
-    if (found !== undefined) return found;
-    await pause(250);
-  }
-  throw new Error(`Timed out waiting until ${what}`);
 }

@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { processes } from '../../scripts/processes.mjs';
 import { describeInMatrixWith, itInMatrix, mariadb } from '../support/databases.js';
+import { until } from '../support/until.js';
 
 const WITHIN_MS = 240_000;
 const repository = process.cwd();
@@ -69,16 +69,8 @@ function left() {
   return processes().filter(({ pid, environment }) => pid === stranger || environment.includes(`TMPDIR=${temporary}`));
 }
 
-async function until(what: string, isTrue: () => boolean, told: () => string): Promise<void> {
-  const deadline = Date.now() + WITHIN_MS;
-  while (!isTrue()) {
-    if (Date.now() > deadline) throw new Error(`not in time: ${what}\n${told()}`);
-    await pause(20);
-  }
-}
-
 async function nothingIsLeft(told: () => string): Promise<void> {
-  await until('no process is left', () => left().length === 0, told);
+  await until('no process is left', () => left().length === 0, { withinMs: WITHIN_MS, details: told });
   expect(readdirSync(temporary)).toEqual([]);
 }
 
@@ -101,7 +93,7 @@ const script = () => left().find(({ pid, group, name }) => group === running?.pi
 describe('npm test leaves no process and no file', () => {
   const endsDuringASuite = async (end: () => void) => {
     const { told } = test(ENDLESS);
-    await until('the suite runs', () => existsSync(join(folder, 'runs')), told);
+    await until('the suite runs', () => existsSync(join(folder, 'runs')), { withinMs: WITHIN_MS, details: told });
     end();
     await nothingIsLeft(told);
   };
@@ -116,7 +108,7 @@ describe('npm test leaves no process and no file', () => {
 
   itInMatrix('when npm is killed before its script runs', async () => {
     const { npm, told } = test(ENDLESS);
-    await until('the script starts', () => left().some(({ pid }) => pid !== npm.pid), told);
+    await until('the script starts', () => left().some(({ pid }) => pid !== npm.pid), { withinMs: WITHIN_MS, details: told });
     npm.kill('SIGKILL');
     await nothingIsLeft(told);
   });
@@ -124,7 +116,7 @@ describe('npm test leaves no process and no file', () => {
   itInMatrix('when npm is killed while a server is downloaded', async () => {
     withoutMysql(`touch '${join(folder, 'installs')}'; sleep 1000`);
     const { npm, told } = test(`import '${repository}/test/support/databases'; it('runs', () => undefined);`);
-    await until('it installs', () => existsSync(join(folder, 'installs')), told);
+    await until('it installs', () => existsSync(join(folder, 'installs')), { withinMs: WITHIN_MS, details: told });
     expect(readdirSync(join(folder, 'cache/assent'))).toHaveLength(1);
     npm.kill('SIGKILL');
     await nothingIsLeft(told);
@@ -173,7 +165,7 @@ describeInMatrixWith(mariadb)('npm test of one test on MariaDB', () => {
     await until(
       'the server starts',
       () => readdirSync(temporary, { recursive: true }).some((name) => String(name).includes('assent-mariadb-')),
-      told,
+      { withinMs: WITHIN_MS, details: told },
     );
     npm.kill('SIGKILL');
     await nothingIsLeft(told);

@@ -2,8 +2,8 @@
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import { describeOnNats, startNats } from '../../../test/support/nats.js';
+import { until } from '../../../test/support/until.js';
 import { Shop } from '../test/support/shop.js';
-import { until } from '../test/support/until.js';
 import { Product } from './catalogue.js';
 import { Order } from './orders/order.js';
 

@@ -6,8 +6,8 @@ import { connect } from '@nats-io/transport-node';
 import { aTransaction, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
+import { until } from '../../../test/support/until.js';
 import { runningOrders } from '../test/support/running-orders.js';
-import { until } from '../test/support/until.js';
 
 function followedOrders(openDatabase: () => Promise<TemporaryDatabase>): void {
   let server: NatsServer;

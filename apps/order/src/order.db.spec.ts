@@ -1,8 +1,8 @@
 import { aProblem, aTransaction, createSqliteDatabase, type Scripted, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { until } from '../../../test/support/until.js';
 import { runningOrders } from '../test/support/running-orders.js';
-import { until } from '../test/support/until.js';
 import { BegunTransactions } from './order-transactions.js';
 import type { OrderView } from './orders/order.controller.js';
 

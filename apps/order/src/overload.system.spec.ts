@@ -1,7 +1,7 @@
 /** The order service with more orders than it admits. */
 import { aProblem, aTransaction, createSqliteDatabase, type ScriptedCoordinator } from 'assent/testing';
+import { until } from '../../../test/support/until.js';
 import { RunningOrders } from '../test/support/running-orders.js';
-import { until } from '../test/support/until.js';
 import { MAX_IN_PROGRESS } from './orders/admission.js';
 import type { OrderView } from './orders/order.controller.js';
 

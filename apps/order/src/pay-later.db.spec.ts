@@ -1,8 +1,8 @@
 /** Orders that are paid later, in the whole shop with a real coordinator. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { until } from '../../../test/support/until.js';
 import { openShops, type Shop } from '../test/support/shop.js';
-import { until } from '../test/support/until.js';
 import type { OrderOptions } from './configuration.js';
 import type { OrderView } from './orders/order.controller.js';
 

@@ -1,8 +1,8 @@
 /** Returns and cancels of confirmed orders, in the whole shop with a real coordinator. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { until } from '../../../test/support/until.js';
 import { type Answer, openShops, type Shop } from '../test/support/shop.js';
-import { until } from '../test/support/until.js';
 import type { OrderView } from './orders/order.controller.js';
 
 function returnsOfOrders(openDatabase: () => Promise<TemporaryDatabase>): void {

@@ -2,8 +2,8 @@
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
+import { until } from '../../../test/support/until.js';
 import { Shop } from '../test/support/shop.js';
-import { until } from '../test/support/until.js';
 import type { SoldUnits } from './sales.js';
 
 function theSales(openDatabase: () => Promise<TemporaryDatabase>): void {

@@ -3,8 +3,8 @@ import { parseFaults } from '@assent/service';
 import { AssentClient, BranchRejectedError } from 'assent/client';
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { until } from '../../../test/support/until.js';
 import { openShops, type Shop } from '../test/support/shop.js';
-import { until } from '../test/support/until.js';
 import type { ShopContracts } from './order-transactions.js';
 import type { OrderView } from './orders/order.controller.js';
 

@@ -3,8 +3,8 @@ import { databaseOptions, LockedRows } from '@assent/service';
 import { aTransaction, BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
 import { describeOnFurtherServersInMatrix } from '../../../test/support/databases.js';
+import { until } from '../../../test/support/until.js';
 import { orderKey, runningOrders } from '../test/support/running-orders.js';
-import { until } from '../test/support/until.js';
 import type { OrderView } from './orders/order.controller.js';
 
 function theSteps(openDatabase: () => Promise<TemporaryDatabase>): void {

@@ -3,18 +3,11 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { aTransaction, BranchCaller, createSqliteDatabase, ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
 import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { until } from '../../../test/support/until.js';
 import type { ShipmentView } from './shipments.js';
 import { shippingWith } from './shipping.module.js';
 
 const key = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('base64')}`;
-
-async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`it did not come about in time that ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 function theShippingService(openDatabase: () => Promise<TemporaryDatabase>): void {
   let database: TemporaryDatabase;

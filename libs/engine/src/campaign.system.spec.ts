@@ -3,9 +3,9 @@
  * every accepted transaction becomes final, and its effects match its status (invariants A, E, L, V).
  */
 import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';
+import type { SeededRandom } from '../../../test/support/random.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';
 import type { Answer } from '../test/scripted-branches.js';
-import type { SeededRandom } from '../test/seeded-random.js';
 import { type Node, World } from '../test/world.js';
 import type { BeginRequest } from './api.js';
 

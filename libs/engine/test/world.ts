@@ -1,5 +1,6 @@
 /** A coordinator for tests: nodes that share a database, participants, and a virtual clock. Tests choose the store. */
 import { type Failpoints, isFinal, noFailpoints } from '@assent/protocol';
+import { SeededRandom } from '../../../test/support/random.js';
 import { Engine } from '../src/engine.js';
 import type { EngineOptions } from '../src/options.js';
 import { type Hints, noHints, type ParticipantControlStore } from '../src/ports.js';
@@ -7,7 +8,6 @@ import type { SearchPorts } from '../src/transaction-search.js';
 import type { OutboxListener, StoredTransaction, TransactionStore } from '../src/transaction-store.js';
 import { RecordingMonitor } from './recording-monitor.js';
 import { ScriptedBranches } from './scripted-branches.js';
-import { SeededRandom } from './seeded-random.js';
 import { ProcessClock, VirtualClock } from './virtual-clock.js';
 
 /** The tables of a memory database that tests read. */

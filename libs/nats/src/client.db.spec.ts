@@ -3,6 +3,7 @@ import { connect } from '@nats-io/transport-node';
 import { startHangingUp } from '../../../test/support/hanging-up.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
 import { freePort } from '../../../test/support/ports.js';
+import { until } from '../../../test/support/until.js';
 import {
   correctEventStream,
   ensureEventStream,
@@ -12,14 +13,6 @@ import {
   serviceEvents,
   transactionEvents,
 } from './index.js';
-
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 /** Repeats `work` until it succeeds. */
 async function untilDone<T>(what: string, work: () => Promise<T>): Promise<T> {

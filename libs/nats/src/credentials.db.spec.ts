@@ -1,7 +1,7 @@
 /** A connection whose credentials are changed at the server. */
 import { tokenAuthenticator } from '@nats-io/transport-node';
-import { until } from '../../../test/contract/support/until.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
+import { until } from '../../../test/support/until.js';
 import { authenticatorOf } from './credentials.js';
 import { NatsClient } from './index.js';
 

@@ -3,7 +3,8 @@ import type { BranchCall } from '@assent/engine';
 import type { Outcome } from '@assent/protocol';
 import { Webhook } from 'standardwebhooks';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
-import { aCall, always, eventually, key, ManualClock, outcomeIn } from '../test/callers.js';
+import { until } from '../../../test/support/until.js';
+import { aCall, always, key, ManualClock, outcomeIn } from '../test/callers.js';
 import { startHttpRig } from '../test/contract/http-rig.js';
 import { startLocalRig } from '../test/contract/local-rig.js';
 import { startNatsRig } from '../test/contract/nats-rig.js';
@@ -154,7 +155,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     rig.script = () => undefined;
     const end = jest.fn();
     const call = invoker.invoke(aCall({ timeoutMs: 150 }), always).then(end);
-    await eventually(() => rig.calls.length === 1);
+    await until('the call has arrived', () => rig.calls.length === 1);
     clock.pass(149);
     await new Promise(setImmediate);
     expect(end).not.toHaveBeenCalled();
@@ -173,7 +174,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     const clock = new ManualClock();
     const invoker = rig.invoker({ clock });
     const call = invoker.invoke(aCall({ timeoutMs: 300 }), always);
-    await eventually(() => rig.calls.length === 1);
+    await until('the call has arrived', () => rig.calls.length === 1);
     clock.pass(300);
     const first = outcomeIn(await call);
     late({ kind: 'succeeded', result: { late: true } });
@@ -189,7 +190,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     const clock = new ManualClock();
     const invoker = rig.invoker({ concurrency: 3, clock });
     const calls = Array.from({ length: 6 }, (_, at) => invoker.invoke(aCall({ attempt: at + 1, timeoutMs: at < 2 ? 5_000 : 400 }), always));
-    await eventually(() => held.length === 2);
+    await until('the calls are held', () => held.length === 2);
     expect(invoker.loads().get('inventory')).toEqual({ inFlight: 2, queued: 4 });
     clock.pass(450);
     rig.script = succeed;
@@ -207,7 +208,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     const held: ((scripted: ScriptedAnswer) => void)[] = [];
     rig.script = (say) => void held.push(say);
     const first = invoker.invoke(aCall(), always);
-    await eventually(() => held.length === 1);
+    await until('the call is held', () => held.length === 1);
     let permitted = true;
     const others = Array.from({ length: 5_000 }, (_, at) => invoker.invoke(aCall({ attempt: at + 2 }), () => permitted));
     permitted = false;
@@ -222,7 +223,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     const invoker = rig.invoker({ concurrency: 1, withPayment: true });
     const stuck = [1, 2].map((attempt) => invoker.invoke(aCall({ attempt }), always));
     const quick = await invoker.invoke(aCall({ endpoint: { contract: 'payment.charge' } }), always);
-    await eventually(() => rig.calls.length === 1);
+    await until('the call has arrived', () => rig.calls.length === 1);
     await invoker.close(0);
     await Promise.all(stuck);
     expect(outcomeIn(quick).kind).toBe('succeeded');
@@ -233,7 +234,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     const invoker = rig.invoker({ concurrency: 1, limits: { maxQueued: 2 } });
     const calls = Array.from({ length: 4 }, (_, at) => invoker.invoke(aCall({ attempt: at + 1 }), always));
     const last = await calls[3];
-    await eventually(() => rig.calls.length === 1);
+    await until('the call has arrived', () => rig.calls.length === 1);
     await invoker.close(0);
     await Promise.all(calls);
     expect(last).toMatchObject({ outcome: { kind: 'unknown', code: 'queue_full' } });
@@ -245,7 +246,7 @@ function callsOver(start: () => Promise<Rig>, way: 'network' | 'local' = 'networ
     const invoker = rig.invoker({ concurrency: 1 });
     const first = invoker.invoke(aCall(), always);
     const waiting = invoker.invoke(aCall({ attempt: 2 }), always);
-    await eventually(() => held.length === 1);
+    await until('the call is held', () => held.length === 1);
     const closed = invoker.close(5_000);
     const late = await invoker.invoke(aCall({ attempt: 3 }), always);
     held[0]?.({ kind: 'succeeded' });

@@ -1,5 +1,7 @@
 /** Calls to participants from the registry, over real connections. */
-import { aCall, always, eventually, key, ManualClock, outcomeIn, realClock } from '../test/callers.js';
+
+import { until } from '../../../test/support/until.js';
+import { aCall, always, key, ManualClock, outcomeIn, realClock } from '../test/callers.js';
 import { answer, ScriptedServer } from '../test/scripted-server.js';
 import { type BranchTransport, EgressPolicy, HttpBranchInvoker, RegistryBranchInvoker } from './index.js';
 import { unknown } from './outcomes.js';
@@ -50,7 +52,7 @@ describe('a participant with several instances', () => {
         else response.end();
       };
     const long = invoker.invoke(aCall(), always);
-    await eventually(() => first.end !== undefined);
+    await until('the first call has ended', () => first.end !== undefined);
     for (let attempt = 2; attempt <= 11; attempt += 1) await invoker.invoke(aCall({ attempt }), always);
     first.end?.();
     await long;
@@ -72,7 +74,7 @@ describe('a participant with several instances', () => {
     const [hanging, healthy] = servers as [ScriptedServer, ScriptedServer];
     hanging.script = () => undefined;
     const stuck = Array.from({ length: 4 }, (_, at) => invoker.invoke(aCall({ attempt: at + 1, timeoutMs: 300 }), always));
-    await eventually(() => hanging.calls.length === 2);
+    await until('the calls have arrived', () => hanging.calls.length === 2);
     clock.pass(300);
     await Promise.all(stuck);
     const before = hanging.calls.length;
@@ -100,7 +102,7 @@ describe('a participant with several instances', () => {
   it('reports their load together', async () => {
     for (const server of servers) server.script = () => undefined;
     const open = calls(6);
-    await eventually(() => servers.every((server) => server.calls.length === 3));
+    await until('the calls have arrived', () => servers.every((server) => server.calls.length === 3));
     expect(invoker.loads()).toEqual(new Map([['inventory', { inFlight: 6, queued: 0 }]]));
     await invoker.close(0);
     expect((await Promise.all(open)).map((end) => outcomeIn(end))).toEqual(

@@ -71,12 +71,3 @@ export function outcomeIn(end: CallEnd): Outcome {
   if (end.kind === 'withdrawn') throw new Error('the call was withdrawn');
   return end.outcome;
 }
-
-/** Waits at most a minute until `holds` returns true. */
-export async function eventually(holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`did not come true within a minute: ${holds.toString()}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
-}

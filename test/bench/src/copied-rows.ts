@@ -3,7 +3,7 @@
  * the time at which each would have begun, as real ones are, so that they lie in the table where history lies.
  */
 import type { SqlConnection } from '../../support/sql-connection.js';
-import { until } from './until.js';
+import { until } from '../../support/until.js';
 
 export interface Copies {
   /** The row that is copied. */
@@ -85,10 +85,14 @@ export async function untilWritten(connection: SqlConnection): Promise<void> {
   const settings: Readonly<Record<string, unknown>> = before!;
   await setGlobals(connection, WRITING);
   try {
-    await until('the server has written what was poured in', LOOK_EVERY_MS, SETTLE_WITHIN_MS, async () => {
-      const [[row]] = await connection.query("SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_dirty'");
-      return Number(row?.Value) < FEW_PAGES;
-    });
+    await until(
+      'the server has written what was poured in',
+      async () => {
+        const [[row]] = await connection.query("SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_dirty'");
+        return Number(row?.Value) < FEW_PAGES;
+      },
+      { everyMs: LOOK_EVERY_MS, withinMs: SETTLE_WITHIN_MS },
+    );
   } finally {
     // The capacity before its maximum, which may not be lower.
     await setGlobals(connection, Object.fromEntries([...names].reverse().map((name) => [name, settings[name]])));

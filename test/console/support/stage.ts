@@ -2,8 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { type Browser, type BrowserContext, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { makeApiKey } from '../../../apps/coordinator/src/rest/access/index.js';
-import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from '../../e2e/support/coordinators.js';
+import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from '../../e2e/support/coordinators.js';
 import { refusal, ScriptedParticipant } from '../../e2e/support/scripted-participant.js';
+import { until } from '../../support/until.js';
 
 const browserPath = process.env.ASSENT_BROWSER ?? '';
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import mysql from 'mysql2/promise';
 import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
-import { until } from '../../e2e/support/coordinators.js';
 import type { TestDatabase, TestServer } from '../../support/databases.js';
 import { findProgram } from '../../support/programs.js';
+import { until } from '../../support/until.js';
 
 const run = promisify(execFile);
 /** Downloads and compilation on a slow machine. */
@@ -69,7 +69,7 @@ export class BankDatabase {
       found = await this.balances();
       return JSON.stringify(found) === JSON.stringify(expected);
     };
-    await until('the balances are right', isRight, 60_000).catch(() => expect(found).toEqual(expected));
+    await until('the balances are right', isRight, { withinMs: 60_000 }).catch(() => expect(found).toEqual(expected));
   }
 
   async drop(): Promise<void> {

@@ -1,7 +1,8 @@
 /** A coordinator for clients of dtm with a scripted participant, and requests as such clients send them. */
 import type { ServerResponse } from 'node:http';
 import { answer, type ReceivedCall, type Script, ScriptedServer } from '../../../libs/transport/test/scripted-server.js';
-import { startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from '../../e2e/support/coordinators.js';
+import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from '../../e2e/support/coordinators.js';
+import { until } from '../../support/until.js';
 
 export interface WireAnswer {
   readonly status: number;

@@ -1,5 +1,7 @@
 /** For tests of jobs: a coordinator, and a shop whose saga function fails before its payment until it is fixed. */
-import { type TestCoordinator, until } from './coordinators.js';
+
+import { until } from '../../support/until.js';
+import type { TestCoordinator } from './coordinators.js';
 import type { Ground } from './databases.js';
 import { type ReceivedCall, type ScriptedAnswer, ScriptedParticipant } from './scripted-participant.js';
 
@@ -97,7 +99,7 @@ export class BrokenShop {
 
   async reportOf(id: string): Promise<Report> {
     const get = async (rest = '') => (await this.assent.get(`/v1/jobs/${id}${rest}`)).body;
-    await until('the job has ended', async () => (await get()).finishedAt !== null, 500_000);
+    await until('the job has ended', async () => (await get()).finishedAt !== null, { withinMs: 500_000 });
     const items: Report['items'][number][] = [];
     for (let after: number | null = 0; after !== null; ) {
       const page = (await get(`/items?limit=200&after=${after}`)) as unknown as Report & { readonly next: number | null };

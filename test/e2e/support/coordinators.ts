@@ -7,6 +7,7 @@ import { Agent, getGlobalDispatcher, request } from 'undici';
 import { readConfiguration } from '../../../apps/coordinator/src/configuration/index.js';
 import { Coordinator } from '../../../apps/coordinator/src/coordinator.js';
 import { differencesIn } from '../../support/answer-schemas.js';
+import { until } from '../../support/until.js';
 
 export interface Answer {
   readonly status: number;
@@ -113,16 +114,5 @@ function parsed(text: string): unknown {
     return JSON.parse(text);
   } catch {
     return { text };
-  }
-}
-
-/** Waits until `condition` holds; fails with its name after `withinMs`. */
-export async function until(what: string, condition: () => Promise<boolean> | boolean, withinMs = 180_000): Promise<void> {
-  const startMs = performance.now();
-  while (!(await condition())) {
-    const waitedMs = performance.now() - startMs;
-    if (waitedMs > withinMs) throw new Error(`Waited ${withinMs} ms in vain until ${what}`);
-    // A long wait polls less often, which leaves the CPU to the work that it waits for.
-    await new Promise((resolve) => setTimeout(resolve, Math.min(200, 20 + waitedMs / 50)));
   }
 }

@@ -21,7 +21,8 @@ import { runCli } from '../../../apps/coordinator/src/cli/program.js';
 import { openSqlite } from '../../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../../libs/participant/test/support/running-service.js';
 import { HoldSeat, PrintTicket, RaiseCurtain, recordEffect } from '../../../libs/participant/test/support/test-service.js';
-import { startCoordinator, type TestCoordinator, testFolder, until } from './coordinators.js';
+import { until } from '../../support/until.js';
+import { startCoordinator, type TestCoordinator, testFolder } from './coordinators.js';
 
 /** Reserves the only box of the theatre. */
 @TccBranch('theatre.box')

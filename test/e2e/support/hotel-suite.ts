@@ -4,7 +4,8 @@ import { type BranchAnswer, BranchCaller, conformance } from '@assent/testing';
 import { Webhook } from 'standardwebhooks';
 import { v7 as uuidv7 } from 'uuid';
 import { freePort } from '../../support/ports.js';
-import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder, until } from './coordinators.js';
+import { until } from '../../support/until.js';
+import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './coordinators.js';
 import { type Command, HotelProcess, PREPARE_WITHIN_MS } from './hotel-process.js';
 import { MailServer } from './mail-server.js';
 

@@ -3,7 +3,7 @@ import { SagaChangedError } from '@assent/client';
 import type { SagaContext } from '@assent/participant';
 import { OUTDATED_CODE } from '@assent/protocol';
 import { runCommand } from '../../support/coordinator/run-command.js';
-import { until } from './coordinators.js';
+import { until } from '../../support/until.js';
 import { deployment, type Shop, untilShown } from './saga-service.js';
 
 const DAY_MS = 86_400_000;

@@ -4,7 +4,8 @@ import { Action, type BranchContext, Compensate, Saga, type SagaContext, SagaSte
 import { Injectable } from '@nestjs/common';
 import { BranchEndpoint } from '../../../libs/participant/src/service/endpoint/branch-endpoint.js';
 import type { RunningService } from '../../../libs/participant/test/support/running-service.js';
-import { type TestCoordinator, until } from './coordinators.js';
+import { until } from '../../support/until.js';
+import type { TestCoordinator } from './coordinators.js';
 import { effectsOf, type Job, reserveAll, type SagaCase, sagaCases, undoWork, work } from './saga-cases.js';
 
 @SagaStep('shop.op')
@@ -72,11 +73,9 @@ export function expectEnding({ expected }: SagaCase, gid: string, { status, resu
 }
 
 export async function untilShown({ coordinator }: Shop, gid: string, text: RegExp): Promise<void> {
-  await until(
-    `${gid} shows ${text}`,
-    async () => text.test(JSON.stringify((await coordinator.get(`/v1/transactions/${gid}`)).body)),
-    60_000,
-  );
+  await until(`${gid} shows ${text}`, async () => text.test(JSON.stringify((await coordinator.get(`/v1/transactions/${gid}`)).body)), {
+    withinMs: 60_000,
+  });
 }
 
 export async function expectOnCoordinator(shop: Shop, sagaCase: SagaCase): Promise<void> {

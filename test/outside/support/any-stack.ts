@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { until } from '../../e2e/support/coordinators.js';
 import { postgres } from '../../support/databases.js';
 import { freePortsInARow, isFree } from '../../support/ports.js';
 import { administer } from '../../support/postgres-client.js';
+import { until } from '../../support/until.js';
 import { COMMAND_WITHIN_MS, runCommand } from './command.js';
 
 const PACKAGES = {
@@ -48,7 +48,9 @@ export async function expectSagasToRun(folder: string, service: keyof typeof PAC
   const coordinator = spawn(assent, ['start'], { cwd: folder, env: { ...process.env, ...settings }, stdio: 'ignore' });
   const ended = once(coordinator, 'exit');
   try {
-    await until('the coordinator listens', async () => coordinator.exitCode !== null || !(await isFree(port + 1)), COMMAND_WITHIN_MS);
+    await until('the coordinator listens', async () => coordinator.exitCode !== null || !(await isFree(port + 1)), {
+      withinMs: COMMAND_WITHIN_MS,
+    });
     await until('the coordinator is ready', async () => (await fetch(`http://localhost:${port + 1}/health/ready`)).ok);
     const env = { ...process.env, PORT: String(port), ASSENT_URL: `http://localhost:${port + 1}`, DATABASE_URL: url, SHOP_KEY: KEY };
     expect(await runCommand(process.execPath, [`src/${service}.js`], { cwd: folder, env })).toContain('committed and aborted, 3 left');

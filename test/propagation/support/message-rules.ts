@@ -16,7 +16,7 @@ import {
   Subject,
   toArray,
 } from 'rxjs';
-import { until } from '../../contract/support/until.js';
+import { until } from '../../support/until.js';
 import type { Service, Services } from './services.js';
 import type { Kit } from './versions.js';
 

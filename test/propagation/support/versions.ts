@@ -1,7 +1,7 @@
 /** Loads the services, and with them the library, on one major version of Nest. */
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
-import { until } from '../../contract/support/until.js';
+import { until } from '../../support/until.js';
 import type * as Services from './services.js';
 
 export type Kit = typeof Services;

@@ -1,4 +1,5 @@
 /** Generates saga programs as data, from a seed. All times are in ticks, which each coordinator converts to its own unit. */
+import { SeededRandom } from '../../support/random.js';
 
 export interface Step {
   readonly kind: 'step';
@@ -39,23 +40,14 @@ export interface Program {
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
-export class Generator {
-  private state: number;
+export class Generator extends SeededRandom {
   private labels = 0;
   private hasPivot = false;
   private readonly isClassic: boolean;
 
   constructor(seed: number) {
-    this.state = Math.imul(seed, 0x9e3779b1);
+    super(Math.imul(seed, 0x9e3779b1));
     this.isClassic = seed % 2 === 0;
-  }
-
-  /** Returns a whole number below `limit` (Mulberry32). */
-  below(limit: number): number {
-    this.state = (this.state + 0x6d2b79f5) | 0;
-    let bits = Math.imul(this.state ^ (this.state >>> 15), this.state | 1);
-    bits ^= bits + Math.imul(bits ^ (bits >>> 7), bits | 61);
-    return ((bits ^ (bits >>> 14)) >>> 0) % limit;
   }
 
   program(): Program {

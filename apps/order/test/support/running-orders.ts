@@ -3,11 +3,11 @@ import { createService } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { until } from '../../../../test/support/until.js';
 import type { OrderOptions } from '../../src/configuration.js';
 import { orderWith } from '../../src/order.module.js';
 import { BegunTransactions } from '../../src/order-transactions.js';
 import { keepRows } from './kept-rows.js';
-import { until } from './until.js';
 
 export const orderKey = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('base64')}`;
 

@@ -10,6 +10,7 @@ import type { TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
 import { freePort } from '../../../../test/support/ports.js';
 import { startTcpProxy, type TcpProxy } from '../../../../test/support/tcp-proxy.js';
+import { until } from '../../../../test/support/until.js';
 import { readConfiguration } from '../../../coordinator/src/configuration/index.js';
 import { Coordinator } from '../../../coordinator/src/coordinator.js';
 import { inventoryWith } from '../../../inventory/src/inventory.module.js';
@@ -19,7 +20,6 @@ import type { OrderOptions } from '../../src/configuration.js';
 import { orderWith } from '../../src/order.module.js';
 import type { OrderView } from '../../src/orders/order.controller.js';
 import { keepRows } from './kept-rows.js';
-import { until } from './until.js';
 
 const key = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('base64')}`;
 const mode = 'development' as const;

@@ -1,4 +1,4 @@
-import { SeededRandom } from '../../test/seeded-random.js';
+import { SeededRandom } from '../../../../test/support/random.js';
 import { Lane } from './lane.js';
 
 function play(lane: Lane<string>, calls: number, share: number): number {

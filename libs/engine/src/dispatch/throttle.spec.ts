@@ -1,6 +1,7 @@
 /** A failing contract costs its participant little and the other contracts nothing; occasional failures cost no speed. */
+
+import { SeededRandom } from '../../../../test/support/random.js';
 import { saga, tcc, under } from '../../test/requests.js';
-import { SeededRandom } from '../../test/seeded-random.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../test/troubled-world.js';
 import type { BeginRequest } from '../api.js';
 

@@ -1,7 +1,7 @@
 /** When the writer lets rows gather (docs/internals/storage.md#group-commit). */
 import { noFailpoints } from '@assent/protocol';
+import { SeededRandom } from '../../../../test/support/random.js';
 import { RecordingMonitor } from '../../test/recording-monitor.js';
-import { SeededRandom } from '../../test/seeded-random.js';
 import { VirtualClock } from '../../test/virtual-clock.js';
 import { defaultEngineOptions } from '../options.js';
 import type { TransactionStore } from '../transaction-store.js';

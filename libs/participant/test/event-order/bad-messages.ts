@@ -1,8 +1,9 @@
 /** Messages that no handler can deal with: events that crash the process, and messages of other programs. */
+
+import { until } from '../../../../test/support/until.js';
 import type { OutcomesOptions } from '../../src/features/outcomes/index.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { EventStage, keyOf, MINUTE_MS } from '../support/event-stage.js';
-import { until } from '../support/latch.js';
 
 type Consumer = Awaited<ReturnType<EventStage['consumer']>>;
 

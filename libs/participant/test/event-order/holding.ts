@@ -1,8 +1,8 @@
 /** How a consumer reports, holds and releases events, and what an operator can do about a held one. */
 import { Registry } from 'prom-client';
+import { until } from '../../../../test/support/until.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { EventStage, keyOf, MINUTE_MS, PAID, PLACED } from '../support/event-stage.js';
-import { until } from '../support/latch.js';
 
 const BOTH = { [PLACED]: {}, [PAID]: {} };
 

@@ -1,10 +1,10 @@
 /** How the outbox links events, shares its batches between keys, and notices a second publisher. */
 import { withoutPauses } from '@assent/runtime/tasks';
+import { until } from '../../../../test/support/until.js';
 import { EventLinks, EventRejectedError, EventRows, type OutgoingEvent } from '../../src/features/outbox/index.js';
 import { LocalTransactions } from '../../src/index.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { DAY_MS, EventStage, PAID, PLACED } from '../support/event-stage.js';
-import { until } from '../support/latch.js';
 
 export function describePublishing(open: OpenDatabase): void {
   describe('a publisher', () => {

@@ -1,5 +1,6 @@
 /** The order in which the outbox sends the signals to one saga. */
 import { noFailpoints } from '@assent/protocol';
+import { until } from '../../../../test/support/until.js';
 import { CommitListener } from '../../src/databases/typeorm/commit-listener.js';
 import { type Delivery, Outbox, TransactionRelay, TransactionRows } from '../../src/features/outbox/index.js';
 import { type Send, type SignalAddress, signalIn } from '../../src/features/outbox/signal-messages.js';
@@ -8,7 +9,6 @@ import { LocalTransactions } from '../../src/index.js';
 import { clock } from '../../src/service/outbox-service.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { EventStage } from '../support/event-stage.js';
-import { until } from '../support/latch.js';
 
 const FAST = { ...defaultTransactionRelayOptions, lookEveryMs: 20, heldAgainAfterMs: 20, firstBackoffMs: 5, largestBackoffMs: 20 };
 const items = (count: number) => Array.from({ length: count }, (_, at) => `item-${at}`);

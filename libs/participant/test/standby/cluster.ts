@@ -3,8 +3,8 @@ import { DataSource } from 'typeorm';
 import { postgresIsInstalled } from '../../../../test/support/postgres.js';
 import { PostgresCluster } from '../../../../test/support/postgres-cluster.js';
 import { queryOnce } from '../../../../test/support/sql-connection.js';
+import { until } from '../../../../test/support/until.js';
 import { eventMigrations } from '../support/event-instances.js';
-import { until } from '../support/latch.js';
 
 /** With `remote_apply`, a test can read on the standby what was confirmed. The level `error` hides the warning of a cancelled wait. */
 const settings = ['fsync=off', 'autovacuum=off', 'wal_level=logical', 'synchronous_commit=remote_apply', 'client_min_messages=error'];

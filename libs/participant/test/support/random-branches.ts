@@ -9,17 +9,6 @@ import { StockItem, StockMovement, type TeaShop } from './tea-shop.js';
 /** As the coordinator repeats a call without a definite answer, only sooner. */
 const POLL_MS = 5;
 
-/** Mulberry32: numbers from 0 to 1 that depend only on the seed. */
-export function randomOf(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
 /** The last three are scarce. */
 export const SKUS: Readonly<Record<string, number>> = { tea: 1_000_000, cup: 1_000_000, pot: 1_000_000, gold: 6, jade: 3, pearl: 1 };
 

@@ -8,9 +8,10 @@ import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import { Webhook } from 'standardwebhooks';
 import type { DataSource } from 'typeorm';
 import { Client } from 'undici';
+import { until } from '../../../../test/support/until.js';
 import { Barrier, LocalTransactions, ParticipantModule } from '../../src/index.js';
 import type { OpenedDatabase } from './data-sources.js';
-import { Latch, until } from './latch.js';
+import { Latch } from './latch.js';
 import { Applaud, HoldSeat, PrintTicket, RaiseCurtain, Stage } from './test-service.js';
 
 type ServiceOptions = Partial<Parameters<typeof ParticipantModule.forRoot>[0]>;

@@ -13,6 +13,7 @@ import {
   VersionColumn,
 } from 'typeorm';
 import { z } from 'zod';
+import { until } from '../../../../test/support/until.js';
 import { Groups } from '../../src/features/movements/groups.js';
 import {
   Action,
@@ -30,7 +31,7 @@ import {
   TccBranch,
 } from '../../src/index.js';
 import type { OpenDatabase, OpenedDatabase } from './data-sources.js';
-import { Latch, until } from './latch.js';
+import { Latch } from './latch.js';
 import { type Answered, newGid, type RunningService, runService } from './running-service.js';
 
 @Entity('tea_stock')

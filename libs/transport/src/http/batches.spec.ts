@@ -3,8 +3,9 @@ import type { ServerResponse } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import { type BatchedCall, MAX_BATCH_BYTES } from '@assent/protocol';
 import { Webhook } from 'standardwebhooks';
+import { until } from '../../../../test/support/until.js';
 import { BatchingServer, lineOf, OFFER, successesOf } from '../../test/batching-server.js';
-import { aCall, always, eventually, key } from '../../test/callers.js';
+import { aCall, always, key } from '../../test/callers.js';
 import { answer } from '../../test/scripted-server.js';
 
 let rig: BatchingServer;
@@ -88,7 +89,7 @@ describe('the calls of one turn', () => {
     const response = await batch;
     expect([rig.batches, rig.invoker.loads().get('inventory')]).toEqual([[['a', 'b']], { inFlight: 3, queued: 1 }]);
     response.write(lineOf({ call: 1, status: 204 }));
-    await eventually(() => rig.singles.length === 2);
+    await until('the calls have arrived', () => rig.singles.length === 2);
   });
 });
 
@@ -252,7 +253,7 @@ describe('the response to a batch', () => {
     rig.onBatch = (response, calls) => response.write(successesOf(calls).join(''));
     await rig.calls('ab');
     rig.clock.pass(1_000);
-    await eventually(() => rig.server.calls[0]!.socket.destroyed);
+    await until('the socket is closed', () => rig.server.calls[0]!.socket.destroyed);
   });
 
   it('is awaited at shutdown until the drain period ends', async () => {
@@ -260,10 +261,10 @@ describe('the response to a batch', () => {
     const ends = rig.calls('ab');
     const closed = rig.invoker.close(5_000);
     (await batch).write(lineOf({ call: 0, status: 200, body: '"a"' }));
-    await eventually(() => rig.invoker.loads().get('inventory')?.inFlight === 1);
+    await until('one call is in flight', () => rig.invoker.loads().get('inventory')?.inFlight === 1);
     rig.clock.pass(5_000);
     await closed;
     expect(await ends).toMatchObject([succeeded('a'), unknown('shutting_down')]);
-    await eventually(() => rig.server.openSockets === 0);
+    await until('all sockets are closed', () => rig.server.openSockets === 0);
   });
 });

@@ -1,7 +1,8 @@
 /** Calls during faults of the network or the participant. */
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { CallEnd } from '@assent/engine';
-import { aCall, always, anInvoker, eventually, ManualClock, outcomeIn } from '../../test/callers.js';
+import { until } from '../../../../test/support/until.js';
+import { aCall, always, anInvoker, ManualClock, outcomeIn } from '../../test/callers.js';
 import { answer, type Script, ScriptedServer } from '../../test/scripted-server.js';
 
 const silence: Script = () => {};
@@ -65,7 +66,7 @@ describe('a call during a failure', () => {
     const clock = new ManualClock();
     const invoker = anInvoker(server.origin, { clock });
     const call = invoker.invoke(aCall({ timeoutMs }), always);
-    await eventually(() => server.calls.length === 1);
+    await until('the call has arrived', () => server.calls.length === 1);
     // The client, in the same process, reads what the server has written.
     await new Promise(setImmediate);
     clock.pass(timeoutMs);
@@ -84,10 +85,10 @@ describe('a call during a failure', () => {
     const clock = new ManualClock();
     const invoker = anInvoker(server.origin, { concurrency: 1, clock });
     const call = invoker.invoke(aCall({ timeoutMs: 50 }), always);
-    await eventually(() => server.calls.length === 1);
+    await until('the call has arrived', () => server.calls.length === 1);
     clock.pass(50);
     await call;
-    await eventually(() => server.openSockets === 0);
+    await until('all sockets are closed', () => server.openSockets === 0);
     server.script = answer(200, '{"a":1}');
     const next = await invoker.invoke(aCall(), always);
     await invoker.close(0);
@@ -137,7 +138,7 @@ describe('a call during a failure', () => {
       response.on('drain', pour);
       pour();
     });
-    await eventually(() => server.openSockets === 0);
+    await until('all sockets are closed', () => server.openSockets === 0);
     expect([outcomeIn(end), written < 20_000_000]).toEqual([expect.objectContaining({ code: 'http_500' }), true]);
   });
 
@@ -158,7 +159,7 @@ describe('a call during a failure', () => {
     const clock = new ManualClock();
     const invoker = anInvoker(`https://127.0.0.1:${(mute.address() as AddressInfo).port}`, { clock });
     const call = invoker.invoke(aCall({ timeoutMs: 100 }), always);
-    await eventually(() => sockets.length === 1);
+    await until('the connection is open', () => sockets.length === 1);
     clock.pass(100);
     const end = await call;
     await invoker.close(0);
@@ -175,7 +176,7 @@ describe('a call during a failure', () => {
     for (let round = 0; round < 10; round++) {
       kinds.push(outcomeIn(await invoker.invoke(aCall({ attempt: round + 1 }), maySend)).kind);
       server.closeConnections();
-      await eventually(() => server.openSockets === 0);
+      await until('all sockets are closed', () => server.openSockets === 0);
     }
     await invoker.close(0);
     expect([kinds, server.calls.length, maySend.mock.calls.length]).toEqual([Array(10).fill('succeeded'), 10, 10]);

@@ -3,7 +3,8 @@ import { AnswerSignatures, requestSignature } from '@assent/nats';
 import { connect, type Msg, type NatsConnection } from '@nats-io/transport-node';
 import { forge } from '../../../../test/support/forged-answers.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../test/support/nats.js';
-import { aCall, always, eventually, key, ManualClock, outcomeIn } from '../../test/callers.js';
+import { until } from '../../../../test/support/until.js';
+import { aCall, always, key, ManualClock, outcomeIn } from '../../test/callers.js';
 import { NatsBranchInvoker, NatsLink } from '../index.js';
 
 const success = '{"response":{"paid":true},"isDisposed":true}';
@@ -52,7 +53,7 @@ describeOnNats('a call that an eavesdropper answers first', () => {
     genuine = null;
     forged = 0;
     const unanswered = call('try');
-    await eventually(() => forged === 1);
+    await until('the answer is forged', () => forged === 1);
     // Its answer arrives after the forged ones of the first call.
     genuine = '{"response":{}}';
     await call('confirm');

@@ -2,7 +2,8 @@
 import { AnswerSignatures, requestSignature } from '@assent/nats';
 import { connect, type Msg, type NatsConnection } from '@nats-io/transport-node';
 import { describeOnNats, type NatsServer, startNats } from '../../../../test/support/nats.js';
-import { aCall, always, eventually, key, outcomeIn, realClock } from '../../test/callers.js';
+import { until } from '../../../../test/support/until.js';
+import { aCall, always, key, outcomeIn, realClock } from '../../test/callers.js';
 import { NatsBranchInvoker, NatsLink } from '../index.js';
 
 const signatures = new AnswerSignatures([key]);
@@ -99,7 +100,7 @@ describeOnNats('a call over NATS during a failure', () => {
     answer = () => undefined;
     const invoker = anInvoker();
     const first = invoker.invoke(aCall({ timeoutMs: 60_000 }), always);
-    await eventually(() => heard.length === 1);
+    await until('the call has arrived', () => heard.length === 1);
     await server.kill();
     expect(outcomeIn(await first)).toMatchObject({ kind: 'unknown', code: 'reset' });
 
@@ -130,12 +131,12 @@ describeOnNats('a call over NATS during a failure', () => {
     const invoker = anInvoker();
     await invoker.invoke(aCall(), always);
     await server.kill();
-    await eventually(() => states.at(-1) === 'disconnected');
+    await until('the connection is lost', () => states.at(-1) === 'disconnected');
     heard = [];
     const end = await invoker.invoke(aCall({ attempt: 2, timeoutMs: 120 }), always);
     expect(outcomeIn(end)).toMatchObject({ kind: 'unknown', code: 'connect_failed' });
     await server.restart();
-    await eventually(() => states.at(-1) === 'connected');
+    await until('the connection is back', () => states.at(-1) === 'connected');
     const withdrawn = await invoker.invoke(aCall({ attempt: 3 }), () => false);
     await participant.flush();
     await invoker.close(0);

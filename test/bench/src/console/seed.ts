@@ -1,10 +1,10 @@
 /** Fills a store: finished transactions as copies, and some thousands that wait, which the coordinator itself has begun. */
 import type { Pool } from 'undici';
+import { until } from '../../../support/until.js';
 import { repeat } from '../closed-loop.js';
 import { mixedTransaction, oneStepSaga, refusedSaga, twoStepSaga, waitingForInitiator, withPool } from '../load/index.js';
 import type { NoOpParticipant, Running } from '../processes.js';
 import { type Bench, noOpNames } from '../scenarios/scenario.js';
-import { until } from '../until.js';
 import type { Store } from './stores.js';
 
 const DAY_MS = 86_400_000;
@@ -57,11 +57,15 @@ async function beginWaiting(pool: Pool, count: number): Promise<void> {
     await send(pool, `/v1/transactions/${gid}/actions/pause`, '{"reason":"the benchmark"}');
   });
   if (forParticipant.failures + byOperator.failures > 0) throw new Error('some of the waiting transactions were not accepted');
-  await until('all of them are listed as waiting', LOOK_EVERY_MS, SETTLES_WITHIN_MS, async () => {
-    const answer = await pool.request({ method: 'GET', path: '/v1/transactions?attention=any&limit=1' });
-    const { counts } = (await answer.body.json()) as { readonly counts: { readonly attention: readonly { readonly count: number }[] } };
-    return counts.attention.reduce((sum, cause) => sum + cause.count, 0) >= count;
-  });
+  await until(
+    'all of them are listed as waiting',
+    async () => {
+      const answer = await pool.request({ method: 'GET', path: '/v1/transactions?attention=any&limit=1' });
+      const { counts } = (await answer.body.json()) as { readonly counts: { readonly attention: readonly { readonly count: number }[] } };
+      return counts.attention.reduce((sum, cause) => sum + cause.count, 0) >= count;
+    },
+    { everyMs: LOOK_EVERY_MS, withinMs: SETTLES_WITHIN_MS },
+  );
 }
 
 /** A finished transaction with this number of branches. Returns its gid. */

@@ -1,13 +1,13 @@
 /** A coordinator with the service of `saga-service.ts`, and the work that the scenarios with long sagas give them. */
 import { randomUUID } from 'node:crypto';
 import { AssentClient } from '@assent/client';
+import { until } from '../../../support/until.js';
 import { type Contender, noteCpu } from '../contest.js';
 import type { Figures } from '../figures.js';
 import { cpuUs } from '../gauges.js';
 import type { Ground } from '../ground.js';
 import { serviceSaga, transactionWork, type Work } from '../load/index.js';
 import { type Calls, SAGA_SERVICE_ENV, startSagaService } from '../saga-forms.js';
-import { until } from '../until.js';
 import type { Shape } from './shapes.js';
 
 const WITHIN_MS = 300_000;
@@ -48,10 +48,14 @@ export async function startLongSagas(ground: Ground, calls: Calls, build?: strin
       };
     },
     untilAtRest: () =>
-      until('all sagas are at rest', 10, WITHIN_MS, async () => {
-        const [owned] = await connection.query('SELECT gid FROM global_transaction WHERE owner IS NOT NULL LIMIT 1');
-        return owned.length === 0;
-      }),
+      until(
+        'all sagas are at rest',
+        async () => {
+          const [owned] = await connection.query('SELECT gid FROM global_transaction WHERE owner IS NOT NULL LIMIT 1');
+          return owned.length === 0;
+        },
+        { everyMs: 10, withinMs: WITHIN_MS },
+      ),
   };
 }
 

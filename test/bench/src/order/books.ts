@@ -1,8 +1,8 @@
 /** The orders that a benchmark places, and the check that the three databases show exactly those. */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import { until } from '../../../support/until.js';
 import type { Database } from '../ground.js';
-import { until } from '../until.js';
 import type { Order, Role } from './business.js';
 
 /** So many articles and accounts that concurrent orders do not wait for one another's rows. */
@@ -45,7 +45,10 @@ export class Books {
 
   /** The response to an aborted order does not wait for its cancellations. */
   untilUndone(): Promise<void> {
-    return until('the aborted orders are undone', 50, 60_000, async () => isDeepStrictEqual(await this.read(), this.expected()));
+    return until('the aborted orders are undone', async () => isDeepStrictEqual(await this.read(), this.expected()), {
+      everyMs: 50,
+      withinMs: 60_000,
+    });
   }
 
   private expected(): Record<Role, object> {

@@ -5,13 +5,13 @@
 import { openTransactionStore } from '@assent/store';
 import { median, quantile } from '../../../support/quantiles.js';
 import type { SqlConnection } from '../../../support/sql-connection.js';
+import { until } from '../../../support/until.js';
 import { closedLoop } from '../closed-loop.js';
 import { copyRow, untilWritten } from '../copied-rows.js';
 import { residentMb } from '../gauges.js';
 import type { Database } from '../ground.js';
 import { transactionWork, twoStepSaga, unwatchedCodeSaga, waitingForInitiator, withPool } from '../load/index.js';
 import { addPolicy } from '../policies.js';
-import { until } from '../until.js';
 import { type Bench, FULL_LOAD, plainGround, type Scenario } from './scenario.js';
 
 const DAY_MS = 86_400_000;
@@ -90,13 +90,17 @@ async function measureAsleep({ ground, settings, figures, say }: Bench): Promise
     [wokenAtMs, `"untilMs":${untilMs}`, `"untilMs":${wokenAtMs}`],
   );
   let most = 0;
-  await until('all have woken and ended', LOOK_EVERY_MS, ALL_AWAKE_WITHIN_MS, async () => {
-    const [[now]] = await connection.query(
-      "SELECT COUNT(owner) AS driven,COUNT(CASE WHEN status='committed' THEN 1 END) AS ended FROM global_transaction",
-    );
-    most = Math.max(most, Number(now!.driven));
-    return Number(now!.ended) === count;
-  });
+  await until(
+    'all have woken and ended',
+    async () => {
+      const [[now]] = await connection.query(
+        "SELECT COUNT(owner) AS driven,COUNT(CASE WHEN status='committed' THEN 1 END) AS ended FROM global_transaction",
+      );
+      most = Math.max(most, Number(now!.driven));
+      return Number(now!.ended) === count;
+    },
+    { everyMs: LOOK_EVERY_MS, withinMs: ALL_AWAKE_WITHIN_MS },
+  );
   const { calls, maxInFlight } = await sleeper.traffic();
   figures.add('at-rest.woken_per_s', 'per second', (count * 1_000) / (Date.now() - wokenAtMs));
   figures.add('at-rest.woken_most_driven', 'count', most);
@@ -112,13 +116,17 @@ async function aRestingRow(connection: SqlConnection, coordinatorUrl: string, be
     const answer = await pool.request({ method: 'POST', path: '/v1/transactions', headers, body: begin });
     return (await answer.body.json()) as { gid?: string };
   });
-  await until('the transaction rests', LOOK_EVERY_MS, ALL_FINAL_WITHIN_MS, async () => {
-    const [[row]] = await connection.query(
-      'SELECT COUNT(*) AS n FROM global_transaction WHERE gid=? AND owner IS NULL AND due_at IS NOT NULL',
-      [gid],
-    );
-    return Number(row!.n) === 1;
-  });
+  await until(
+    'the transaction rests',
+    async () => {
+      const [[row]] = await connection.query(
+        'SELECT COUNT(*) AS n FROM global_transaction WHERE gid=? AND owner IS NULL AND due_at IS NOT NULL',
+        [gid],
+      );
+      return Number(row!.n) === 1;
+    },
+    { everyMs: LOOK_EVERY_MS, withinMs: ALL_FINAL_WITHIN_MS },
+  );
   return String(gid);
 }
 
@@ -140,14 +148,18 @@ async function claimBatch({ settings }: Bench, connection: SqlConnection, gid: s
   const spanMs = DAY_MS / 2;
   await copyRow(connection, { gid, count: settings.dueBatch, fromMs, spanMs });
   let perSecond = Number.NaN;
-  await until('all that was due has been claimed and has ended', LOOK_EVERY_MS, ALL_FINAL_WITHIN_MS, async () => {
-    const [[row]] = await connection.query(
-      'SELECT COUNT(finished_at) AS ended,MAX(finished_at)-MIN(finished_at) AS took_ms FROM global_transaction WHERE created_at BETWEEN ? AND ?',
-      [Math.floor(fromMs), Math.floor(fromMs + spanMs)],
-    );
-    perSecond = (settings.dueBatch * 1_000) / Math.max(1, Number(row!.took_ms));
-    return Number(row!.ended) === settings.dueBatch;
-  });
+  await until(
+    'all that was due has been claimed and has ended',
+    async () => {
+      const [[row]] = await connection.query(
+        'SELECT COUNT(finished_at) AS ended,MAX(finished_at)-MIN(finished_at) AS took_ms FROM global_transaction WHERE created_at BETWEEN ? AND ?',
+        [Math.floor(fromMs), Math.floor(fromMs + spanMs)],
+      );
+      perSecond = (settings.dueBatch * 1_000) / Math.max(1, Number(row!.took_ms));
+      return Number(row!.ended) === settings.dueBatch;
+    },
+    { everyMs: LOOK_EVERY_MS, withinMs: ALL_FINAL_WITHIN_MS },
+  );
   return perSecond;
 }
 

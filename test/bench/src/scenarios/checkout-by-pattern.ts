@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Pool } from 'undici';
 import { isMysql } from '../../../support/chosen-server.js';
+import { until } from '../../../support/until.js';
 import { closedLoop, type Measured, median } from '../closed-loop.js';
 import type { Figures } from '../figures.js';
 import { growth, quantileOfHistogram, type Scrape, scrape } from '../gauges.js';
@@ -12,7 +13,6 @@ import type { Database } from '../ground.js';
 import { withPool } from '../load/index.js';
 import { middle } from '../saga-scenario.js';
 import { GOODS, openShop, placeOrder, purchaseOf, type Shop } from '../shop.js';
-import { until } from '../until.js';
 import { alternately, failuresOf } from './patterns.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
@@ -109,10 +109,14 @@ async function roundOf(shop: Shop, pool: Pool, pattern: Pattern, { goods, inFlig
   const startedAt = performance.now();
   const measured = await closedLoop(inFlight, durationMs, checkout);
   let after: Scrape = before;
-  await until('all transactions of the round had ended', 20, ENDED_WITHIN_MS, async () => {
-    after = await scrape(shop.coordinatorUrl);
-    return growth(before, after, 'assent_transactions_finished_total') >= begun;
-  });
+  await until(
+    'all transactions of the round had ended',
+    async () => {
+      after = await scrape(shop.coordinatorUrl);
+      return growth(before, after, 'assent_transactions_finished_total') >= begun;
+    },
+    { everyMs: 20, withinMs: ENDED_WITHIN_MS },
+  );
   const heldMs = (fraction: number) => quantileOfHistogram(before, after, 'assent_branch_held_seconds', fraction) * 1_000;
   return {
     ...measured,

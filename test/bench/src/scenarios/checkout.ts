@@ -5,6 +5,7 @@
 
 import type { Pool } from 'undici';
 import type { SqlConnection } from '../../../support/sql-connection.js';
+import { until } from '../../../support/until.js';
 import { closedLoop, type Measured, repeat } from '../closed-loop.js';
 import type { Figures, Unit } from '../figures.js';
 import { familyCpuUs, serverStatus } from '../gauges.js';
@@ -12,7 +13,6 @@ import { withPool } from '../load/index.js';
 import type { Running } from '../processes.js';
 import { middle } from '../saga-scenario.js';
 import { GOODS, openPlainShop, openShop, type Purchase, placeOrder, purchaseOf, type Shop } from '../shop.js';
-import { until } from '../until.js';
 import { failuresOf } from './patterns.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
@@ -149,7 +149,10 @@ async function withCosts({ databases }: Shop, { processes }: Way, work: () => Pr
   });
   const before = await read();
   const measured = await work();
-  await until('all transactions had ended', 50, ENDED_WITHIN_MS, async () => (await openTransactions(connection)) === 0);
+  await until('all transactions had ended', async () => (await openTransactions(connection)) === 0, {
+    everyMs: 50,
+    withinMs: ENDED_WITHIN_MS,
+  });
   const after = await read();
   const each = (part: keyof Costs) => (after[part] - before[part]) / measured.count;
   return { ...measured, cpu_us: each('cpu_us'), statements: each('statements'), commits: each('commits') };

@@ -4,12 +4,12 @@
  * spares a participant that has just come back included. How many calls were in flight at one time is counted at the participants.
  */
 import type { SqlConnection } from '../../../support/sql-connection.js';
+import { until } from '../../../support/until.js';
 import { repeat } from '../closed-loop.js';
 import type { Database } from '../ground.js';
 import { unwatchedSaga, withPool } from '../load/index.js';
 import { addPolicy } from '../policies.js';
 import type { Running, ScriptedParticipant } from '../processes.js';
-import { until } from '../until.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 /** As shipped: ASSENT_CONCURRENCY. */
@@ -73,24 +73,32 @@ async function pileUp(bench: Bench, database: Database, participant: ScriptedPar
 
 /** Due, or still owned by the node that has gone, when its drain ran out of time: what the next one takes up at once. */
 async function untilAllAreDue(connection: SqlConnection, backlog: number): Promise<void> {
-  await until('everything is due', LOOK_EVERY_MS, WITHIN_MS, async () => {
-    const [[row]] = await connection.query(
-      'SELECT COUNT(*) AS due FROM global_transaction WHERE finished_at IS NULL AND (owner IS NOT NULL OR due_at<=?)',
-      [Date.now()],
-    );
-    return Number(row!.due) === backlog;
-  });
+  await until(
+    'everything is due',
+    async () => {
+      const [[row]] = await connection.query(
+        'SELECT COUNT(*) AS due FROM global_transaction WHERE finished_at IS NULL AND (owner IS NOT NULL OR due_at<=?)',
+        [Date.now()],
+      );
+      return Number(row!.due) === backlog;
+    },
+    { everyMs: LOOK_EVERY_MS, withinMs: WITHIN_MS },
+  );
 }
 
 /** Returns when the last one ended, in milliseconds since the epoch. Database and participants are on one machine: one clock. */
 async function untilAllCommitted(connection: SqlConnection, backlog: number): Promise<number> {
   let endedAtMs = Number.NaN;
-  await until('everything has committed', LOOK_EVERY_MS, WITHIN_MS, async () => {
-    const [[row]] = await connection.query(
-      "SELECT COUNT(*) AS ended,MAX(finished_at) AS last FROM global_transaction WHERE status='committed'",
-    );
-    endedAtMs = Number(row!.last);
-    return Number(row!.ended) === backlog;
-  });
+  await until(
+    'everything has committed',
+    async () => {
+      const [[row]] = await connection.query(
+        "SELECT COUNT(*) AS ended,MAX(finished_at) AS last FROM global_transaction WHERE status='committed'",
+      );
+      endedAtMs = Number(row!.last);
+      return Number(row!.ended) === backlog;
+    },
+    { everyMs: LOOK_EVERY_MS, withinMs: WITHIN_MS },
+  );
   return endedAtMs;
 }

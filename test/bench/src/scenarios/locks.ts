@@ -4,10 +4,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { quantile } from '../../../support/quantiles.js';
+import { until } from '../../../support/until.js';
 import { repeat } from '../closed-loop.js';
 import { serverStatus } from '../gauges.js';
 import { oneStepSaga, unwatched, withPool } from '../load/index.js';
-import { until } from '../until.js';
 import { FULL_LOAD, type Scenario } from './scenario.js';
 
 const WAITERS = 1_000;
@@ -37,7 +37,7 @@ export const locks: Scenario = {
       (((await serverStatus(connection, 'Questions')) - before) * 1_000) / waitMs,
     );
     isPending = false;
-    await until('all waiters have had their turn', 100, 300_000, async () => answeredAtMs.length > WAITERS);
+    await until('all waiters have had their turn', async () => answeredAtMs.length > WAITERS, { everyMs: 100, withinMs: 300_000 });
     const gapsMs = answeredAtMs
       .slice(1)
       .map((atMs, index) => atMs - answeredAtMs[index]!)

@@ -5,6 +5,7 @@
 
 import { request } from 'undici';
 import { isPostgres } from '../../../support/chosen-server.js';
+import { until } from '../../../support/until.js';
 import { closedLoop, median } from '../closed-loop.js';
 import { copyRow, untilWritten } from '../copied-rows.js';
 import { growth, scrape } from '../gauges.js';
@@ -12,7 +13,6 @@ import type { Database } from '../ground.js';
 import { withPool } from '../load/index.js';
 import type { Shop } from '../shop.js';
 import { openShop } from '../shop.js';
-import { until } from '../until.js';
 import { ordering } from './checkout.js';
 import type { Bench, Scenario } from './scenario.js';
 
@@ -83,10 +83,14 @@ async function measure(
   const startedAtMs = performance.now();
   const isOver = await reconcile(coordinatorUrl, say);
   const during: number[] = [];
-  await until('the reconciliation has finished', 0, ENDS_WITHIN_MS, async () => {
-    during.push(await speed());
-    return isOver();
-  });
+  await until(
+    'the reconciliation has finished',
+    async () => {
+      during.push(await speed());
+      return isOver();
+    },
+    { everyMs: 0, withinMs: ENDS_WITHIN_MS },
+  );
   const seconds = (performance.now() - startedAtMs) / 1_000;
   for (let round = 0; round < settings.rounds; round += 1) alone.push(await speed());
   const { items } = (await ask(`${coordinatorUrl}/v1/findings?state=open`)) as { readonly items: readonly { readonly gid: string }[] };
@@ -105,9 +109,9 @@ async function measure(
 async function loseMany({ figures, say }: Bench, { coordinatorUrl, databases }: Shop): Promise<void> {
   await databases.inventory.connection.query('DELETE FROM branch_barrier WHERE CRC32(gid) % 500 = 0');
   const isOver = await reconcile(coordinatorUrl, say);
-  await until('the reconciliation has finished', 1_000, ENDS_WITHIN_MS, isOver);
+  await until('the reconciliation has finished', isOver, { everyMs: 1_000, withinMs: ENDS_WITHIN_MS });
   const reported = async () => (await scrape(coordinatorUrl)).get('assent_reconciliation_differing_ratio{participant="inventory"}') ?? 0;
-  await until('the differences are reported', 1_000, ENDS_WITHIN_MS, async () => (await reported()) > 0);
+  await until('the differences are reported', async () => (await reported()) > 0, { everyMs: 1_000, withinMs: ENDS_WITHIN_MS });
   figures.add('reconciliation.reported_share', 'ratio', await reported());
 }
 

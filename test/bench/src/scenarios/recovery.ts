@@ -1,5 +1,6 @@
 /** What the checks for lost commits cost, and how the time and the memory of `assent recover` grow with the stored transactions. */
 import { isPostgres } from '../../../support/chosen-server.js';
+import { until } from '../../../support/until.js';
 import { repeat } from '../closed-loop.js';
 import { contest, looping, ratiosOf, warmUp } from '../contest.js';
 import { copyRow, untilWritten } from '../copied-rows.js';
@@ -8,7 +9,6 @@ import type { Database, Ground } from '../ground.js';
 import { sagaOf, transactionWork } from '../load/index.js';
 import type { Running } from '../processes.js';
 import { SAGA_SERVICE_ENV, startSagaServiceOn } from '../saga-forms.js';
-import { until } from '../until.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const DAY_MS = 86_400_000;
@@ -111,11 +111,15 @@ async function recover({ baseUrl, process: { pid } }: Running): Promise<number> 
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"reason":"benchmark"}' };
   let report = (await (await fetch(`${baseUrl}/v1/recovery`, request)).json()) as Recovery;
   let mostMb = 0;
-  await until('the recovery has ended', 100, ENDS_WITHIN_MS, async () => {
-    mostMb = Math.max(mostMb, residentMb(pid));
-    report = (await (await fetch(`${baseUrl}/v1/recovery/${report.id}`)).json()) as Recovery;
-    return report.state !== 'running';
-  });
+  await until(
+    'the recovery has ended',
+    async () => {
+      mostMb = Math.max(mostMb, residentMb(pid));
+      report = (await (await fetch(`${baseUrl}/v1/recovery/${report.id}`)).json()) as Recovery;
+      return report.state !== 'running';
+    },
+    { everyMs: 100, withinMs: ENDS_WITHIN_MS },
+  );
   const { state, repeated, listed } = report;
   if (state === 'finished' && repeated === 2 * LOST && listed === 0) return mostMb;
   throw new Error(`The recovery is ${state}, with ${repeated} of ${2 * LOST} calls repeated and ${listed} listed`);

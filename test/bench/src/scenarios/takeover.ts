@@ -3,11 +3,11 @@
  * until others drive every one of them. Read from the rows themselves: none is owned by the incarnation that is gone.
  */
 import { startTcpProxy, type TcpProxy } from '../../../support/tcp-proxy.js';
+import { until } from '../../../support/until.js';
 import { closedLoop } from '../closed-loop.js';
 import type { Database } from '../ground.js';
 import { unwatchedSaga, withPool } from '../load/index.js';
 import type { Running } from '../processes.js';
-import { until } from '../until.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 /** As shipped: ASSENT_LEASE_MS. */
@@ -80,9 +80,12 @@ async function takeOver(bench: Bench, harm: Harm): Promise<{ movingS: number; fi
   const harmedAt = await harmUnderLoad(bench, { node, proxy }, () => ownedBy(database, incarnation), harms[harm]);
   const owned = await ownedBy(database, incarnation);
   await participant.behave({ status: 204, delayMs: 0 });
-  await until('others drive all of its transactions', LOOK_EVERY_MS, WITHIN_MS, async () => (await ownedBy(database, incarnation)) === 0);
+  await until('others drive all of its transactions', async () => (await ownedBy(database, incarnation)) === 0, {
+    everyMs: LOOK_EVERY_MS,
+    withinMs: WITHIN_MS,
+  });
   const movingS = (performance.now() - harmedAt) / 1_000;
-  await until('all of them are final', LOOK_EVERY_MS, WITHIN_MS, () => allFinal(database));
+  await until('all of them are final', () => allFinal(database), { everyMs: LOOK_EVERY_MS, withinMs: WITHIN_MS });
   const finalS = (performance.now() - harmedAt) / 1_000;
   proxy.heal();
   for (const running of [node, survivor, participant]) await running.stop();
@@ -97,10 +100,14 @@ async function harmUnderLoad(bench: Bench, victim: Victim, owned: () => Promise<
       const answer = await pool.request({ method: 'POST', path: '/v1/transactions', headers, body: unwatchedSaga('patient') });
       await answer.body.dump();
     };
-    await until('the node drives enough transactions', 0, WITHIN_MS, async () => {
-      await closedLoop(FULL_LOAD, SLICE_MS, begin);
-      return (await owned()) >= bench.settings.orphans;
-    });
+    await until(
+      'the node drives enough transactions',
+      async () => {
+        await closedLoop(FULL_LOAD, SLICE_MS, begin);
+        return (await owned()) >= bench.settings.orphans;
+      },
+      { everyMs: 0, withinMs: WITHIN_MS },
+    );
     const going = Promise.all(Array.from({ length: FULL_LOAD }, () => begin().catch(() => undefined)));
     const harmedAt = performance.now();
     harm(victim);

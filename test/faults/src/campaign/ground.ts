@@ -1,5 +1,5 @@
 /** Where a scenario does its harm: it is given the shop, told when time is over, and everything it does is counted and timed. */
-import { seededRandom } from '../seeded-random.js';
+import { seededRandom } from '../../../support/random.js';
 import type { ShopStack } from '../stack/index.js';
 
 /** Longer than the largest retry interval of the policy `standard` (30 s) with the calls around it. */

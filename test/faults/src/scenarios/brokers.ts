@@ -6,8 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { BrokerBank } from '../../../support/broker-bank.js';
 import { type Broker, brokerKinds, MAX_MESSAGE_BYTES } from '../../../support/brokers.js';
 import { postgresIsInstalled, startPostgres } from '../../../support/postgres.js';
+import { seededRandom } from '../../../support/random.js';
 import { type Findings, unmeasured } from '../findings.js';
-import { seededRandom } from '../seeded-random.js';
 import type { Scenario } from './scenario.js';
 
 const EVENTS = 10_000;

@@ -6,9 +6,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EXPRESS_FEE, type TransferRequest } from '../../../support/bank.js';
 import { isMysql } from '../../../support/chosen-server.js';
 import { postgresIsInstalled } from '../../../support/postgres.js';
+import { seededRandom } from '../../../support/random.js';
 import { type Findings, unmeasured } from '../findings.js';
 import { RepeatingClient } from '../load/index.js';
-import { seededRandom } from '../seeded-random.js';
 import { type BankServer, EmbeddedBanks } from '../stack/index.js';
 import { type Scenario, whyNoServer } from './scenario.js';
 

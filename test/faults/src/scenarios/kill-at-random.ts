@@ -1,5 +1,5 @@
 /** Kills one process after the other at random, and starts it again at once. */
-import { seededRandom } from '../seeded-random.js';
+import { seededRandom } from '../../../support/random.js';
 import type { ServiceProcess, ShopStack } from '../stack/index.js';
 
 /** A process, and how its kills are counted. */

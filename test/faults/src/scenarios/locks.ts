@@ -11,9 +11,10 @@ import { startServer } from '../../../support/chosen-server.js';
 import { galeraIsInstalled, startGalera } from '../../../support/galera.js';
 import { freePort } from '../../../support/ports.js';
 import { postgresIsInstalled, startPostgres } from '../../../support/postgres.js';
+import { seededRandom } from '../../../support/random.js';
 import { queryOnce } from '../../../support/sql-connection.js';
+import { until } from '../../../support/until.js';
 import { type Findings, unmeasured } from '../findings.js';
-import { seededRandom } from '../seeded-random.js';
 import { ServiceProcess } from '../stack/index.js';
 import { type Scenario, whyNoServer } from './scenario.js';
 
@@ -23,7 +24,7 @@ const IN_FLIGHT = 200;
 const HARMS = 10;
 /** Pauses are spread around the lease of five seconds. */
 const MAX_PAUSE_MS = 9_000;
-const ENDS_WITHIN_MS = 300_000;
+const POLLING = { everyMs: 100, withinMs: 300_000 };
 const READ_WITHIN_MS = 10_000;
 
 const lockOf = (saga: number) => saga % LOCKS;
@@ -57,14 +58,6 @@ class Witness {
   }
 }
 
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + ENDS_WITHIN_MS;
-  while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`Timed out waiting until ${what}`);
-    await pause(100);
-  }
-}
-
 /** Returns whether the node has accepted the saga. */
 async function begin({ baseUrl }: ServiceProcess, saga: number): Promise<boolean> {
   const branches = ['first', 'second'].map((step) => ({ id: step, contract: 'witness.step', payload: { saga, step } }));
@@ -85,15 +78,19 @@ async function load(nodes: readonly ServiceProcess[], witness: Witness, sagas: n
   const customer = async (last: number) => {
     while (sent < last) {
       const saga = sent++;
-      await until(`saga ${saga} is accepted`, () => {
-        requests += 1;
-        return begin(anyNode(), saga);
-      });
-      await until(`saga ${saga} is over`, () => witness.over.has(saga));
+      await until(
+        `saga ${saga} is accepted`,
+        () => {
+          requests += 1;
+          return begin(anyNode(), saga);
+        },
+        POLLING,
+      );
+      await until(`saga ${saga} is over`, () => witness.over.has(saga), POLLING);
     }
   };
   const hurt = async (node: ServiceProcess, kind: keyof typeof harms, afterSagas: number) => {
-    await until('sagas are running', () => witness.over.size >= afterSagas);
+    await until('sagas are running', () => witness.over.size >= afterSagas, POLLING);
     harms[kind] += 1;
     if (kind === 'node of two killed') return node.killHard().then(() => node.start());
     node.pause();
@@ -145,7 +142,7 @@ async function run(urls: readonly string[], scale: number): Promise<Findings> {
     const startedAtMs = performance.now();
     const { harms, repeats } = await load(nodes, witness, sagas);
     const finished = () => queryOnce(urls[0]!, 'SELECT gid, status FROM global_transaction WHERE finished_at IS NOT NULL');
-    await until('all sagas have ended', async () => (await finished()).length === sagas);
+    await until('all sagas have ended', async () => (await finished()).length === sagas, POLLING);
     const rows = await finished();
     const wrong = rows.filter(({ gid, status }) => (status === 'aborted') !== aborts(Number(String(gid).slice('saga-'.length))));
     const violations = [...witness.violations, ...wrong.map(({ gid, status }) => `${String(gid)} is ${String(status)}`)];

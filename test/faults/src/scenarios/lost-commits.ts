@@ -5,13 +5,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { mysqlIsInstalled } from '../../../support/mysql.js';
 import { postgresIsInstalled } from '../../../support/postgres.js';
+import { comesTrue, until } from '../../../support/until.js';
 import { FailoverCustomers, FORMS, type JudgedOrder, judgeOrders } from '../failover/orders.js';
 import { type Findings, unmeasured } from '../findings.js';
 import { type FailoverMember, FailoverShop, failoverServices, type PairServer } from '../stack/index.js';
 import type { Scenario } from './scenario.js';
 
 const LOST_MS = 5_000;
-const WITHIN_MS = 120_000;
+const POLLING = { everyMs: 250, withinMs: 120_000 };
 /** The rows that the replica must have before it is cut off, so that orders are in every stage. */
 const WARM_ROWS = 40;
 const MAX_VIOLATIONS = 10;
@@ -26,23 +27,23 @@ interface Case {
   readonly runbook: (shop: FailoverShop, customers: FailoverCustomers) => Promise<string>;
 }
 
-async function eventually(condition: () => Promise<boolean>): Promise<boolean> {
-  for (const endMs = performance.now() + WITHIN_MS; performance.now() < endMs; await pause(250)) {
-    if (await condition().catch(() => false)) return true;
-  }
-  return false;
-}
-
-async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  if (!(await eventually(condition))) throw new Error(`Waited in vain until ${what}`);
-}
+/** A request that fails during a failover only means that the condition does not hold yet. */
+const despiteErrors = (condition: () => Promise<boolean>) => () => condition().catch(() => false);
 
 function untilAlarm(shop: FailoverShop, kind: string): Promise<void> {
-  return until(`Now shows ${kind}`, async () => (await shop.request('coordinator', '/v1/now'))?.includes(`"kind":"${kind}"`) === true);
+  return until(
+    `Now shows ${kind}`,
+    despiteErrors(async () => (await shop.request('coordinator', '/v1/now'))?.includes(`"kind":"${kind}"`) === true),
+    POLLING,
+  );
 }
 
 function untilAlarmsEnd(shop: FailoverShop): Promise<void> {
-  return until('Now shows no loss', async () => (await shop.request('coordinator', '/v1/now'))?.includes('lost_commits"') === false);
+  return until(
+    'Now shows no loss',
+    despiteErrors(async () => (await shop.request('coordinator', '/v1/now'))?.includes('lost_commits"') === false),
+    POLLING,
+  );
 }
 
 async function expectSuccess(shop: FailoverShop, wanted: RegExp, ...args: readonly string[]): Promise<string> {
@@ -62,7 +63,11 @@ async function recoverService(shop: FailoverShop): Promise<string> {
   await untilAlarm(shop, 'participant_lost_commits');
   await expectSuccess(shop, / [1-9]\d* lost calls? would be repeated/, 'recover', '--dry-run');
   const interrupted = shop.assent('recover', '--reason', 'inventory failed over');
-  await until('a call is repeated', async () => (await shop.read('coordinator', 'SELECT 1 FROM reconciliation_finding')).length > 0);
+  await until(
+    'a call is repeated',
+    despiteErrors(async () => (await shop.read('coordinator', 'SELECT 1 FROM reconciliation_finding')).length > 0),
+    POLLING,
+  );
   await shop.coordinator.killHard();
   await Promise.all([shop.coordinator.start(), interrupted]);
   await expectSuccess(shop, /repeated/, 'recover', '--reason', 'the coordinator was killed');
@@ -78,7 +83,7 @@ async function recoverCoordinator(shop: FailoverShop): Promise<string> {
   if ((await shop.request('order', path, JSON.parse(body) as object)) === null) throw new Error(`${path} has failed`);
   await shop.coordinator.start();
   const hasCaughtUp = async () => (await shop.request('order', '/assent/outbox?state=waiting'))?.includes('"messages":[]') === true;
-  await until('the outbox has caught up', hasCaughtUp);
+  await until('the outbox has caught up', despiteErrors(hasCaughtUp), POLLING);
   return recoverAndList(shop);
 }
 
@@ -105,7 +110,8 @@ async function loseCommits(shop: FailoverShop, customers: FailoverCustomers, { l
   const table = loser === 'coordinator' ? 'global_transaction' : 'effect';
   await until(
     'the replica has orders',
-    async () => (await shop.read(loser, `SELECT 1 FROM ${table}`, pair.replicaUrl)).length >= WARM_ROWS,
+    despiteErrors(async () => (await shop.read(loser, `SELECT 1 FROM ${table}`, pair.replicaUrl)).length >= WARM_ROWS),
+    POLLING,
   );
   await pair.cutOffReplica();
   await pause(LOST_MS);
@@ -141,7 +147,10 @@ async function run(server: PairServer, lossCase: Case): Promise<Findings> {
     await customers.leave();
     await untilAlarmsEnd(shop);
     const leftAtMs = performance.now();
-    await eventually(async () => (await violationsIn(shop, named)).length === 0);
+    await comesTrue(
+      despiteErrors(async () => (await violationsIn(shop, named)).length === 0),
+      POLLING,
+    );
     const violations = await violationsIn(shop, named);
     const orders = await judgeOrders(shop);
     const count = (wanted: JudgedOrder['state']) => orders.filter(({ state }) => state === wanted).length;

@@ -9,11 +9,11 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { setTimeout as pause } from 'node:timers/promises';
 import { mysqlIsInstalled } from '../../../support/mysql.js';
 import { MysqlGroup } from '../../../support/mysql-group.js';
 import { freePort } from '../../../support/ports.js';
 import { queryOnce } from '../../../support/sql-connection.js';
+import { comesTrue, until } from '../../../support/until.js';
 import { type Findings, unmeasured } from '../findings.js';
 import { Balancer, ServiceProcess } from '../stack/index.js';
 import type { Scenario } from './scenario.js';
@@ -21,7 +21,7 @@ import type { Scenario } from './scenario.js';
 const ROUNDS = 3;
 const START_EVERY_MS = 50;
 const SAGAS_BETWEEN_HARMS = 100;
-const WITHIN_MS = 300_000;
+const POLLING = { everyMs: 100, withinMs: 300_000 };
 /** A node waits one lease for a commit. This one outlasts the primary's patience, so that the node receives its error. */
 const LEASE_MS = 30_000;
 const STEPS = ['first', 'second'];
@@ -57,7 +57,7 @@ class Witness {
 
   async untilSagasRun(): Promise<void> {
     const goal = this.acknowledged.size + SAGAS_BETWEEN_HARMS;
-    if (!(await eventually(() => this.acknowledged.size >= goal))) throw new Error('The coordinators accept no sagas');
+    await until('the coordinators accept sagas', () => this.acknowledged.size >= goal, POLLING);
   }
 
   /** `stored` has the status of each saga in the database. */
@@ -71,13 +71,6 @@ class Witness {
     };
     return Object.entries(wrong).flatMap(([what, gids]) => (gids.length === 0 ? [] : [`${gids.length} sagas ${what}, such as ${gids[0]}`]));
   }
-}
-
-async function eventually(condition: () => boolean | Promise<boolean>): Promise<boolean> {
-  for (const deadlineMs = performance.now() + WITHIN_MS; performance.now() < deadlineMs; await pause(100)) {
-    if (await condition()) return true;
-  }
-  return false;
 }
 
 async function aNode(home: string, label: string, databaseUrl: string, witness: Witness): Promise<ServiceProcess> {
@@ -109,7 +102,7 @@ async function hurtInTurn(group: MysqlGroup, proxy: Balancer, witness: Witness, 
 
 async function audit(url: string, witness: Witness): Promise<Findings['audit']> {
   const fromMs = performance.now();
-  await eventually(async () => (await queryOnce(url, 'SELECT 1 FROM global_transaction WHERE finished_at IS NULL')).length === 0);
+  await comesTrue(async () => (await queryOnce(url, 'SELECT 1 FROM global_transaction WHERE finished_at IS NULL')).length === 0, POLLING);
   const convergedAfterMs = performance.now() - fromMs;
   const rows = await queryOnce(url, 'SELECT gid, status FROM global_transaction');
   const parked = await queryOnce(url, "SELECT gid FROM attention WHERE kind = 'parked'");

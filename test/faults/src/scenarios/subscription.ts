@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { dueAt, type Invoice, invoiceOf, type Subscription } from '../../../../examples/subscription/src/subscription.js';
 import { freePort } from '../../../support/ports.js';
+import { seededRandom } from '../../../support/random.js';
 import { type Findings, unmeasured } from '../findings.js';
 import { RepeatingClient } from '../load/index.js';
-import { seededRandom } from '../seeded-random.js';
 import { readSqlite, ServiceProcess } from '../stack/index.js';
 import type { Scenario } from './scenario.js';
 

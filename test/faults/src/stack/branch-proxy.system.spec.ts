@@ -2,6 +2,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { request } from 'undici';
+import { until } from '../../../support/until.js';
 import { BranchProxy } from './branch-proxy.js';
 
 /** A participant that notes what it was called, and answers as it is told. */
@@ -49,12 +50,6 @@ describe('a proxy before a participant', () => {
     return { statusCode, text: await body.text(), retryAfter: got['retry-after'] };
   }
 
-  async function until(holds: () => boolean): Promise<void> {
-    const deadline = performance.now() + 60_000;
-    while (!holds() && performance.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 5));
-    expect(holds()).toBe(true);
-  }
-
   it('forwards calls and responses unchanged', async () => {
     participant.statusCode = 425;
     expect(await call()).toEqual({ statusCode: 425, text: '{"seat":1}', retryAfter: '3' });
@@ -86,7 +81,7 @@ describe('a proxy before a participant', () => {
     const answered = call().then(() => {
       isAnswered = true;
     });
-    await until(() => proxy.traffic.delivered === 1);
+    await until('the call is delivered', () => proxy.traffic.delivered === 1);
     expect(isAnswered).toBe(false);
     proxy.heal();
     await answered;
@@ -95,8 +90,8 @@ describe('a proxy before a participant', () => {
   it('delivers calls twice, the second time late', async () => {
     proxy.misbehave({ repeat: 1, late: 1, upToMs: 20 });
     await call();
-    await until(() => participant.bodies.length === 2);
-    await until(() => proxy.traffic.delivered === 2);
+    await until('the calls have arrived', () => participant.bodies.length === 2);
+    await until('both calls are delivered', () => proxy.traffic.delivered === 2);
     expect(proxy.traffic).toMatchObject({ duplicates: 1, repeated: 1, late: 1 });
   });
 

@@ -4,7 +4,7 @@ import { attentionOf, isFinal, type Policy, sleepsAfter, type Transaction } from
 import { expectLeftAlone, lastingStepsOf, outcomeOfRerun, risksAbort } from '../../../../../libs/engine/test/action-rules.js';
 import { Family, type Plan } from '../../../../../libs/engine/test/family.js';
 import { byHand, step } from '../../../../../libs/engine/test/sagas.js';
-import { SeededRandom } from '../../../../../libs/engine/test/seeded-random.js';
+import { SeededRandom } from '../../../../../test/support/random.js';
 import { actionNames } from './catalogue.js';
 import { describeAction } from './consequences.js';
 import { checkApproval } from './safeguards.js';

@@ -3,7 +3,7 @@ import { type Attention } from '@assent/protocol';
 import { type OpenedStore } from '@assent/store';
 import { describeEveryDatabaseInMatrix } from '../../../../../test/contract/support/opened.js';
 import { anAudit } from '../../../../../test/contract/support/rows.js';
-import { until } from '../../../../../test/contract/support/until.js';
+import { until } from '../../../../../test/support/until.js';
 import type { AccessControl } from '../../rest/access/index.js';
 import { ApiError } from '../../rest/errors.js';
 import { StoreHandle } from '../../rest/handles.js';

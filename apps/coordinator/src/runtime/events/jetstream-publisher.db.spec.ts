@@ -4,6 +4,7 @@ import { ensureEventStream, NatsClient } from '@assent/nats';
 import { DiscardPolicy, jetstreamManager } from '@nats-io/jetstream';
 import { MemoryDatabase, MemoryOutbox } from '../../../../../test/stores/index.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
+import { until } from '../../../../../test/support/until.js';
 import { defaultRelayOptions, JetStreamPublisher, NatsHints, Relay, type RelayReport } from './index.js';
 
 const SELF = '11';
@@ -26,14 +27,6 @@ const silent: RelayReport = {
   refusedRows: () => undefined,
   recovered: () => undefined,
 };
-
-async function until(what: string, condition: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
-  const deadline = Date.now() + withinMs;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`after ${withinMs} ms still not so: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 describeOnNats('events on JetStream', () => {
   let server: NatsServer;
@@ -123,7 +116,7 @@ describeOnNats('events on JetStream', () => {
       add(round * 400 + 400, round * 400 + 402);
       await server.restart();
     }
-    await until('all are published', () => database.events.size === 0, 60_000);
+    await until('all are published', () => database.events.size === 0, { withinMs: 60_000 });
     const ids = (await held()).map((line) => line.split(' ')[1]);
     expect(ids).toHaveLength(new Set(ids).size);
     expect(new Set(ids).size).toBe(1_202);
@@ -137,7 +130,7 @@ describeOnNats('events on JetStream', () => {
     server.wipe();
     add(2, 202);
     await server.restart();
-    await until('published', () => database.events.size === 0, 60_000);
+    await until('published', () => database.events.size === 0, { withinMs: 60_000 });
     expect(await held()).toHaveLength(200);
   });
 

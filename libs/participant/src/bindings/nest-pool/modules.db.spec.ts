@@ -4,7 +4,7 @@ import { Test } from '@nestjs/testing';
 import { z } from 'zod';
 import { describeOnStoreServers } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
-import { until } from '../../../test/support/latch.js';
+import { until } from '../../../../../test/support/until.js';
 import { answeredBy, callAt, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { type CallWords, KEY, newGid } from '../../../test/support/running-service.js';
 import {

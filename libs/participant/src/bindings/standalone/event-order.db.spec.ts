@@ -3,7 +3,7 @@ import { jetstream } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describeOnPostgres, describeOnServersInMatrix, type TestServer, testServers } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
-import { until } from '../../../test/support/latch.js';
+import { until } from '../../../../../test/support/until.js';
 import { keptLog, openPlainPool } from '../../../test/support/plain-pools.js';
 import { createParticipant } from './index.js';
 

@@ -7,7 +7,7 @@ import { connect } from '@nats-io/transport-node';
 import { runCommand } from '../../../../../test/support/coordinator/run-command.js';
 import { describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
 import { describeOnNats, startNats } from '../../../../../test/support/nats.js';
-import { until } from '../../../test/support/latch.js';
+import { until } from '../../../../../test/support/until.js';
 import { keptLog, openPlainPool } from '../../../test/support/plain-pools.js';
 import { createParticipant } from './index.js';
 

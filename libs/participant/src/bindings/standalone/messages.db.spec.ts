@@ -7,7 +7,7 @@ import { connect } from '@nats-io/transport-node';
 import { Registry } from 'prom-client';
 import { describeOnStoreServers, pgbouncer } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
-import { until } from '../../../test/support/latch.js';
+import { until } from '../../../../../test/support/until.js';
 import { ask } from '../../../test/support/nats-service.js';
 import { answeredBy, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';

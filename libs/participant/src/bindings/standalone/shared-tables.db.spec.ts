@@ -3,7 +3,7 @@ import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { describeOnEachServer, describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
 import { describeOnNats, startNats } from '../../../../../test/support/nats.js';
-import { until } from '../../../test/support/latch.js';
+import { until } from '../../../../../test/support/until.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../../test/support/plain-pools.js';
 import { createParticipant, type Database, guardPool, poolDatabase } from './index.js';
 

@@ -1,7 +1,8 @@
 import type { DataSource } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { aCall, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
-import { Latch, until } from '../../../test/support/latch.js';
+import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { BarrierBusy, LocalTransactions, OutsideTransactionError, SqlBarrierStore } from '../../index.js';

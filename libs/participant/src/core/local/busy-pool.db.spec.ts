@@ -1,9 +1,9 @@
 /** A pool whose connections are all in use for longer than the library waits for one. */
 
 import type { DataSource, DataSourceOptions, QueryRunner } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { captureConsole } from '../../../../../test/support/warnings.js';
 import { describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { runTeaShop, StockItem } from '../../../test/support/tea-shop.js';
 import type { RunnerDialect } from '../../databases/typeorm/runner-session.js';

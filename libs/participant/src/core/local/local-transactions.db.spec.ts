@@ -2,10 +2,11 @@ import { BusinessRejection, RepeatableWorkError, refuseInRepeatableWork } from '
 import { sqliteDriver } from '@assent/database/sqlite';
 import { type DataSource, type EntityManager, EntitySchema, type QueryRunner } from 'typeorm';
 import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { until } from '../../../../../test/support/until.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, answer, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { describeOnEachDatabase, openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
-import { Latch, until } from '../../../test/support/latch.js';
+import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import {

@@ -1,7 +1,8 @@
 import type { DataSource } from 'typeorm';
 import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { until } from '../../../../../test/support/until.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
-import { Latch, until } from '../../../test/support/latch.js';
+import { Latch } from '../../../test/support/latch.js';
 import { LocalTransactions, WorkTooLongError } from '../../index.js';
 
 describeOnEachServer('a read in one snapshot', (server) => {

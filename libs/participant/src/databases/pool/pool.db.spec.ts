@@ -2,7 +2,8 @@ import { createPool } from 'mysql2';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { describeOnMariadb, describeOnPostgres, mariadb, type TestDatabase } from '../../../../../test/support/databases.js';
-import { Latch, until } from '../../../test/support/latch.js';
+import { until } from '../../../../../test/support/until.js';
+import { Latch } from '../../../test/support/latch.js';
 import { defaultLimits, type LocalTransactionLimits, queryOwn, Transactions } from '../../core/local/index.js';
 import { type Database, guardPool, openPool, poolDatabase } from './index.js';
 

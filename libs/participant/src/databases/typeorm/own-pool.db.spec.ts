@@ -1,8 +1,8 @@
 /** With `ownConnections`, the application's sessions behave as without the library, and handlers still get the application's settings. */
 import type { EventEmitter } from 'node:events';
 import type { DataSource, EntityManager } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachServerOfParticipants, openSqlite } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { allMigrations, participant, useApplications } from '../../../test/support/own-pool.js';
 import { runService } from '../../../test/support/running-service.js';
 import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';

@@ -8,9 +8,9 @@ import { describeOnPostgres, type TestDatabase } from '../../../../../test/suppo
 import { freePort } from '../../../../../test/support/ports.js';
 import { startPostgres } from '../../../../../test/support/postgres.js';
 import { startTcpProxy } from '../../../../../test/support/tcp-proxy.js';
+import { until } from '../../../../../test/support/until.js';
 import { aCall, effectOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { CommitFailedError, LocalTransactions } from '../../index.js';
 import { PostgresPools } from '../servers/index.js';

@@ -3,9 +3,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { BusinessRejection, outsideHandler } from '@assent/context';
 import { type DataSource, type EntityManager, EntitySchema } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
 import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { Oversight, oversee } from '../../core/local/index.js';
 import { LocalTransactions } from './local-transactions.js';
 

@@ -1,7 +1,7 @@
 /** Handlers that fill the pool, and each await a write on another connection. */
 import { outsideHandler } from '@assent/context';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
 
 describeOnEachServerDialect('steps that await outsideHandler', (open) => {

@@ -1,8 +1,8 @@
 /** With `ownConnections`, the library also writes in the application's own transactions, on sessions that it has not prepared. */
 import { Column, Entity, PrimaryColumn } from 'typeorm';
 import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { participant, useApplications } from '../../../test/support/own-pool.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { Barrier, Movements, move, Outbox, OutboxModule, placesOf } from '../../index.js';

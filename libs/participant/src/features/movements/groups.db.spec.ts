@@ -1,8 +1,8 @@
 import { Registry } from 'prom-client';
 import { DataSource, type EntityManager } from 'typeorm';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect, describeOnEachServerDialect } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { inOneGroup, runSecondTeaShop, runTeaShop, StockItem, type TeaShop } from '../../../test/support/tea-shop.js';
 import { BusinessRejection, type Movement, MovementMetrics, type ParticipantOptions } from '../../index.js';

@@ -1,5 +1,7 @@
 /** How probes tell brief locks from lasting ones, with a fake database. `locked-rows.system.spec.ts` has real locks. */
-import { Latch, until } from '../../../test/support/latch.js';
+
+import { until } from '../../../../../test/support/until.js';
+import { Latch } from '../../../test/support/latch.js';
 import type { Transactions } from '../../core/local/index.js';
 import type { ChangingCall, RowTotal } from './changes.js';
 import { LockedRows } from './locked-rows.js';

@@ -1,8 +1,8 @@
 /** A recorder that waits for a row of its own, which another program keeps locked. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Registry } from 'prom-client';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { callers, type OrderLines, runTeaShop, StockItem, TeaAccount, type TeaShop, whileWritten } from '../../../test/support/tea-shop.js';
 import { type Movement, MovementMetrics } from '../../index.js';

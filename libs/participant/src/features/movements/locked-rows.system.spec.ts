@@ -1,6 +1,7 @@
 /** Rows that another program keeps locked, and popular ones, which other instances of the service lock again and again. */
+
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { available, callers, runSecondTeaShop, runTeaShop, StockItem, type TeaShop, whileWritten } from '../../../test/support/tea-shop.js';
 import { move } from '../../index.js';

@@ -5,9 +5,10 @@
  */
 import type { DataSourceOptions } from 'typeorm';
 import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
+import { seededRandom } from '../../../../../test/support/random.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { describeOnEachDialect, migrations, type OpenDatabase } from '../../../test/support/data-sources.js';
-import { type Branch, randomOf, runBranch, SKUS, violationsOf } from '../../../test/support/random-branches.js';
+import { type Branch, runBranch, SKUS, violationsOf } from '../../../test/support/random-branches.js';
 import { journal, runSecondTeaShop, runTeaShop, StockItem, StockMovement, type TeaShop } from '../../../test/support/tea-shop.js';
 
 const AT_A_TIME = 40;
@@ -58,14 +59,14 @@ function endRight(open: OpenDatabase, urlOfSecond: ((first: string) => string) |
     second = await startSecond(cut.port);
   }
 
-  const random = randomOf(SEED);
+  const random = seededRandom(SEED);
 
   /** Calls that many branches, and returns them after all have ended. */
   async function run(count: number): Promise<Branch[]> {
     const all: Branch[] = [];
     for (let round = 1; all.length < count; round += 1) {
       proxy?.loseAcknowledgements(1, (packet) => packet.includes('COMMIT'));
-      const running = Array.from({ length: AT_A_TIME }, () => runBranch(randomOf(random() * 2 ** 32), instances));
+      const running = Array.from({ length: AT_A_TIME }, () => runBranch(seededRandom(random() * 2 ** 32), instances));
       if (proxy !== null && second !== null && round % KILL_EVERY === 0) await killSecond(proxy, second);
       const ended = await Promise.all(running).catch((error: unknown) => {
         // The others end, too.

@@ -1,5 +1,7 @@
 /** Which calls have a trial of their recorder together, and in which order. `locked-recorders.system.spec.ts` has real locks. */
-import { Latch, until } from '../../../test/support/latch.js';
+
+import { until } from '../../../../../test/support/until.js';
+import { Latch } from '../../../test/support/latch.js';
 import type { LocalTransactions } from '../../databases/typeorm/local-transactions.js';
 import type { MovingCall } from './movements.js';
 import { RecorderTrials } from './recorder-trials.js';

@@ -3,6 +3,7 @@
 import { runInContext } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, QueryRunner } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { savepointsOf } from '../../databases/typeorm/runner-session.js';
@@ -13,14 +14,6 @@ import { EventRows, type OutboxEvent } from './event-rows.js';
 import { type Delivery, messageState } from './message.js';
 import { MessageRows } from './message-rows.js';
 import { type NewEvent, Outbox } from './outbox.js';
-
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 const event = (id: string, key?: string): NewEvent => ({ topic: 'order.placed', id, payload: { id }, ...(key !== undefined && { key }) });
 

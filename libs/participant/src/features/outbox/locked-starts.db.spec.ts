@@ -3,6 +3,7 @@
  */
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import type { CoordinatorAnswer, CoordinatorLink } from '../../core/coordinator/link.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
@@ -14,14 +15,6 @@ import { LockedStarts } from './locked-starts.js';
 import { MessageRows } from './message-rows.js';
 import { Outbox } from './outbox.js';
 import { beginTransaction, defaultTransactionRelayOptions, TransactionRelay, TransactionRows } from './transaction-relay.js';
-
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 /** A coordinator without the filter `lock`. It responds to a start with the lock in `locks`, or else as to a saga that has committed. */
 class Coordinator {

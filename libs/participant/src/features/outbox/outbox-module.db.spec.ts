@@ -6,6 +6,7 @@ import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import { Registry } from 'prom-client';
 import { DataSource } from 'typeorm';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
+import { until } from '../../../../../test/support/until.js';
 import { migrations, type OpenedDatabase, openSqlite } from '../../../test/support/data-sources.js';
 import { OnMessage } from '../../bindings/nest/on-event.js';
 import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';
@@ -39,14 +40,6 @@ class LastRequest implements BeforeApplicationShutdown {
 
 @Module({ providers: [Warehouse, LastRequest] })
 class WarehouseModule {}
-
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 describeOnNats('the outbox of an application', () => {
   let server: NatsServer;

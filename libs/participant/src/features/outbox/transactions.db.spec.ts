@@ -2,6 +2,7 @@
 import { newId } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, EntityManager } from 'typeorm';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
 import type { CoordinatorLink } from '../../core/coordinator/link.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
@@ -11,14 +12,6 @@ import type { Delivery, OutboxMessage } from './message.js';
 import { MessageRows } from './message-rows.js';
 import { type BeginOptions, type BuiltTransaction, Outbox } from './outbox.js';
 import { beginTransaction, defaultTransactionRelayOptions, TransactionRelay, TransactionRows } from './transaction-relay.js';
-
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 const built = (gid: string) => ({ request: () => ({ gid, pattern: 'saga', branches: [] }) });
 

@@ -8,6 +8,7 @@ import { Test } from '@nestjs/testing';
 import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import type { DataSource } from 'typeorm';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
+import { until } from '../../../../../test/support/until.js';
 import { migrations, type OpenedDatabase, openSqlite } from '../../../test/support/data-sources.js';
 import { OnMessage } from '../../bindings/nest/on-event.js';
 import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';
@@ -17,14 +18,6 @@ import type { ServiceEvent } from '../outbox/index.js';
 import { DeadLetterService, type OnMessageOptions, type OutcomesOptions } from './index.js';
 
 const STREAM = serviceEvents.name;
-
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 180_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 describeOnNats('the consumer of a service', () => {
   let server: NatsServer;

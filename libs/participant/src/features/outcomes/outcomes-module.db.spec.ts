@@ -10,6 +10,7 @@ import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import { Registry } from 'prom-client';
 import type { DataSource } from 'typeorm';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
+import { until } from '../../../../../test/support/until.js';
 import { migrations, type OpenedDatabase, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { OnMessage, OnOutcome } from '../../bindings/nest/on-event.js';
@@ -38,15 +39,6 @@ class Ledger {
 
 @Module({ providers: [Ledger], exports: [Ledger] })
 class LedgerModule {}
-
-/** Longer than NATS waits before it delivers an event again whose delivery was lost (10 s). */
-async function until(what: string, condition: () => boolean | Promise<boolean>, withinMs = 80_000): Promise<void> {
-  const deadline = performance.now() + withinMs;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`after ${withinMs} ms still not so: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 const retry = { attempts: 3, initialIntervalMs: 20, multiplier: 2, maxIntervalMs: 100 };
 

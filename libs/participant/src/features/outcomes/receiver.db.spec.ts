@@ -5,8 +5,8 @@ import { Test } from '@nestjs/testing';
 import { getDataSourceToken } from '@nestjs/typeorm';
 import { Registry } from 'prom-client';
 import { of } from 'rxjs';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { DeadLetterService, OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
 import {
   EventRejectedError,

@@ -9,6 +9,7 @@ import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource } from 'typeorm';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
+import { until } from '../../../../../test/support/until.js';
 import { migrations, type OpenedDatabase, openSqlite } from '../../../test/support/data-sources.js';
 import { OnMessage } from '../../bindings/nest/on-event.js';
 import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';
@@ -16,14 +17,6 @@ import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { LocalTransactions, Outbox, OutboxModule, outboxMigrations, ParticipantModule } from '../../index.js';
 import { OutcomeLags } from '../../service/outcomes-service.js';
 import type { ServiceEvent } from '../outbox/index.js';
-
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 180_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 describeOnNats('after a restore', () => {
   let server: NatsServer;

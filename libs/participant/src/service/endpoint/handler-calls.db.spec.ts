@@ -1,8 +1,8 @@
 /** Handlers that are ordinary Nest code: they return Observables, throw 4xx exceptions, and wrap the errors that they catch. */
 import { BadRequestException, Logger, NotFoundException } from '@nestjs/common';
 import { defer, map, throwError } from 'rxjs';
+import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect } from '../../../test/support/data-sources.js';
-import { until } from '../../../test/support/latch.js';
 import { writeEffect } from '../../../test/support/plain-pools.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import {

@@ -2,8 +2,8 @@
 import { Injectable, NotFoundException } from '@nestjs/common';
 import { DataSource, type EntityManager, type QueryRunner } from 'typeorm';
 import { describeOnMysql } from '../../../../../../test/support/databases.js';
+import { until } from '../../../../../../test/support/until.js';
 import { describeOnEachDialect, openOn } from '../../../../test/support/data-sources.js';
-import { until } from '../../../../test/support/latch.js';
 import { newGid } from '../../../../test/support/running-service.js';
 import {
   fail,
