@@ -50,9 +50,10 @@ export const modules = {
       'client/propagation',
       'runtime/shutdown',
       'runtime/module-options',
+      'runtime/nest-internals',
     ],
   },
-  'libs/client': { libraries: ['protocol', 'context', 'saga', 'embedded', 'runtime/module-options'] },
+  'libs/client': { libraries: ['protocol', 'context', 'saga', 'embedded', 'runtime/module-options', 'runtime/nest-internals'] },
   'libs/testing': {
     libraries: [
       'protocol',

@@ -20,6 +20,9 @@ const PEERS = {
   typeorm: '^0.3.20 || ^1.0.0',
 };
 
+/** It is loaded only in an application whose own handlers import it, so the packages need not declare it. */
+const MICROSERVICES = '@nestjs/microservices';
+
 /** `names`: of libraries, as the repository imports them. Returns `{ name, module }` for each. */
 export function entriesOf(names) {
   return names.map((name) => ({ name, module: moduleNamed(name) }));
@@ -66,7 +69,7 @@ export function importedPackages(entries, always, compiled) {
   const needed = packagesIn(walk(always, compiled, ({ isDynamic }) => !isDynamic));
   const peers = all.filter((name) => name in PEERS);
   return {
-    packages: all.filter((name) => !(name in PEERS)),
+    packages: all.filter((name) => !(name in PEERS) && name !== MICROSERVICES),
     peerDependencies: Object.fromEntries(peers.map((name) => [name, PEERS[name]])),
     peerDependenciesMeta: Object.fromEntries(peers.filter((name) => !needed.includes(name)).map((name) => [name, { optional: true }])),
   };

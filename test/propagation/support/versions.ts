@@ -9,10 +9,16 @@ export type Kit = typeof Services;
 const loaderOf = (major: number) => createRequire(resolve(`test/propagation/nest-${major}/package.json`));
 
 export function servicesOnNest(major: number): Kit {
+  return loadOnNest(major, './services.js');
+}
+
+/** `path` is relative to this folder. */
+export function loadOnNest<Exports extends object>(major: number, path: string): Exports {
   const load = loaderOf(major);
-  for (const name of ['common', 'core', 'microservices', 'axios']) jest.doMock(`@nestjs/${name}`, () => load(`@nestjs/${name}`) as unknown);
+  for (const name of ['common', 'core', 'microservices', 'microservices/context/rpc-proxy.js', 'axios'])
+    jest.doMock(`@nestjs/${name}`, () => load(`@nestjs/${name}`) as unknown);
   jest.resetModules();
-  return jest.requireActual<Kit>('./services.js');
+  return jest.requireActual<Exports>(path);
 }
 
 type Admin = Record<'connect' | 'createTopics' | 'fetchTopicOffsets' | 'disconnect', (argument?: unknown) => Promise<unknown>>;

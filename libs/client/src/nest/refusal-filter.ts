@@ -1,4 +1,6 @@
 /** Keeps the errors that `AssentModule` turns into 4xx responses out of Nest's error log, where its own 4xx exceptions do not appear either. */
+
+import { addLastFilter } from '@assent/runtime/nest-internals';
 import { type ArgumentsHost, Catch, HttpException, Inject, Optional } from '@nestjs/common';
 import { ApplicationConfig, BaseExceptionFilter } from '@nestjs/core';
 
@@ -23,8 +25,8 @@ export class RefusalFilter extends BaseExceptionFilter {
   /** `config` is missing if a linked package has its own copy of Nest. The errors are then answered in the same way, but logged. */
   constructor(@Optional() @Inject(ApplicationConfig) config?: ApplicationConfig) {
     super();
-    // Nest tries the first global filter last. As an APP_FILTER, this one would take precedence over those of the root module.
-    config?.getGlobalFilters().unshift(this);
+    // As an APP_FILTER, this one would take precedence over those of the root module.
+    if (config) addLastFilter(config, this);
   }
 
   override catch({ statusCode, message }: Refusal, host: ArgumentsHost): void {

@@ -1,6 +1,7 @@
 /** Turns propagation on for one application: its handlers join their callers' transactions, and its clients pass transactions on. */
 import { checkPropagation, type PropagationOptions } from '@assent/context';
 import { OptionError } from '@assent/protocol';
+import { isClientProxy } from '@assent/runtime/nest-internals';
 import {
   type FactoryProvider,
   type InjectionToken,
@@ -19,7 +20,6 @@ import { carryThroughProxy } from './client-proxy.js';
 import { joinInControllers } from './controllers.js';
 import { warnOfCustomServers } from './custom-servers.js';
 import { prepareProxies } from './find-proxies.js';
-import { isClientProxy } from './transports.js';
 
 /**
  * Lets a `ClientProxy` or an axios instance carry global transactions, and returns it. An axios instance carries them only to `hosts`.
@@ -91,7 +91,7 @@ interface Options {
 const PROPAGATION = Symbol.for('assent.propagation');
 
 /** A hybrid application binds its handlers before any lifecycle hook, so they are prepared while the providers are created. */
-function setUp({ propagation }: Options, client: object, config?: ApplicationConfig, modules?: ModulesContainer): object {
+async function setUp({ propagation }: Options, client: object, config?: ApplicationConfig, modules?: ModulesContainer): Promise<object> {
   if (!propagation) return {};
   if (modules === undefined)
     throw new OptionError('The option propagation needs the same copy of Nest as the application. Install Assent instead of linking it.');
@@ -99,7 +99,7 @@ function setUp({ propagation }: Options, client: object, config?: ApplicationCon
   // A test may have replaced the client with any value.
   applicationsByClient.set(Object(client) as object, application);
   // In early versions of Nest 10, an application context has no configuration. It serves no controllers either.
-  if (config !== undefined) joinInControllers(config, modules, application);
+  if (config !== undefined) await joinInControllers(config, modules, application);
   warnOfCustomServers(modules);
   return application;
 }
@@ -112,7 +112,7 @@ export function propagationProvider(options: InjectionToken): FactoryProvider {
 
 /** The provider of `ParticipantModule`, which does nothing in an application that has `AssentModule`. */
 export function fallbackPropagationProvider(options: InjectionToken): FactoryProvider {
-  const useFactory: typeof setUp = (given, client, config, modules) => {
+  const useFactory: typeof setUp = async (given, client, config, modules) => {
     const hasAssentModule = [...(modules?.values() ?? [])].some((module) => module.hasProvider(PROPAGATION));
     if (hasAssentModule || !given.propagation) return {};
     config?.addGlobalInterceptor(new ErrorStatusInterceptor({ propagation: given.propagation }));

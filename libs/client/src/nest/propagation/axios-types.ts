@@ -1,4 +1,5 @@
 /** The parts of axios 1.x that propagation uses, and how to recognize an instance. */
+import { isHttpService } from '@assent/runtime/nest-internals';
 
 export interface Redirect {
   readonly href: string;
@@ -44,10 +45,7 @@ export function isAxios(value: unknown): value is Axios {
   return Array.isArray(interceptors?.request?.handlers) && create !== undefined && !('mock' in create);
 }
 
-/** Returns the instance behind a real `HttpService`. It asks the prototype first, because a provider's own getters may throw. */
+/** Returns the instance behind a real `HttpService`. */
 export function axiosOfService(provider: unknown): Axios | undefined {
-  const prototype = Reflect.getPrototypeOf(Object(provider) as object) ?? {};
-  if (!('makeObservable' in prototype)) return undefined;
-  const { axiosRef } = provider as { readonly axiosRef?: unknown };
-  return isAxios(axiosRef) ? axiosRef : undefined;
+  return isHttpService(provider) && isAxios(provider.axiosRef) ? provider.axiosRef : undefined;
 }

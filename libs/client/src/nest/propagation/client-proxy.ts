@@ -7,11 +7,11 @@ import { randomUUID } from 'node:crypto';
 import { inspect, types } from 'node:util';
 import { currentContext, runInContext, shared, type TransactionContext } from '@assent/context';
 import { header } from '@assent/protocol';
+import { type AddedHeaders, type ClientProxy, isRecord, type Reply, type Transport, transportOf } from '@assent/runtime/nest-internals';
 import { Observable, type Observer, type Subscription } from 'rxjs';
 import { CarriedRequest, currentUnit, isCarriedByHand, PropagationError, resuming } from '../../units/index.js';
 import { envelopeIn, WITH_BRANCHES } from './envelope.js';
 import { isGrpcProxy, resumeGrpcReplies } from './grpc.js';
-import { type AddedHeaders, type ClientProxy, isRecord, type Reply, type Transport, transportOf } from './transports.js';
 
 const REQUEST = Symbol('CarriedRequest');
 

@@ -2,14 +2,14 @@
  * Installs the interceptor that lets handlers join a transaction. It runs before all others, to report the branches after them, and after
  * all others, to see the errors that they hide. Hybrid applications skip global interceptors, so each controller gets it too.
  */
+
+import { addOutermostInterceptor, editInterceptors, isRpcHandler, provideInterceptor } from '@assent/runtime/nest-internals';
 import { type CallHandler, type ExecutionContext, Inject, type NestInterceptor, Optional } from '@nestjs/common';
 import { type ApplicationConfig, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import type { Observable } from 'rxjs';
 import type { Application } from '../../units/index.js';
+import { keepFilterReplies } from './filters.js';
 import { handleJoined } from './handlers.js';
-
-/** The metadata key of `@UseInterceptors`, which can only append. */
-const INTERCEPTORS = '__interceptors__';
 
 const applications = new WeakMap<ModulesContainer, Application>();
 
@@ -23,28 +23,29 @@ class JoiningInterceptor implements NestInterceptor {
   }
 }
 
-export function joinInControllers(config: ApplicationConfig, modules: ModulesContainer, application: Application): void {
+export async function joinInControllers(config: ApplicationConfig, modules: ModulesContainer, application: Application): Promise<void> {
   applications.set(modules, application);
   const interceptor = new JoiningInterceptor(modules);
-  config.getGlobalInterceptors().unshift(interceptor);
+  addOutermostInterceptor(config, interceptor);
+  const rpcTargets: object[] = [];
   for (const module of modules.values()) {
-    // Nest has already scanned the controllers, so it knows the class only if an earlier application has added it to them.
-    const lacksInstance = module.controllers.size > 0 && !module.injectables.has(JoiningInterceptor);
-    if (lacksInstance) module.addInjectable({ provide: JoiningInterceptor, useValue: interceptor }, 'interceptor');
-    for (const { metatype } of module.controllers.values()) if (metatype) addTo(metatype);
+    for (const { metatype: controller } of module.controllers.values()) {
+      if (!controller) continue;
+      provideInterceptor(module, interceptor);
+      const methods = methodsOf(controller);
+      editInterceptors(controller, (given) => [JoiningInterceptor, ...withoutOurs(given)]);
+      for (const method of methods) editInterceptors(method, (given) => [...withoutOurs(given), JoiningInterceptor]);
+      if (methods.some(isRpcHandler)) rpcTargets.push(controller, ...methods);
+    }
   }
+  if (rpcTargets.length > 0) await keepFilterReplies(config, modules, rpcTargets);
 }
 
-function addTo(controller: { readonly prototype: unknown }): void {
-  Reflect.defineMetadata(INTERCEPTORS, [JoiningInterceptor, ...otherInterceptorsOf(controller)], controller);
+function methodsOf(controller: { readonly prototype: unknown }): object[] {
   const prototype = controller.prototype as Readonly<Record<string, object>>;
-  for (const name of new MetadataScanner().getAllMethodNames(prototype)) {
-    const method = prototype[name]!;
-    Reflect.defineMetadata(INTERCEPTORS, [...otherInterceptorsOf(method), JoiningInterceptor], method);
-  }
+  return new MetadataScanner().getAllMethodNames(prototype).map((name) => prototype[name]!);
 }
 
-function otherInterceptorsOf(target: object): unknown[] {
-  const interceptors = (Reflect.getMetadata(INTERCEPTORS, target) ?? []) as readonly unknown[];
+function withoutOurs(interceptors: readonly unknown[]): unknown[] {
   return interceptors.filter((interceptor) => interceptor !== JoiningInterceptor);
 }

@@ -1,13 +1,13 @@
 /** Warns of custom transports, because Nest runs a handler that has an interceptor only if its transport subscribes to the result. */
+
+import { isA, watchRpcServers } from '@assent/runtime/nest-internals';
 import { Logger } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { isA } from './transports.js';
 
 const SERVERS_OF_NEST = ['ServerTCP', 'ServerRedis', 'ServerNats', 'ServerMqtt', 'ServerGrpc', 'ServerRMQ', 'ServerKafka'];
 
-/** Older versions of Nest do not reveal their servers. */
-export function warnOfCustomServers(modules: Partial<ModulesContainer>): void {
-  modules.getRpcTargetRegistry?.<object>().subscribe((server) => {
+export function warnOfCustomServers(modules: ModulesContainer): void {
+  watchRpcServers(modules, (server) => {
     if (SERVERS_OF_NEST.some((name) => isA(name, server))) return;
     new Logger('Assent').warn(
       `The option propagation gives every handler an interceptor, so the custom transport ${server.constructor.name} must subscribe to ` +

@@ -1,6 +1,6 @@
 /** The single reply in which a message handler reports its branches. The sender gets the same responses from it as without a transaction. */
 import { header } from '@assent/protocol';
-import { copyOf, isA, isKafkaRecord, isRecord } from './transports.js';
+import { copyOf, isA, isAmbiguousKafkaRecord, isKafkaRecord, isRecord } from '@assent/runtime/nest-internals';
 
 /** The value of the header `assent-reply` with which a sender asks for an envelope. */
 export const WITH_BRANCHES = 'branches';
@@ -8,12 +8,15 @@ export const WITH_BRANCHES = 'branches';
 interface Envelope {
   readonly [header.branches]: string;
   readonly responses: readonly unknown[];
+  /** The responses as a Nest delivers them that takes an ambiguous Kafka record for a payload. */
+  readonly payloads?: readonly unknown[];
 }
 
 /** Older versions of Nest deliver a handler's record as it is, with its payload in `data`. */
 export function envelopeIn(response: unknown): Envelope | undefined {
   if (isEnvelope(response)) return response;
-  const record = Object(response) as { readonly data?: unknown };
+  const record = Object(response) as { readonly data?: unknown; readonly value?: unknown };
+  if (isEnvelope(record.value) && record.value.payloads) return { ...record.value, responses: record.value.payloads };
   if (!isEnvelope(record.data)) return undefined;
   return { ...record.data, responses: record.data.responses.map((data) => ({ ...record, data })) };
 }
@@ -25,14 +28,21 @@ function isEnvelope(response: unknown): response is Envelope {
 
 /** If the last response is a record, the reply keeps its headers and options. `context` is the one that the transport gave the handler. */
 export function envelopeOf(report: string, responses: readonly unknown[], context: unknown): unknown {
+  if (isA('KafkaContext', context)) return kafkaEnvelopeOf(report, responses);
   const last = responses.at(-1);
-  if (isA('KafkaContext', context)) {
-    const value: Envelope = { [header.branches]: report, responses: responses.map(asKafkaDelivers) };
-    return isKafkaRecord(last) ? { ...last, value } : value;
-  }
   const payloads = responses.map((response) => (isRecord(response) ? response.data : response));
   const data: Envelope = { [header.branches]: report, responses: payloads.filter((payload) => payload !== undefined) };
   return isRecord(last) ? copyOf(last, { data }) : data;
+}
+
+function kafkaEnvelopeOf(report: string, responses: readonly unknown[]): unknown {
+  const last = responses.at(-1);
+  const record = isKafkaRecord(last) ? last : undefined;
+  const value: Envelope = { [header.branches]: report, responses: responses.map(asKafkaDelivers) };
+  if (!responses.some(isAmbiguousKafkaRecord)) return record === undefined ? value : { ...record, value };
+  // The reply is ambiguous too, so the form in which it arrives tells the sender how this version of Nest treats the responses.
+  const payloads = responses.map((response) => asKafkaDelivers(isAmbiguousKafkaRecord(response) ? { value: response } : response));
+  return { ...record, isAmbiguous: true, value: { ...value, payloads } };
 }
 
 /** Over Kafka, Nest sends a value as text and parses only objects and arrays, so the number 7 arrives as "7". */

@@ -1,8 +1,8 @@
 /** Finds and prepares the `ClientProxy` instances of an application, whether Nest injects them or its classes hold their own. */
 import { types } from 'node:util';
+import { isClientProxy } from '@assent/runtime/nest-internals';
 import type { ModulesContainer } from '@nestjs/core';
 import { carryThroughProxy } from './client-proxy.js';
-import { isClientProxy } from './transports.js';
 
 /** Afterwards, their replies resume in the subscriber's context, and they carry the transactions of clients with `propagation`. */
 export function prepareProxies(modules: ModulesContainer): void {

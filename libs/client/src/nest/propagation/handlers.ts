@@ -2,18 +2,14 @@
 import { AsyncResource } from 'node:async_hooks';
 import { currentContext, type HeaderReader, inTraceOf, readContext, runInContext, type TransactionContext } from '@assent/context';
 import { header } from '@assent/protocol';
+import { isEventHandler, type RpcContext, readerOfMessage } from '@assent/runtime/nest-internals';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
 import { finalize, Observable } from 'rxjs';
 import { type Application, currentUnit, PropagationError, runWithoutUnit, Unit } from '../../units/index.js';
 import { envelopeOf, WITH_BRANCHES } from './envelope.js';
-import { type RpcContext, readerOfMessage } from './transports.js';
 
 /** An endless stream with a branch would otherwise fill the memory. */
 const MAX_HELD_RESPONSES = 10_000;
-
-/** The metadata with which `@EventPattern` marks a handler. */
-const HANDLER_TYPE = 'microservices:handler_type';
-const EVENT_HANDLER = 2;
 
 interface HttpResponse {
   readonly headersSent?: boolean;
@@ -57,7 +53,7 @@ function readerOf(execution: ExecutionContext): HeaderReader {
   if (execution.getType() !== 'rpc') return () => undefined;
   const read = readerOfMessage(execution.switchToRpc().getContext<RpcContext | undefined>());
   // An event may name the transaction that has caused it, but nobody waits for the branches of its handler.
-  const isEvent = Reflect.getMetadata(HANDLER_TYPE, execution.getHandler()) === EVENT_HANDLER && read(header.reply) === undefined;
+  const isEvent = isEventHandler(execution.getHandler()) && read(header.reply) === undefined;
   return isEvent ? () => undefined : read;
 }
 

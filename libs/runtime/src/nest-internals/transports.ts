@@ -1,6 +1,6 @@
 /**
  * Where each transport of `@nestjs/microservices` keeps the headers of a message. Nest has no public hook for most of them, so this file
- * uses protected members of its clients, and test/propagation runs it on each major version.
+ * uses protected members of its clients. If a client stopped calling one of them, its messages would lack the added headers.
  */
 import type { HeaderReader } from '@assent/context';
 import type { Observable } from 'rxjs';
@@ -22,7 +22,7 @@ export interface ClientProxy {
   send: (pattern: unknown, data: unknown, ...others: unknown[]) => Observable<unknown>;
   publish: (packet: Packet, callback: (reply: Reply) => void) => unknown;
   readonly serializer: { serialize(data: unknown, options: unknown): unknown };
-  mergeHeaders(given?: unknown): unknown;
+  mergeHeaders(...given: unknown[]): unknown;
 }
 
 interface NatsHeaders extends Iterable<[string, string[]]> {
@@ -38,11 +38,12 @@ export type AddedHeaders = (read: (name: string) => unknown) => Readonly<Record<
 export type Transport = (client: ClientProxy, packet: Packet, added: AddedHeaders) => readonly [ClientProxy, Packet];
 
 const inNatsHeaders: Transport = (client, packet, added) => {
-  const mergeHeaders = (given?: NatsHeaders) => {
+  const mergeHeaders = (given?: NatsHeaders | Readonly<Record<string, string>>, ...others: unknown[]) => {
     // Only the client knows its NATS package, and it creates headers if its options have some.
     const copy = viewOf(client, { options: { headers: {} } }).mergeHeaders() as NatsHeaders;
-    for (const [name, values] of given ?? []) for (const value of values) copy.append(name, value);
-    const merged = client.mergeHeaders(copy) as NatsHeaders;
+    const entries = given && Symbol.iterator in given ? (given as NatsHeaders) : Object.entries(given ?? {});
+    for (const [name, values] of entries) for (const value of [values].flat()) copy.append(name, value);
+    const merged = client.mergeHeaders(copy, ...others) as NatsHeaders;
     for (const [name, value] of Object.entries(added((known) => merged.get(known)))) merged.set(name, value);
     return merged;
   };
@@ -50,7 +51,7 @@ const inNatsHeaders: Transport = (client, packet, added) => {
 };
 
 const inRabbitMqHeaders: Transport = (client, packet, added) => {
-  const mergeHeaders = (given?: Headers) => extended(client.mergeHeaders(given) as Headers | undefined, added);
+  const mergeHeaders = (...given: unknown[]) => extended(client.mergeHeaders(...given) as Headers | undefined, added);
   return [viewOf(client, { mergeHeaders }), packet];
 };
 
@@ -59,7 +60,8 @@ const inKafkaHeaders: Transport = (client, packet, added) => {
     // Nest's serializer encodes a record in place, after which a retry would no longer look unchanged.
     const copy = isKafkaRecord(data) ? copyOf(data, {}) : data;
     const record = (await client.serializer.serialize(copy, options)) as { readonly headers?: Headers };
-    return { ...record, headers: extended(record.headers, added) };
+    const own = 'mergeMetadata' in client ? { ...packet.metadata, ...record.headers } : record.headers;
+    return { ...record, headers: extended(own, added) };
   };
   return [viewOf(client, { serializer: { serialize } }), packet];
 };
@@ -97,9 +99,16 @@ export function isClientProxy(provider: unknown): provider is ClientProxy {
   return 'assignPacketId' in prototype && (provider as { readonly routingMap?: unknown }).routingMap instanceof Map;
 }
 
-/** Nest's own test for a Kafka record, as opposed to a bare payload. */
+/** True if any version of Nest takes this for a Kafka record, as opposed to a bare payload. */
 export function isKafkaRecord(data: unknown): data is { readonly value?: unknown } {
   return typeof data === 'object' && data !== null && ('key' in data || 'value' in data);
+}
+
+const KAFKA_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'];
+
+/** True for an object such as `{ value: 5, currency: 'EUR' }`, which is a record for older versions of Nest and a payload for newer ones. */
+export function isAmbiguousKafkaRecord(data: unknown): boolean {
+  return isKafkaRecord(data) && Object.keys(data).some((name) => !KAFKA_FIELDS.includes(name));
 }
 
 export function isRecord(data: unknown): data is { readonly data: unknown } {

@@ -1,0 +1,71 @@
+/**
+ * Keeps the replies of the application's exception filters as they are without our interceptor. Behind any interceptor, most versions of
+ * Nest take the `throwError` of an async filter for a successful reply, and fail on a filter's plain value.
+ */
+import {
+  type FilterHandling,
+  filtersOf,
+  probeFilterHandling,
+  type RpcServer,
+  watchFilters,
+  watchRpcServers,
+} from '@assent/runtime/nest-internals';
+import { type ArgumentsHost, type ExceptionFilter, Logger } from '@nestjs/common';
+import type { ApplicationConfig, ModulesContainer } from '@nestjs/core';
+import { catchError, from, isObservable, mergeMap, of } from 'rxjs';
+
+/** The `catch` functions that this file has created. */
+const adapted = new WeakSet<object>();
+const warnedClasses = new WeakSet<object>();
+/** Nest creates a host for each error, so only the first call with a host is its own. */
+const seenHosts = new WeakSet<ArgumentsHost>();
+
+const flatten = mergeMap((reply: unknown) => (isObservable(reply) ? reply : of(reply)));
+
+/** `targets` are the message handlers and their controllers. */
+export async function keepFilterReplies(config: ApplicationConfig, modules: ModulesContainer, targets: readonly object[]): Promise<void> {
+  const handling = await probeFilterHandling();
+  if (handling.resolvesResults) return;
+  for (const filter of targets.flatMap(filtersOf)) adapt(filter, handling);
+  watchFilters(config, modules, (filter) => adapt(filter, handling));
+  watchRpcServers(modules, flattenReplies);
+}
+
+/** Changes the instance instead of its class, which other applications and `super.catch` use as well. */
+function adapt(candidate: unknown, { replyToFailure }: FilterHandling): void {
+  const filter = Object(candidate) as { readonly catch?: ExceptionFilter['catch'] };
+  const original = filter.catch;
+  if (typeof original !== 'function' || adapted.has(original)) return;
+  const apply = (_original: unknown, self: unknown, parameters: [unknown, ArgumentsHost]) => {
+    const [, host] = parameters;
+    const isCallOfNest = host?.getType?.() === 'rpc' && !seenHosts.has(host);
+    if (isCallOfNest) seenHosts.add(host);
+    const result: unknown = original.apply(self, parameters);
+    if (!isCallOfNest || !result || isObservable(result)) return result;
+    return from(Promise.resolve(result)).pipe(catchError(replyToFailure), flatten);
+  };
+  // A proxy keeps the members of a test's spy.
+  const value = new Proxy(original, { apply });
+  adapted.add(value);
+  if (!Reflect.defineProperty(filter, 'catch', { value, configurable: true, writable: true })) warnOf(filter);
+}
+
+function warnOf(filter: object): void {
+  if (warnedClasses.has(filter.constructor)) return;
+  warnedClasses.add(filter.constructor);
+  new Logger('Assent').warn(
+    `The option propagation cannot reach the property catch of the exception filter ${filter.constructor.name}. For a message, it must ` +
+      'return an Observable and not be async, or Nest may send its error as a successful reply. Otherwise, do not freeze the filter.',
+  );
+}
+
+/** A hybrid application's microservice can have global filters of its own, which are out of reach. Their errors must stay errors. */
+function flattenReplies(server: RpcServer): void {
+  const apply = async (handler: (...parameters: unknown[]) => Promise<unknown>, _this: unknown, parameters: unknown[]) => {
+    const replies = await handler(...parameters);
+    return isObservable(replies) ? replies.pipe(flatten) : replies;
+  };
+  const { addHandler } = server;
+  // Nest links the handlers of one event through their properties, which a proxy passes on.
+  server.addHandler = (pattern, handler, ...others) => addHandler.call(server, pattern, new Proxy(handler, { apply }), ...others);
+}

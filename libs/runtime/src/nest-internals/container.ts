@@ -1,0 +1,93 @@
+/** The internals of Nest's core: its modules and providers, the metadata of its decorators, and its HTTP adapters. */
+import type { ExceptionFilter, HttpServer, InjectableOptions, NestInterceptor } from '@nestjs/common';
+import type { ApplicationConfig, DiscoveryService, ModulesContainer } from '@nestjs/core';
+
+type Module = NonNullable<ReturnType<ModulesContainer['get']>>;
+type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];
+
+/** The metadata keys of `@UseInterceptors`, `@UseFilters` and `@Injectable`. */
+const INTERCEPTORS = '__interceptors__';
+const FILTERS = '__exceptionFilters__';
+const SCOPE_OPTIONS = 'scope:options';
+/** The metadata keys under which TypeScript and `@Inject` describe constructor parameters. */
+const PARAMETERS = ['design:paramtypes', 'self:paramtypes'];
+
+/** Nest starts the module that is farthest from the root first. Without the member, hooks run in the order of the imports. */
+export function setDistance(module: Module, distance: number): void {
+  module.distance = distance;
+}
+
+/** Settles when Nest has created the provider's instance. Without the member, it resolves at once. */
+export async function untilCreated(provider: Wrapper): Promise<void> {
+  await provider.settlementSignal?.asPromise();
+}
+
+/** The argument of a class's `@Injectable()`. Without the metadata, the class counts as a singleton. */
+export function injectableOptionsOf(type: object): InjectableOptions | undefined {
+  return Reflect.getMetadata(SCOPE_OPTIONS, type) as InjectableOptions | undefined;
+}
+
+/** False without the metadata by which Nest finds the arguments of a constructor. */
+export function declaresDependencies(type: object): boolean {
+  return PARAMETERS.some((key) => Reflect.hasMetadata(key, type));
+}
+
+/** An adapter lists its connections only under `forceCloseConnections`, which Nest does not expose. False without the member. */
+export function hasConnectionsToCloseByForce(adapter: HttpServer): boolean {
+  const { openConnections } = adapter as { readonly openConnections?: ReadonlySet<unknown> };
+  return (openConnections?.size ?? 0) > 0;
+}
+
+/** False for a mock, and without the member. It asks only the prototype, because a provider's own getters may throw. */
+export function isHttpService(provider: unknown): provider is { readonly axiosRef?: unknown } {
+  return 'makeObservable' in (Reflect.getPrototypeOf(Object(provider) as object) ?? {});
+}
+
+/** Edits the list of a controller or method, to which `@UseInterceptors` can only append. Under another key, Nest would ignore it. */
+export function editInterceptors(target: object, edit: (interceptors: readonly unknown[]) => unknown[]): void {
+  const interceptors = (Reflect.getMetadata(INTERCEPTORS, target) ?? []) as readonly unknown[];
+  Reflect.defineMetadata(INTERCEPTORS, edit(interceptors), target);
+}
+
+/** Supplies an interceptor whose class Nest has not seen when it scanned the module's controllers. Throws without the members. */
+export function provideInterceptor(module: Module, interceptor: NestInterceptor): void {
+  const provide = interceptor.constructor;
+  if (!module.injectables.has(provide)) module.addInjectable({ provide, useValue: interceptor }, 'interceptor');
+}
+
+/** Adds a global interceptor that runs before all others. It would have no effect if Nest handed out a copy of its list. */
+export function addOutermostInterceptor(config: ApplicationConfig, interceptor: NestInterceptor): void {
+  config.getGlobalInterceptors().unshift(interceptor);
+}
+
+/** Adds a global filter that Nest tries after all others. It would have no effect if Nest handed out a copy of its list. */
+export function addLastFilter(config: ApplicationConfig, filter: ExceptionFilter): void {
+  config.getGlobalFilters().unshift(filter);
+}
+
+/** The classes and instances in the `@UseFilters` of a controller or method. It is empty without the metadata. */
+export function filtersOf(target: object): readonly unknown[] {
+  return (Reflect.getMetadata(FILTERS, target) ?? []) as readonly unknown[];
+}
+
+/**
+ * Reports each global filter, and each filter that Nest creates in any scope, before Nest binds it to a handler. A filter is reported many
+ * times, and so is its placeholder. Without the member `subtype`, only the global singletons are reported.
+ */
+export function watchFilters(config: ApplicationConfig, modules: ModulesContainer, report: (filter: unknown) => void): void {
+  const getGlobalFilters = config.getGlobalFilters.bind(config);
+  config.getGlobalFilters = () => {
+    const filters = getGlobalFilters();
+    for (const filter of filters) report(filter);
+    return filters;
+  };
+  const enhancers = [...modules.values()].flatMap((module) => [...module.injectables.values()]);
+  for (const wrapper of enhancers.filter(({ subtype }) => subtype === 'filter')) {
+    const getInstance = wrapper.getInstanceByContextId.bind(wrapper);
+    wrapper.getInstanceByContextId = (...context) => {
+      const host = getInstance(...context);
+      report(host?.instance);
+      return host;
+    };
+  }
+}

@@ -1,0 +1,7 @@
+/**
+ * The private and undocumented members of Nest that the libraries use. Each accessor says what happens without its member, and
+ * test/propagation checks them on each major version.
+ */
+export * from './container.js';
+export * from './microservices.js';
+export * from './transports.js';

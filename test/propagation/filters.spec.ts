@@ -1,0 +1,27 @@
+/** The replies of a message handler's exception filters, with and without Assent, on each major version of Nest. */
+import type * as FilteredService from './support/filtered-service.js';
+import { loadOnNest } from './support/versions.js';
+
+describe.each([10, 11, 12])('on Nest %i', (major) => {
+  let kit = loadOnNest<typeof FilteredService>(major, './filtered-service.js');
+  // The library imports a part of Nest only when an application starts.
+  beforeAll(() => {
+    kit = loadOnNest(major, './filtered-service.js');
+  });
+
+  it.each(Object.keys(kit.places) as (keyof typeof kit.places)[])('%s replies as it does without Assent', async (place) => {
+    const expected = await kit.repliesOf(kit.places[place](), false);
+    expect(JSON.stringify(expected.replies.asyncError)).toMatch(/"error":"declined"|isText/);
+    expect(await kit.repliesOf(kit.places[place](), {})).toEqual(expected);
+  });
+
+  it('warns once of a filter that it cannot reach, unless Nest needs no help', async () => {
+    const { warnings } = await kit.repliesOf(kit.frozen(), {});
+    expect(warnings).toEqual(major < 12 ? [expect.stringContaining('the exception filter PropertyFilter')] : []);
+  });
+
+  (major > 10 ? it : it.skip)("keeps the error of a connected microservice's own global filter", async () => {
+    const { replies } = await kit.repliesOf(kit.deferred(), {});
+    expect(replies.asyncError).toMatchObject([{ error: 'declined' }]);
+  });
+});
