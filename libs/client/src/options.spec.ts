@@ -1,6 +1,7 @@
 import { aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { resolveClientOptions } from './client-options.js';
 import { AssentClient, type AssentClientOptions, GlobalTransaction, type GlobalTransactionMethodOptions } from './index.js';
-import { defaultRetryBounds, readRetryBounds } from './retrier.js';
+import { defaultRetryBounds } from './retrier.js';
 
 const NO_TIME = { timeoutMs: Number.NaN };
 
@@ -19,7 +20,8 @@ describe('the options of a client', () => {
   });
 
   it('have the same effect by the names of the first version', () => {
-    expect(readRetryBounds({ firstIntervalMs: 300, capMs: 400 })).toEqual({
+    const { retry } = resolveClientOptions({ baseUrl: 'http://127.0.0.1:1', retry: { firstIntervalMs: 300, capMs: 400 } });
+    expect(retry).toEqual({
       ...defaultRetryBounds,
       initialIntervalMs: 300,
       maxIntervalMs: 400,

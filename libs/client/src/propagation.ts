@@ -14,8 +14,8 @@ import {
 } from '@assent/context';
 import { AssentClient } from './assent-client.js';
 import { currentScope, joinableScope } from './choose-scope.js';
+import { refuseUnknownOptions } from './client-options.js';
 import type { GlobalTransactionOptions, GlobalTransaction as RunningTransaction } from './global-transaction.js';
-import { refuseUnknownOptions } from './option-names.js';
 import { checkWaiting } from './requests.js';
 import type { Send } from './scope.js';
 import { contentOf, headersForFetch, isPropagating, READ_METHODS } from './units/index.js';

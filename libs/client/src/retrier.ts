@@ -2,7 +2,6 @@
  * Retries requests to the coordinator that get no response, or a response that reports an unknown outcome or a temporary problem. Retrying
  * is safe, because the gid makes every command idempotent.
  */
-import { checkOptions, MAX_TIMER_MS, underPresentNames, wholeNumberFrom, withDefaults } from '@assent/protocol';
 import { AssentRequestError, AssentUnavailableError, type ProblemDetails } from './errors.js';
 import { type HttpAnswer, isNodeFailure, NoAnswer } from './http-channel.js';
 import { NoFreeConnection } from './request-queue.js';
@@ -31,19 +30,6 @@ export interface FormerRetryBounds {
   readonly firstIntervalMs?: number;
   /** @deprecated Use `maxIntervalMs` instead. */
   readonly capMs?: number;
-}
-
-/** Validates the retry options and fills in the defaults. Throws `OptionError` if an option is invalid. */
-export function readRetryBounds(given: Partial<RetryBounds> & FormerRetryBounds): RetryBounds {
-  const bounds = underPresentNames<Partial<RetryBounds>>(given, { firstIntervalMs: 'initialIntervalMs', capMs: 'maxIntervalMs' });
-  const wait = wholeNumberFrom(0, MAX_TIMER_MS);
-  checkOptions('retry of AssentClient', bounds, {
-    attempts: wholeNumberFrom(1, 1_000_000),
-    forMs: wait,
-    initialIntervalMs: wait,
-    maxIntervalMs: wait,
-  });
-  return withDefaults(defaultRetryBounds, bounds);
 }
 
 /** The clock and the source of randomness, which tests can replace. */

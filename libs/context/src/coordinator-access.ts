@@ -1,5 +1,6 @@
 /** How every client in a service reaches a separate coordinator: which of its nodes gets the next request, and with which key. */
 import { baseUrl, checkOptions, credential, listOf, type OptionRule, required } from '@assent/protocol';
+import type { OptionTable } from './resolve-options.js';
 import { withoutScopes } from './scope.js';
 
 /** An API key or a token, or a function that returns the current one. The function is called for every request, so it should cache. */
@@ -20,6 +21,11 @@ export const coordinatorKey: OptionRule = {
   allowed: `${credential.allowed}, or a function that returns them`,
   accepts: (value) => typeof value === 'function' || credential.accepts(value),
 };
+
+export const addressOptions = {
+  urls: { rule: required(listOf(baseUrl, 1)) },
+  key: { rule: coordinatorKey, method: true },
+} satisfies OptionTable<CoordinatorAccess>;
 
 /** Validates the `coordinator` option. Throws `OptionError` if it is invalid. */
 export function checkCoordinatorOptions(options: CoordinatorAccess, owner: string): void {

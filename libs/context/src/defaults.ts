@@ -2,45 +2,93 @@
 import { type OptionRule, oneOf } from '@assent/protocol';
 import { rejectionFrom4xx } from './http-rejection.js';
 
+/** What only `defaults` can turn on. Code reads these entries from its settings, and never compares a version. */
+const WITHOUT_DEFAULTS = {
+  /** An unknown option is an error instead of a warning. */
+  refusesUnknownOptions: false,
+  /** A handler fails if it returns while its database client is still preparing one of its statements. */
+  refusesUnsentStatements: false,
+  /** Without the option `isFailure`, a result that looks like a failure does not commit. */
+  doubtsResults: false,
+  /** A rejection leaves a message handler as an `RpcException`. */
+  mapsRpcRejections: false,
+  /** The client waits longer for a try without `timeoutMs` while that try is merely slow. */
+  extendsSlowTries: false,
+  /** The initiator's `send` fails if it has no reply by the transaction's deadline. */
+  limitsReplyWait: false,
+  /** A modifying HTTP request in a `try` or `action` logs a warning. */
+  warnsOfOutsideRequests: false,
+  /** A request that leaves its transaction behind says so in a header. */
+  marksUncarried: false,
+  /** gRPC clients carry the transaction to the listed hosts. */
+  carriesGrpc: false,
+  /** A call of an inline step gets more time than the standard policy gives to other calls. */
+  extendsInlineCalls: false,
+  /** An inline step that changes the saga's payload logs a warning. */
+  warnsOfChangedPayloads: false,
+  /** A write logs a warning if its handler has returned and another one is running. */
+  warnsOfForeignWrites: false,
+  /** Slow calls may share a batch with calls of their own contract and operation. */
+  batchesSlowCalls: false,
+};
+
+export type Behaviour = Readonly<typeof WITHOUT_DEFAULTS>;
+
+const SINCE_0_6 = {
+  strict: true,
+  observables: 'await',
+  toRejection: rejectionFrom4xx,
+  ownConnections: true,
+  propagation: Object.freeze({}),
+  refusesUnknownOptions: true,
+  refusesUnsentStatements: true,
+} as const;
+
 /** What each value of `defaults` supplies. Services rely on a released entry, so it must never change. */
 const DEFAULTS = {
-  '0.6': {
-    strict: true,
-    observables: 'await',
-    toRejection: rejectionFrom4xx,
-    ownConnections: true,
-    propagation: Object.freeze({}),
-    refusesUnknownOptions: true,
-    refusesUnsentStatements: true,
+  '0.6': SINCE_0_6,
+  '0.7': {
+    ...SINCE_0_6,
+    sharedRequests: true,
+    doubtsResults: true,
+    mapsRpcRejections: true,
+    extendsSlowTries: true,
+    limitsReplyWait: true,
+    warnsOfOutsideRequests: true,
+    marksUncarried: true,
+    carriesGrpc: true,
+    extendsInlineCalls: true,
+    warnsOfChangedPayloads: true,
+    warnsOfForeignWrites: true,
+    batchesSlowCalls: true,
   },
 } as const;
 
 /** The values of the option `defaults`. */
 export type DefaultsVersion = keyof typeof DEFAULTS;
 
-type Defaults = (typeof DEFAULTS)[DefaultsVersion];
-
 export const defaultsRule: OptionRule = oneOf(...Object.keys(DEFAULTS));
+
+/** Accepts any value, because unknown options are reported before the known ones are checked. */
+export function suppliedBy(defaults: unknown): Readonly<Record<string, unknown>> {
+  return defaultsRule.accepts(defaults) ? DEFAULTS[defaults as DefaultsVersion] : {};
+}
+
+export function behaviourOf(defaults: unknown): Behaviour {
+  const supplied = suppliedBy(defaults);
+  return Object.fromEntries(Object.keys(WITHOUT_DEFAULTS).map((name) => [name, supplied[name] === true])) as Behaviour;
+}
 
 /** Returns a copy of checked options, in which `defaults` has supplied those of `names` that are not set. */
 export function applyDefaults<Options extends { readonly defaults?: DefaultsVersion | undefined }>(
   options: Options,
-  names: readonly (keyof Defaults & keyof Options)[],
+  names: readonly (string & keyof Options)[],
 ): Options {
   if (options.defaults === undefined) return options;
-  const defaults: Defaults = DEFAULTS[options.defaults];
-  const unset = names.filter((name) => options[name] === undefined);
-  const supplied = Object.fromEntries<unknown>(unset.map((name: keyof Defaults) => [name, defaults[name]]));
-  // The options may be an instance of a configuration class with getters.
+  const supplied = Object.fromEntries(names.map((name) => [name, options[name] ?? suppliedBy(options.defaults)[name]]));
   return Object.setPrototypeOf({ ...options, ...supplied }, Reflect.getPrototypeOf(options)) as Options;
 }
 
-/** True if a handler fails when it returns while its database client is still preparing one of its statements. */
 export function refusesUnsentStatements(defaults: DefaultsVersion | undefined): boolean {
-  return defaults !== undefined && DEFAULTS[defaults].refusesUnsentStatements;
-}
-
-/** Accepts any value, because unknown options are reported before the known ones are checked. */
-export function refusesUnknownOptions(defaults: unknown): boolean {
-  return defaultsRule.accepts(defaults) && DEFAULTS[defaults as DefaultsVersion].refusesUnknownOptions;
+  return behaviourOf(defaults).refusesUnsentStatements;
 }

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { MAX_FRAME_LENGTH, MAX_STACK_FRAMES, type ThrownError } from '@assent/protocol';
 import { errorOf } from './scope.js';
 
-/** The injection token with which `ParticipantModule` passes `errorDetails`, `defaults` and `propagation` to the application's client. */
+/** The injection token with which `ParticipantModule` passes its `ServiceOptions` to the application's client. */
 export const ERROR_DETAILS = Symbol.for('assent.errorDetails');
 
 /** The coordinator stores no more than this, and cannot read a response that is too large. */

@@ -1,6 +1,6 @@
 /** Finds the options that nothing reads, which are usually misspelled (docs/reference/defaults.md#unknown-options). */
 import { OptionError, optionGroup } from '@assent/protocol';
-import { refusesUnknownOptions } from './defaults.js';
+import { behaviourOf } from './defaults.js';
 
 /**
  * The names of options. A name maps to `true`, or to the names of its members if those are our own options too. One that only another
@@ -38,7 +38,7 @@ export function reportUnknownOptions(
   defaults?: unknown,
   log: { warn(message: string): void } = { warn: (message) => process.emitWarning(message) },
 ): void {
-  if (messages.length > 0 && refusesUnknownOptions(defaults)) throw new OptionError(messages.join('\n'));
+  if (messages.length > 0 && behaviourOf(defaults).refusesUnknownOptions) throw new OptionError(messages.join('\n'));
   for (const message of messages) log.warn(message);
 }
 

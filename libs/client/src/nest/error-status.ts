@@ -1,6 +1,5 @@
 /** Gives the errors of the client an HTTP status when they leave a request's handler. */
 import { BusinessRejection, isErrorOf, type PropagationOptions } from '@assent/context';
-import { checkOptions, OptionError, oneOf, optionGroup, wholeNumberFrom } from '@assent/protocol';
 import { type CallHandler, type ExecutionContext, HttpException, type NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
 import {
@@ -46,15 +45,6 @@ const gidConflicts: ReadonlySet<string> = new Set([
 ]);
 /** The message of an error is exposed to the HTTP caller only if its status is below this one. */
 const FIRST_SERVER_ERROR = 500;
-
-const status = wholeNumberFrom(400, 599);
-
-/** Throws `OptionError` if `rejectionStatus` or `errorMessage` is invalid. */
-export function checkErrorStatus(options: ErrorStatusOptions): void {
-  checkOptions('AssentModule', options, { rejectionStatus: optionGroup, errorMessage: oneOf('text', 'code') });
-  for (const [code, value] of Object.entries(options.rejectionStatus ?? {}))
-    if (!status.accepts(value)) throw new OptionError(`AssentModule: rejectionStatus.${code} must be ${status.allowed}`);
-}
 
 /**
  * Attaches an HTTP status to the client's errors, for which Nest would otherwise respond with 500. Exception filters and `catch` blocks

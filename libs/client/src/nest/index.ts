@@ -3,9 +3,9 @@ export { COORDINATOR } from '@assent/embedded';
 export {
   AssentModule,
   type AssentModuleAsyncOptions,
-  type AssentModuleOptions,
   type AssentOptionsFactory,
 } from './assent.module.js';
 export { PropagationInterceptor } from './compat/propagation-interceptor.js';
 export type { ErrorStatusOptions } from './error-status.js';
+export type { AssentModuleOptions } from './module-options.js';
 export { propagate } from './propagation/index.js';

@@ -150,7 +150,7 @@ it('accepts deprecated options, and those for the NATS client', async () => {
 });
 
 it.each([
-  [{ defaults: '0.7' }, 'defaults is "0.7", but must be "0.6"'],
+  [{ defaults: '0.5' }, 'defaults is "0.5", but must be "0.6" or "0.7"'],
   [{ defaults: 0.6 }, 'defaults is 0.6, but must be "0.6"'],
   [{ observables: true }, '"warn" or "await"'],
   [{ toRejection: true }, 'a function or false'],

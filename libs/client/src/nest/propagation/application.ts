@@ -1,5 +1,5 @@
 /** Turns propagation on for one application: its handlers join their callers' transactions, and its clients pass transactions on. */
-import { checkPropagation, type PropagationOptions } from '@assent/context';
+import { checkPropagation, type PropagationOptions, type ServiceSettings } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import { isClientProxy } from '@assent/runtime/nest-internals';
 import {
@@ -84,14 +84,15 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
   }
 }
 
-interface Options {
-  readonly propagation?: PropagationOptions | false | undefined;
-}
-
 const PROPAGATION = Symbol.for('assent.propagation');
 
 /** A hybrid application binds its handlers before any lifecycle hook, so they are prepared while the providers are created. */
-async function setUp({ propagation }: Options, client: object, config?: ApplicationConfig, modules?: ModulesContainer): Promise<object> {
+async function setUp(
+  { propagation }: ServiceSettings,
+  client: object,
+  config?: ApplicationConfig,
+  modules?: ModulesContainer,
+): Promise<object> {
   if (!propagation) return {};
   if (modules === undefined)
     throw new OptionError('The option propagation needs the same copy of Nest as the application. Install Assent instead of linking it.');

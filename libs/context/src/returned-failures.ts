@@ -1,0 +1,100 @@
+/**
+ * Tells whether a result reports a failure. Only the option `isFailure` decides that. A result's shape never decides an outcome silently,
+ * and only makes the library ask for the option.
+ */
+import { types } from 'node:util';
+import type { OptionRule } from '@assent/protocol';
+import { BusinessRejection } from './result.js';
+
+/**
+ * Tells whether a result reports a failure. It also receives primitives, but never `undefined` or `null`, and it cannot be async.
+ * @example const isFailure: IsFailure = (result) => result.success === false;
+ */
+// biome-ignore lint/suspicious/noExplicitAny: one function receives the results of all methods, and must be able to read their members.
+export type IsFailure = (result: any) => boolean;
+
+export interface FailureSettings {
+  readonly isFailure?: IsFailure | false | undefined;
+  readonly doubtsResults?: boolean | undefined;
+}
+
+export type Verdict = 'success' | 'failure' | 'doubtful';
+
+/** The rule for the function of one method, which may rely on the type of that method's result. */
+export const failureRule: OptionRule = {
+  allowed: 'false, or a function that is not async',
+  accepts: (value) => value === false || (typeof value === 'function' && Reflect.get(value, Symbol.toStringTag) !== 'AsyncFunction'),
+  isSecret: true,
+};
+
+/** The function of a module or client sees all results, so `(result) => !result.success` would abort each method that returns an entity. */
+export const serviceFailureRule: OptionRule = {
+  ...failureRule,
+  allowed: `${failureRule.allowed} and returns false for {}, such as (result) => result.success === false, because it receives the results of all methods and handlers`,
+  accepts(value) {
+    try {
+      return failureRule.accepts(value) && judgeResult({}, { isFailure: value as IsFailure | false }) === 'success';
+    } catch {
+      return false;
+    }
+  },
+};
+
+/** What to tell the developer about a doubtful result. */
+export const DOUBTFUL_RESULT =
+  'The result looks like a failure. Set the option isFailure to a function that recognizes your failures, or to false if such a result may commit.';
+
+/** Throws what `isFailure` throws, which counts as an error of the code that has returned the result. */
+export function judgeResult(result: unknown, { isFailure, doubtsResults }: FailureSettings): Verdict {
+  if (result === undefined || result === null || isFailure === false) return 'success';
+  if (isFailure === undefined) return doubtsResults === true && looksLikeFailure(result) ? 'doubtful' : 'success';
+  const answer: unknown = isFailure(result);
+  if (typeof (answer as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function') {
+    // Nothing awaits the promise, so its rejection would end the process.
+    Promise.resolve(answer).catch(() => undefined);
+    throw new TypeError('The function in the option isFailure has returned a promise, but it cannot be async');
+  }
+  return answer ? 'failure' : 'success';
+}
+
+/** No shape that an entity may have belongs here, such as `status: 'failed'`. */
+function looksLikeFailure(result: unknown): boolean {
+  if (typeof result !== 'object') return false;
+  if (result instanceof Error || types.isNativeError(result)) return true;
+  const member = (name: string) => memberOf(result, name);
+  if (member('success') === false || member('ok') === false) return true;
+  if (member('_tag') === 'Left' || member('_tag') === 'Failure') return true;
+  const typeName = member('__typename');
+  if (typeof typeName === 'string' && (typeName.endsWith('Error') || Boolean(member('errorCode')))) return true;
+  return ['isErr', 'isLeft', 'isFailure'].some((name) => affirms(result, name));
+}
+
+/** The getters of some result classes throw for the side that the result does not have. */
+function memberOf(result: unknown, name: string): unknown {
+  try {
+    return (result as Readonly<Record<string, unknown>>)[name];
+  } catch {
+    return undefined;
+  }
+}
+
+/** Some libraries offer the flag as a property, and others as a method. */
+function affirms(result: unknown, name: string): boolean {
+  const flag = memberOf(result, name);
+  try {
+    return (typeof flag === 'function' ? flag.call(result) : flag) === true;
+  } catch {
+    return false;
+  }
+}
+
+/** Codes in lower case are left out, because the library's own codes have that form, and some of them change what the coordinator does. */
+const CODE = /^[A-Z][A-Z0-9_.-]{0,63}$/;
+
+/** Returns the rejection for a result that is a failure. */
+export function rejectionOfResult(result: unknown): BusinessRejection {
+  const codes = [memberOf(result, 'code'), memberOf(result, 'errorCode')];
+  const code = codes.find((one): one is string => typeof one === 'string' && CODE.test(one));
+  const message = memberOf(result, 'message');
+  return new BusinessRejection(code ?? 'FAILED', typeof message === 'string' ? message : 'A failure was returned');
+}

@@ -1,0 +1,45 @@
+/** The options that the client and the participant both take, and that an application's client inherits from its participant. */
+import { baseUrl, listOf, type OptionRule, oneOf, optionGroup } from '@assent/protocol';
+import { type DefaultsVersion, defaultsRule } from './defaults.js';
+import { type OptionTable, resolveOptions, type Settings } from './resolve-options.js';
+import { type IsFailure, serviceFailureRule } from './returned-failures.js';
+
+/** Configures how a global transaction travels with the application's own clients. */
+export interface PropagationOptions {
+  /** The URLs of the services to which Nest's `HttpService` carries the transaction, such as `http://payment:3001`. Only origins count. */
+  readonly hosts?: readonly string[] | undefined;
+}
+
+export const propagationRule: OptionRule = {
+  allowed: `${optionGroup.allowed}, such as {} or { hosts }, or false`,
+  accepts: (value) => value === false || optionGroup.accepts(value),
+};
+
+const host: OptionRule = {
+  allowed: 'a URL such as http://payment:3001, without wildcards',
+  accepts: (value) => baseUrl.accepts(value) && URL.canParse(String(value)) && !String(value).includes('*'),
+};
+
+const propagationOptions = { hosts: { rule: listOf(host, 0) } } satisfies OptionTable<PropagationOptions>;
+
+/** Throws `OptionError` if a member of the option is invalid. */
+export function checkPropagation(propagation: PropagationOptions | false | undefined, owner: string): void {
+  if (propagation) resolveOptions(`propagation of ${owner}`, propagationOptions, propagation);
+}
+
+export interface ServiceOptions {
+  readonly errorDetails?: 'sent' | 'withheld' | undefined;
+  readonly defaults?: DefaultsVersion | undefined;
+  readonly propagation?: PropagationOptions | false | undefined;
+  readonly isFailure?: IsFailure | false | undefined;
+}
+
+export const serviceOptions = {
+  errorDetails: { rule: oneOf('sent', 'withheld'), inherited: true, late: true },
+  defaults: { rule: defaultsRule, inherited: true },
+  propagation: { rule: propagationRule, members: propagationOptions, inherited: true, late: true, otherwise: false },
+  isFailure: { rule: serviceFailureRule, inherited: true, method: true },
+} satisfies OptionTable<ServiceOptions>;
+
+/** The part of their settings that a client, `AssentModule` and a participant have in common. */
+export type ServiceSettings = Settings<ServiceOptions, typeof serviceOptions>;
