@@ -4,19 +4,19 @@ import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { slug } from 'github-slugger';
 import { withMermaid } from 'vitepress-plugin-mermaid';
-import { writeRedirects } from './redirects.mjs';
+import { forwardingTags, writeRedirects } from './redirects.mjs';
 import { miniSearch } from './search.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { description, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** The sections and links of the table of contents. */
+/** The sections and links of the table of contents. VitePress expands the section of the current page. */
 const sidebar = readFileSync(join(root, 'docs/README.md'), 'utf8')
   .split(/^## /m)
   .slice(1)
   .map((section) => ({
     text: section.split('\n')[0],
-    collapsed: section.startsWith('Internals'),
+    collapsed: true,
     items: [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text, page]) => ({ text, link: posix.join('/docs', page) })),
   }));
 
@@ -69,6 +69,7 @@ export default withMermaid({
     outline: [2, 3],
     search: { provider: 'local', options: { miniSearch } },
   },
+  transformHead: ({ page }) => forwardingTags(page),
   buildEnd({ outDir }) {
     writeRedirects(outDir);
     for (const file of linkedFiles) cpSync(join(root, file), join(outDir, `${file}.txt`));

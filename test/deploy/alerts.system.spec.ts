@@ -48,10 +48,6 @@ describe('the alert rules', () => {
     const anchor = alert.toLowerCase();
     expect(rule.annotations.runbook).toBe(`docs/alerts.md#${anchor}`);
     expect(readFileSync(new URL('alerts.md', documents), 'utf8')).toMatch(new RegExp(`^#+ ${alert}$`, 'm'));
-    // Rules that were installed earlier lead to the list in docs/operations/repairs.md.
-    expect(readFileSync(new URL('operations/repairs.md', documents), 'utf8')).toContain(
-      `<a id="${anchor}"></a>[${alert}](../alerts.md#${anchor})`,
-    );
   });
 
   const ofCoordinators = rules.filter(({ expr }) => !/shop_|by \(service/.test(expr));

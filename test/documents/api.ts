@@ -7,29 +7,11 @@ import {
   type Route,
   v1RouteErrors,
 } from '../../apps/coordinator/src/rest/api/route.js';
-import { openApiDocument, type Schema } from '../../apps/coordinator/src/rest/documentation.js';
 import { type ErrorDefinition, errorDefinitionOf } from '../../apps/coordinator/src/rest/errors.js';
 
 /** The whole page as Markdown. */
 export function apiDocument(): string {
-  return [conventions, commonErrors(), sampleTransaction, ...answerTables(), index(), ...routes.map(section)].join('\n');
-}
-
-/** What a transaction consists of: a table for each type, with the name that it has in the OpenAPI document. */
-function answerTables(): readonly string[] {
-  const schemas = openApiDocument(routes).components?.schemas as Readonly<Record<string, Schema>>;
-  const inTable = (key: string, part: Schema | null) => {
-    const named = schemas[nameOf(part?.$ref)];
-    if (named?.enum !== undefined) return { ...part, $ref: undefined, enum: named.enum };
-    return key === 'required' ? undefined : part;
-  };
-  return ['Transaction', 'Decision', 'Branch', 'Call', 'Refusal'].map((name) =>
-    tableOf(`in \`${name}\``, rowsOf(JSON.parse(JSON.stringify(schemas[name], inTable)) as Schema)),
-  );
-}
-
-function nameOf($ref = ''): string {
-  return $ref.slice($ref.lastIndexOf('/') + 1);
+  return [conventions, commonErrors(), sampleTransaction, index(), '## Examples\n', ...routes.flatMap(exampleOf)].join('\n');
 }
 
 function commonErrors(): string {
@@ -48,73 +30,22 @@ function linksTo(errors: readonly ErrorDefinition[]): string {
 }
 
 function index(): string {
-  const rows = routes.map(({ method, path, summary, access }) => {
+  const rows = routes.map(({ method, path, summary, access, example }) => {
     const anchor = `${method} ${path}`
       .toLowerCase()
       .replace(/[^\w -]/g, '')
       .replaceAll(' ', '-');
-    return `| [\`${method} ${path}\`](#${anchor}) | ${summary} | ${[access].flat().join(', ')} |`;
+    const route = `\`${method} ${path}\``;
+    const name = example === undefined ? `<a id="${anchor}"></a>${route}` : `[${route}](#${anchor})`;
+    return `| ${name} | ${summary} | ${[access].flat().join(', ')} |`;
   });
   return `## Routes\n\nThe last column lists the [roles](../operations/security.md#roles) that may call each route when access control is on.
 A caller with the role \`service\` can access only the transactions that it has started, or whose access token (\`joinToken\`) it sends.\n
 | route | effect | roles |\n|---|---|---|\n${rows.join('\n')}\n`;
 }
 
-function section(route: Route): string {
-  const { method, path, summary, example, notes, answers, errors } = route;
-  const fields = [
-    ['Header', rowsOf({ properties: route.headers ?? {} })],
-    ['Field', rowsOf(route.body ?? {})],
-    ['Query', rowsOf({ properties: route.query ?? {} })],
-  ] as const;
-  const list = [
-    ...fields.flatMap(([kind, rows]) => (rows.length === 1 ? rows.map((row) => `${kind} ${row.name}, ${row.type}: ${row.meaning}`) : [])),
-    ...answers.map(({ status, meaning }) => `**${status}** ${meaning}`),
-    ...(errors === undefined ? [] : [`Errors: ${linksTo(errors.map(errorDefinitionOf))}.`]),
-  ];
-  return [
-    `## ${method} ${path}\n\n${summary}.\n`,
-    ...(example === undefined ? [] : [`\`\`\`sh\n${example}\n\`\`\`\n`]),
-    ...(notes === undefined ? [] : [`${notes}\n`]),
-    ...fields.flatMap(([kind, rows]) => (rows.length > 1 ? [tableOf(kind.toLowerCase(), rows)] : [])),
-    `${list.map((item) => `- ${item}`).join('\n')}\n`,
-  ].join('\n');
-}
-
-/** Neighbours with the same meaning share a row. */
-function tableOf(title: string, rows: readonly Row[]): string {
-  const lines = [`| ${title} | type | meaning |`, '|---|---|---|'];
-  rows.forEach(({ name, type, meaning }, index) => {
-    const last = rows[index - 1];
-    if (last?.type === type && last.meaning === meaning) lines.push((lines.pop() ?? '').replace(' | ', `, ${name} | `));
-    else lines.push(`| ${name} | ${type} | ${meaning} |`);
-  });
-  return `${lines.join('\n')}\n`;
-}
-
-interface Row {
-  readonly name: string;
-  readonly type: string;
-  readonly meaning: string;
-}
-
-/** A row for each field, and below it those of its own fields: `branches[].id`. */
-function rowsOf(schema: Schema, prefix = ''): readonly Row[] {
-  return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
-    const path = `${prefix}${name}`;
-    const required = schema.required?.includes(name) === true ? ' (required)' : '';
-    const row = { name: `\`${path}\`${required}`, type: typeOf(field), meaning: field.description ?? '' };
-    if (field.items?.properties !== undefined) return [row, ...rowsOf(field.items, `${path}[].`)];
-    return [row, ...rowsOf(field, `${path}.`)];
-  });
-}
-
-function typeOf(field: Schema): string {
-  if (field.$ref !== undefined) return `\`${nameOf(field.$ref)}\``;
-  if (field.anyOf !== undefined) return field.anyOf.map(typeOf).join(' or ');
-  if (field.enum !== undefined) return field.enum.map((value) => `\`${String(value)}\``).join(' or ');
-  if (field.items?.$ref !== undefined) return `array of ${typeOf(field.items)}`;
-  return [field.type ?? 'any'].flat().join(' or ');
+function exampleOf({ method, path, example }: Route): readonly string[] {
+  return example === undefined ? [] : [`### ${method} ${path}\n\n\`\`\`sh\n${example}\n\`\`\`\n`];
 }
 
 /** The parts of `docs/reference/api.md` that are not generated: conventions that hold for all routes. A coordinator's `/docs` does not show them. */
@@ -122,9 +53,8 @@ function typeOf(field: Schema): string {
 const conventions = `# REST API v1
 
 The coordinator listens on \`http://127.0.0.1:4100\` by default (see [configuration](configuration.md)).
-[openapi.json](../openapi.json) is the OpenAPI description, with every field of every response.
-The [glossary](glossary.md) defines the terms that this page uses, such as gid, branch and contract.
-A running coordinator shows this reference at \`/docs\`, and serves the description at \`/docs-json\` and \`/docs-yaml\`.
+[openapi.json](../openapi.json) describes each route with its rules, fields, responses and errors.
+A running coordinator shows that description at \`/docs\`, and serves it at \`/docs-json\` and \`/docs-yaml\`.
 
 ## Conventions
 
@@ -211,7 +141,7 @@ If you configure links to your own tools, such as a trace viewer, in \`ASSENT_LI
 const errorsOfAll = `## Common errors
 
 Each row of this table lists errors that a whole group of routes can return.
-The sections on the individual routes list their other errors.
+The OpenAPI description lists all errors of each route.
 `;
 
 const sampleTransaction = `## The transaction

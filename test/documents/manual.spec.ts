@@ -12,6 +12,12 @@ describe('the manual', () => {
 
   it('redirects only to pages that exist', () => {
     const targets = Object.values<string>(JSON.parse(readFileSync('site/.vitepress/redirects.json', 'utf8')));
-    expect(targets.filter((target) => !pages.includes(`${target}.md`))).toEqual([]);
+    expect(targets.filter((target) => !pages.includes(`${target.split('#')[0]}.md`))).toEqual([]);
+  });
+
+  it('forwards the runbook links of the 40 alert rules that earlier releases installed', () => {
+    const moved = JSON.parse(readFileSync('site/.vitepress/moved-sections.json', 'utf8'))['operations/repairs'];
+    const runbooks = Object.entries(moved).filter(([anchor, target]) => target === `alerts#${anchor}`);
+    expect(runbooks).toHaveLength(40);
   });
 });

@@ -177,7 +177,7 @@ describe('docs/guides/code-sagas.md', () => {
     expect(page).toContain(source.slice(source.indexOf('@Injectable()\nexport class Checkout')));
   });
 
-  it('shows a function that passes the test of docs/guides/unit-tests.md', async () => {
+  it('shows a function that passes the test of docs/guides/testing.md', async () => {
     const checkout = new Checkout(new Catalogue());
     const done = () => undefined;
     const { status, steps, rejection } = await playSaga(

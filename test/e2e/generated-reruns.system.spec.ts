@@ -1,6 +1,6 @@
 /**
  * Runs rerun jobs on generated orders, with shared keys, locks, repetitions, children and steps without a compensation. The oracle is the
- * promise of docs/operations/reruns.md#run-aborted-sagas-again, checked against what the shop has received.
+ * promise of docs/operations/repairs.md#run-aborted-sagas-again, checked against what the shop has received.
  */
 
 import { runsAllDatabases } from '../support/databases.js';

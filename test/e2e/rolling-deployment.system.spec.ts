@@ -1,4 +1,4 @@
-/** A rolling deployment of a service whose saga is a function: two instances, of which one runs the next version of it (docs/guides/versioning.md#what-may-change). */
+/** A rolling deployment of a service whose saga is a function: two instances, of which one runs the next version of it (docs/guides/code-sagas.md#change-the-code-while-sagas-are-running-versioning). */
 import { randomUUID } from 'node:crypto';
 import { Saga, type SagaContext } from '@assent/participant';
 import { Injectable, type Provider } from '@nestjs/common';

@@ -1,4 +1,4 @@
-/** The forms that the manual recommends for signals, replies, rows and cleanup. */
+/** The forms that the manual recommends for signals, replies, rows, cleanup and orchestrators. */
 
 import { readFileSync } from 'node:fs';
 import { type AnyContracts, BusinessRejection } from 'assent/client';
@@ -138,12 +138,50 @@ it('deletes the folder of a saga that aborts', async () => {
   expect(storage.deleteFolder.mock.calls).toEqual([['played']]);
 });
 
+interface Step<Context> {
+  readonly name: string;
+  execute(context: Context): Promise<void>;
+  compensate(context: Context): Promise<void>;
+}
+
+async function runSteps<Context extends object>(saga: SagaContext, steps: Step<Context>[], payload: Context) {
+  let context = payload;
+  for (const step of steps) {
+    const execute = async () => {
+      const copy = structuredClone(context);
+      await step.execute(copy);
+      return copy;
+    };
+    context = await saga.run(step.name, execute, { undo: (saved) => step.compensate(saved) });
+  }
+  return context;
+}
+
+it("passes an orchestrator's context to later steps, and to the compensations in reverse order", async () => {
+  const compensated: string[] = [];
+  const steps = ['reserve', 'charge', 'ship'].map(
+    (name): Step<{ done: string[] }> => ({
+      name,
+      async execute(context) {
+        if (name === 'ship') throw new BusinessRejection('TOO_FAR', 'We do not ship there');
+        context.done.push(name);
+      },
+      compensate: async ({ done }) => void compensated.push(`${name} after ${done.join(' and ')}`),
+    }),
+  );
+  const checkout = (context: { done: string[] }, saga: SagaContext) => runSteps(saga, steps, context);
+  const { status } = await playSaga(checkout, { done: [] }, {}, { strict: true });
+  expect(status).toBe('aborted');
+  expect(compensated).toEqual(['charge after reserve and charge', 'reserve after reserve']);
+});
+
 it.each([
   ['reference/saga-rules.md', 'bids'],
   ['reference/saga-rules.md', 'cancellation'],
-  ['guides/parallel-steps.md', 'withdrawal:'],
+  ['guides/code-sagas.md', 'withdrawal:'],
   ['guides/code-sagas.md', 'validUntil'],
-  ['guides/external-apis.md', 'deleteFolder'],
+  ['guides/code-sagas.md', 'deleteFolder'],
+  ['guides/code-sagas.md', 'runSteps'],
 ])('is the code that %s shows with "%s"', (page, words) => {
   const read = (file: string) => readFileSync(file, 'utf8').replace(/^ +/gm, '');
   const blocks = [...read(`docs/${page}`).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code]) => code!);

@@ -88,8 +88,9 @@ describe('the documents', () => {
   it('have the sections to which the site redirects', () => {
     const from = 'site/.vitepress/moved-sections.json';
     const moved = JSON.parse(readFileSync(from, 'utf8')) as Record<string, Record<string, string>>;
-    const sections = Object.values(moved).flatMap((pages) => Object.entries(pages));
-    const redirects = sections.map(([anchor, page]) => ({ from, to: `docs/${page}.md#${anchor}` }));
+    const pages = JSON.parse(readFileSync('site/.vitepress/redirects.json', 'utf8')) as Record<string, string>;
+    const targets = [pages, ...Object.values(moved)].flatMap((addresses) => Object.values(addresses));
+    const redirects = targets.map((target) => ({ from, to: target.replace(/^[^#]+/, 'docs/$&.md') }));
     expect(redirects.filter((redirect) => !leadsSomewhere(redirect))).toEqual([]);
   });
 

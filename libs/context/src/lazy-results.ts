@@ -1,5 +1,5 @@
 /**
- * Results that do nothing until somebody runs them (docs/reference/callback-results.md#lazy-results). They are recognized by their shape,
+ * Results that do nothing until somebody runs them (docs/reference/handlers.md#lazy-results). They are recognized by their shape,
  * so that no package has to be loaded.
  */
 

@@ -15,7 +15,8 @@ export interface Step {
 
 const text = readFileSync('docs/start/getting-started.md', 'utf8');
 
-const [plain = '', nest = ''] = text.split(/^## 4\. In NestJS$/m);
+const [firstSaga = '', nest = '', ownSteps = ''] = text.split(/^## (?:3\. In NestJS|Steps without NestJS)$/m);
+const plain = firstSaga + ownSteps;
 
 /** The files and commands of the parts without a framework. */
 export const withoutNest = { files: filesIn(plain), steps: stepsIn(plain) };

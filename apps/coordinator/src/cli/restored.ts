@@ -1,4 +1,4 @@
-/** The work of `assent restored` on the database (docs/reference/recovery.md). */
+/** The work of `assent restored` on the database (docs/operations/backups.md). */
 import { type Definition, lacksLock, type Pause } from '@assent/protocol';
 import {
   AttemptLogEntity,

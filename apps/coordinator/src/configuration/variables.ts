@@ -52,8 +52,8 @@ export const variables = z.object({
   ASSENT_DATABASE_URL: databaseUrl.default('sqlite:.assent/coordinator.sqlite').meta({
     description: 'Database: `sqlite:<path>`, `mysql://user:password@host:3306/name`, `mariadb://...` or `postgresql://...`.',
     details:
-      'Requires MySQL 8.0, MariaDB 10.6 or [PostgreSQL 15](../operations/postgresql.md). With SQLite, only one coordinator can use the database ' +
-      'file. Tables are created and migrated at boot. See [security](../operations/security.md#connections-to-a-database) for TLS.',
+      'Requires MySQL 8.0, MariaDB 10.6 or [PostgreSQL 15](../operations/clusters.md#set-up-postgresql). With SQLite, only one coordinator can use the database ' +
+      'file. Tables are created and migrated at boot. See [database URLs](../operations/clusters.md#mysql-and-mariadb-urls-and-tls) for TLS.',
   }),
   ASSENT_DATABASE_CONNECTIONS: wholeNumber(3, 1_000).optional().meta({
     description: 'Maximum number of connections from this node to a database server, at least 3.',

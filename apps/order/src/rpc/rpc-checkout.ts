@@ -1,5 +1,5 @@
 /**
- * The checkout of orders with the mode `rpc` (docs/guides/microservices.md). The order, inventory and payment services each add their own
+ * The checkout of orders with the mode `rpc` (docs/guides/tcc.md). The order, inventory and payment services each add their own
  * branch. The coordinator confirms all three if the method returns, and cancels them if it throws or this process dies.
  */
 import { RpcOptions } from '@assent/service';

@@ -1,4 +1,4 @@
-/** Routes all connections of a node to the server that it currently believes to be the primary (docs/operations/clusters.md#postgresql). */
+/** Routes all connections of a node to the server that it currently believes to be the primary (docs/operations/clusters.md#postgresql-with-a-standby). */
 import pg from 'pg';
 import { CONNECT_TIMEOUT_MS, MAX_WAITING_READS } from '../server/connections.js';
 import { refuseEngine } from '../server/engines.js';

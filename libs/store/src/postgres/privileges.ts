@@ -1,4 +1,4 @@
-/** Checks what the coordinator's role may do. It needs CREATE only to migrate (docs/operations/postgresql.md#a-role-without-create). */
+/** Checks what the coordinator's role may do. It needs CREATE only to migrate (docs/operations/clusters.md#running-schema-migrations-separately). */
 import { getMetadataArgsStorage } from 'typeorm';
 import { entities, migrationsTableName } from '../schema/index.js';
 import { RUN_MIGRATE, type SettingProblem } from '../server/errors.js';

@@ -1,4 +1,4 @@
-/** Derives the TLS settings of a connection from the parameters of its URL and the `PG*` variables (docs/operations/postgresql.md#tls). */
+/** Derives the TLS settings of a connection from the parameters of its URL and the `PG*` variables (docs/operations/clusters.md#postgresql-urls-and-tls). */
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 

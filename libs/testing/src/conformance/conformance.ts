@@ -34,7 +34,7 @@ export interface ConformanceOptions extends ContractOptions {
 const TIMEOUT_MS = 120_000;
 
 /**
- * Declares one test for each rule that a participant must follow (docs/guides/conformance.md). Call it inside `describe`. Throws if there is no global
+ * Declares one test for each rule that a participant must follow (docs/guides/testing.md). Call it inside `describe`. Throws if there is no global
  * `it` and the options do not provide one.
  *
  * @example

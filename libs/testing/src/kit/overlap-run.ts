@@ -1,4 +1,4 @@
-/** Plays one script: it starts the two sides of a scenario, and holds the calls of the first while the second runs (docs/reference/test-kit.md#overlaps). */
+/** Plays one script: it starts the two sides of a scenario, and holds the calls of the first while the second runs (docs/guides/isolation.md#find-isolation-bugs). */
 import * as timers from 'node:timers';
 import { errorOf, Scope } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';

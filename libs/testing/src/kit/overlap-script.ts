@@ -1,4 +1,4 @@
-/** What a run with `meanwhile` is to do, and what it has done (docs/reference/test-kit.md#overlaps). */
+/** What a run with `meanwhile` is to do, and what it has done (docs/guides/isolation.md#find-isolation-bugs). */
 import type { LocalResponse } from '@assent/embedded';
 import { bodyOf, isAccepted, type LoggedCall, rejectionOf, STEPS } from './call-log.js';
 import { storyOf } from './failed-runs.js';

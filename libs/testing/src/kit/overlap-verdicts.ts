@@ -1,4 +1,4 @@
-/** Compares the state after an overlap with those of the runs without overlap (docs/reference/test-kit.md#overlaps). */
+/** Compares the state after an overlap with those of the runs without overlap (docs/guides/isolation.md#find-isolation-bugs). */
 import { errorOf } from '@assent/context';
 import { isRefused, nameOfScript, otherThan, type Played, rejectionsOf, type Script, SIDES, type Side } from './overlap-script.js';
 import type { SerialRuns } from './serial-runs.js';

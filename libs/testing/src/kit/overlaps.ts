@@ -1,4 +1,4 @@
-/** Runs a scenario's `meanwhile` in each gap between the calls of its `run`, and judges the outcomes (docs/reference/test-kit.md#overlaps). */
+/** Runs a scenario's `meanwhile` in each gap between the calls of its `run`, and judges the outcomes (docs/guides/isolation.md#find-isolation-bugs). */
 import { errorOf } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import { StuckError } from '../node/index.js';

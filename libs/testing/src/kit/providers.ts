@@ -13,7 +13,7 @@ const asynchronous = new WeakSet<object>();
 /**
  * Wraps the fake of a provider, so that `underEveryFault` also makes each request to it fail, both before and after it has taken effect.
  * The fake is a function, a class or an object. Its methods may be nested, as in `stripe.refunds.create`, or chained, as in
- * `axios.create().post`. Callbacks, Observables and fake servers need an adapter (docs/reference/test-kit.md#unreliable-fakes).
+ * `axios.create().post`. Callbacks, Observables and fake servers need an adapter (docs/guides/testing.md#make-a-fake-unreliable).
  *
  * @example
  * ```ts

@@ -26,7 +26,7 @@ export interface Scenario<Result> {
 }
 
 /**
- * A scenario that also tests isolation (docs/guides/isolation-tests.md#meanwhile). It needs `state`, `check` or both.
+ * A scenario that also tests isolation (docs/guides/isolation.md#find-isolation-bugs). It needs `state`, `check` or both.
  *
  * @example
  * ```ts

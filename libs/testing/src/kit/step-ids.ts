@@ -1,4 +1,4 @@
-/** Recognizes a step in another run of its scenario, although its id may be generated, as in `pay-${order.id}` (docs/reference/test-kit.md#faults). */
+/** Recognizes a step in another run of its scenario, although its id may be generated, as in `pay-${order.id}` (docs/guides/testing.md#inject-one-fault). */
 import type { FakeCall } from '../fake/fake-branch.js';
 
 type Step = Pick<FakeCall, 'contract' | 'branch'>;

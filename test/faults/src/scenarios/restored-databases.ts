@@ -1,5 +1,5 @@
 /**
- * Each participant, then the coordinator, is set back to a backup that was made under load, and repaired as docs/reference/recovery.md says. No
+ * Each participant, then the coordinator, is set back to a backup that was made under load, and repaired as docs/operations/backups.md says. No
  * difference may be missed or invented, and all totals must be as before.
  */
 import { auditOrders } from '../audit/index.js';

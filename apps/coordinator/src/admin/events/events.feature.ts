@@ -70,7 +70,7 @@ class EventsController {
     name: 'listRefusedEvents',
     summary: 'Lists events that NATS rejected, without their content',
     notes:
-      'The coordinator publishes status changes of transactions as [events](events.md#publishing) to NATS JetStream. If NATS rejects an ' +
+      'The coordinator publishes status changes of transactions as [events](../operations/events.md#when-nats-rejects-an-event) to NATS JetStream. If NATS rejects an ' +
       'event, for example because it is too large, the coordinator moves it to a retry table, `outbox_refused`. The later events of the ' +
       'same transaction are held in that table too, so that they stay in order.',
     example: "curl -s 'localhost:4100/v1/events/refused?limit=20'",

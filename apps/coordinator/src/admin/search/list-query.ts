@@ -71,7 +71,7 @@ export const listQuery = {
   signal: text('Only sagas as code that are waiting for a signal with this name.'),
   lock: text('Only transactions that were started with a lock of exactly this name, whether they hold it, wait for it or have finished.'),
   abortedBy: text(
-    'Only transactions that are aborting or aborted for these [kinds of cause](protocols.md#kinds-of-aborts): a comma-separated list of `rejection`, `deadline`, `error`, `operator`.',
+    'Only transactions that are aborting or aborted for these [kinds of cause](../start/patterns.md#kinds-of-aborts): a comma-separated list of `rejection`, `deadline`, `error`, `operator`.',
   ),
   createdBy: text('Only transactions that this principal started.'),
   from: text('Started at or after this time (ISO 8601).'),

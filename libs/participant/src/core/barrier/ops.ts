@@ -67,7 +67,7 @@ export function sealedOp(op: string): string | null {
 }
 
 /**
- * The prefix of dry runs, which the conformance checks use (docs/guides/conformance.md#a-branch). The participant handles `dry-run-<op>` like the op
+ * The prefix of dry runs, which the conformance checks use (docs/guides/testing.md#check-that-a-branch-follows-the-protocol). The participant handles `dry-run-<op>` like the op
  * itself, but rolls back the local transaction. Any remaining effect was made outside that transaction, and would be repeated after a
  * crash.
  */

@@ -1,4 +1,4 @@
-/** The isolation level of local transactions on TypeORM, and of those nested in them (docs/reference/repositories.md#isolation-levels). */
+/** The isolation level of local transactions on TypeORM, and of those nested in them (docs/reference/hosting.md#isolation-levels). */
 import { currentAttempt, isErrorOf, noteRefusal } from '@assent/context';
 import type { DataSource, QueryRunner } from 'typeorm';
 import type { IsolationLevel } from '../../core/database-options.js';

@@ -1,6 +1,6 @@
 /**
  * Handlers that hold all connections of a pool, and each await another one in `outsideHandler`, wait for each other until `workMs`. This
- * file prevents that with a spare connection, and otherwise lets the log explain it (docs/reference/repositories.md#connections).
+ * file prevents that with a spare connection, and otherwise lets the log explain it (docs/reference/hosting.md#writes-outside-a-handlers-transaction).
  */
 import { MAX_TIMER_MS } from '@assent/protocol';
 import type { DataSource, QueryRunner } from 'typeorm';

@@ -38,7 +38,7 @@ const TRANSIENT_KINDS = ['lock_wait', 'conflict', 'unfit', 'over'];
 
 /**
  * Returns the error with which the calling handler's operation ends under the option `toRejection`. Services often wrap whatever they catch
- * in a 400, so what the library has seen during the attempt takes precedence (docs/reference/callback-results.md#rejections).
+ * in a 400, so what the library has seen during the attempt takes precedence (docs/reference/handlers.md#rejections).
  */
 export function convertError(error: unknown, toRejection: ToRejection, dialect: Dialect): unknown {
   const attempt = currentAttempt();

@@ -34,7 +34,7 @@ export class RecoveryController {
     summary: 'Repeats the calls that a database has lost',
     example: `curl -s localhost:4100/v1/recovery -H 'content-type: application/json' -d '{ "dryRun": true }'`,
     notes:
-      'This request starts a [recovery](recovery.md), which repeats the calls that participants have acknowledged and lost, resumes the ' +
+      'This request starts a [recovery](../operations/backups.md), which repeats the calls that participants have acknowledged and lost, resumes the ' +
       'transactions that `assent restored --keep` has held, and lists what needs a person. If there is an approval rule for `repair`, a ' +
       'second person must approve it.',
     access: openTo.operators,
