@@ -17,9 +17,9 @@ export function setDistance(module: Module, distance: number): void {
   module.distance = distance;
 }
 
-/** Settles when Nest has created the provider's instance. Without the member, it resolves at once. */
-export async function untilCreated(provider: Wrapper): Promise<void> {
-  await provider.settlementSignal?.asPromise();
+/** Settles when Nest has created the provider's instance. Without the member, it returns `undefined`. */
+export function untilCreated(provider: Wrapper): Promise<unknown> | undefined {
+  return provider.settlementSignal?.asPromise();
 }
 
 /** The argument of a class's `@Injectable()`. Without the metadata, the class counts as a singleton. */

@@ -1,5 +1,6 @@
 /** Observes the application's own HTTP server: whether it is in use, and which requests it has yet to answer. */
 import type { Server, ServerResponse } from 'node:http';
+import { hasConnectionsToCloseByForce } from '@assent/runtime/nest-internals';
 import type { HttpServer } from '@nestjs/common';
 import type { FastifyInstance } from 'fastify';
 import { targetOf } from '../../transports/http/targets.js';
@@ -50,11 +51,8 @@ export class ApplicationServer {
     this.requests.add(response);
   }
 
-  /** Nest does not expose `forceCloseConnections`, but its adapters list their connections only with that option. */
   private get isClosedByForce(): boolean {
-    const { openConnections } = this.adapter as { readonly openConnections?: ReadonlySet<unknown> };
-    const isForcedByNest = (openConnections?.size ?? 0) > 0;
-    return isForcedByNest || this.fastify?.initialConfig.forceCloseConnections === true;
+    return hasConnectionsToCloseByForce(this.adapter) || this.fastify?.initialConfig.forceCloseConnections === true;
   }
 }
 

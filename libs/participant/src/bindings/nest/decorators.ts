@@ -12,9 +12,9 @@ import {
 } from '../../service/contract/declarations.js';
 import 'reflect-metadata';
 import { asHandle, type HandleContract, type OptionNames, type SagaDefaults, shared, unknownOptionsIn } from '@assent/context';
+import { injectableOptionsOf } from '@assent/runtime/nest-internals';
 import { type SagaOptions, sagaOptionsIn } from '@assent/saga';
-import { Injectable, type InjectableOptions } from '@nestjs/common';
-import { SCOPE_OPTIONS_METADATA } from '@nestjs/common/constants.js';
+import { Injectable } from '@nestjs/common';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { branchOptionNames, sagaDeclarationNames } from '../../service/option-names.js';
 
@@ -344,7 +344,7 @@ function declare(declaration: Declaration): ClassDecorator {
     declaringClasses.set(declaration.contract, type.name);
     asHandle(type, handleContractsOf);
     // `Injectable` without options would reset the scope set by an `@Injectable` of the class.
-    Injectable(Reflect.getMetadata(SCOPE_OPTIONS_METADATA, type) as InjectableOptions | undefined)(type);
+    Injectable(injectableOptionsOf(type))(type);
   };
 }
 

@@ -14,11 +14,9 @@ import {
   unknownOptionsReporter,
   withoutStack,
 } from '@assent/runtime/module-options';
+import { declaresDependencies, untilCreated } from '@assent/runtime/nest-internals';
 import { type FactoryProvider, Logger, type Provider } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
-
-/** The metadata keys under which TypeScript and `@Inject` describe constructor parameters. */
-const PARAMETERS = ['design:paramtypes', 'self:paramtypes'];
 
 /** Selects a module's data source. Nest needs the name before an options factory runs, so the factory cannot provide it. */
 export interface ModuleDataSource {
@@ -93,7 +91,7 @@ export function findProviders(discovery: DiscoveryService): readonly FoundProvid
     const instance = Object(wrapper.instance) as object;
     const type = typeOf(wrapper);
     if (!isClass(type) || found.has(type)) continue;
-    const isInjected = wrapper.isNotMetatype || type.length === 0 || PARAMETERS.some((key) => Reflect.hasMetadata(key, type));
+    const isInjected = wrapper.isNotMetatype || type.length === 0 || declaresDependencies(type);
     found.set(type, { type, instance, isStatic: wrapper.isDependencyTreeStatic(), isInjected });
   }
   return [...found.values()];
@@ -126,7 +124,7 @@ export function onProviderClasses(discovery: DiscoveryService, report: (type: Br
     };
     reportIfKnown();
     // Nest reports the failure of a factory itself.
-    if (wrapper.isNotMetatype) void wrapper.settlementSignal?.asPromise().then(reportIfKnown, () => undefined);
+    if (wrapper.isNotMetatype) void untilCreated(wrapper)?.then(reportIfKnown, () => undefined);
   }
 }
 

@@ -5,6 +5,8 @@
  * Nest orders modules by their distance from the root module, and has no other way to choose that order. It starts the farthest first.
  * Nest 10 stops them in the same order, and later versions in reverse, so the library puts one module at each end.
  */
+
+import { setDistance } from '@assent/runtime/nest-internals';
 import { type BeforeApplicationShutdown, Inject, Module, type OnModuleDestroy } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { StartWarnings } from './start-warnings.js';
@@ -40,11 +42,11 @@ class StartOrderModule {}
 export class ShutdownOrderModule {
   constructor(@Inject(ModulesContainer) modules: ModulesContainer) {
     for (const module of modules.values()) {
-      if (module.metatype === ShutdownOrderModule) module.distance = -1;
-      if (module.metatype === StartOrderModule) module.distance = Number.POSITIVE_INFINITY;
+      if (module.metatype === ShutdownOrderModule) setDistance(module, -1);
+      if (module.metatype === StartOrderModule) setDistance(module, Number.POSITIVE_INFINITY);
       // Nest 11 gives every global module this distance. On Nest 10, ours would start after their users, and stop after TypeORM.
       const isOfLibrary = [...module.imports].some((imported) => imported?.metatype === ShutdownOrderModule);
-      if (isOfLibrary) module.distance = Number.MAX_VALUE;
+      if (isOfLibrary) setDistance(module, Number.MAX_VALUE);
     }
   }
 }
