@@ -86,15 +86,20 @@ type MethodsWith<Member, Context> = Member extends (...parameters: infer Paramet
 
 type ContextIn<Parameters> = Parameters extends [unknown, { readonly entriesLeft: number }]
   ? 'saga'
-  : Parameters extends [unknown, { readonly gid: string }] | [object]
+  : Parameters extends [unknown, { readonly gid: string }] | [object] | [ListOfCalls, unknown]
     ? 'branch'
     : never;
+
+/** The first parameter of a grouped handler. */
+type ListOfCalls = readonly { readonly gid: string; readonly branch: string; readonly payload: unknown }[];
+
+type PayloadIn<Parameter> = [Parameter] extends [ListOfCalls] ? Parameter[number]['payload'] : Parameter;
 
 /** The payload must suit all handlers. A compensation usually returns nothing, so the result is that of the methods that return a value. */
 type ContractOfMethods<Instance, Methods> = [Methods] extends [never]
   ? Contract<DeclaredPayload<Instance, unknown>, unknown>
   : [Methods] extends [(payload: infer Payload, context: infer Context) => unknown]
-    ? Contract<DeclaredPayload<Instance, Payload>, Jsonified<Or<ValueOf<Methods>, undefined>>, SignalsIn<Context>>
+    ? Contract<DeclaredPayload<Instance, PayloadIn<Payload>>, Jsonified<Or<ValueOf<Methods>, undefined>>, SignalsIn<Context>>
     : Contract<object, unknown>;
 
 type DeclaredPayload<Instance, Inferred> = ObjectOr<Instance extends { readonly payload: infer Payload } ? Payload : Inferred, object>;

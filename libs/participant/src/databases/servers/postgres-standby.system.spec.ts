@@ -11,7 +11,7 @@ import { aCall, DAY_MS } from '../../../test/support/barriers.js';
 import type { Sql } from '../../../test/support/plain-pools.js';
 import { CommitFailedError, defaultLimits, Transactions } from '../../core/local/index.js';
 import { findDatabaseRisks } from '../../core/sql/index.js';
-import { type GroupedCall, plannedMoves } from '../../features/movements/group.js';
+import { type GroupMember, plannedMoves } from '../../features/movements/group.js';
 import { EventRows, TransactionRows } from '../../features/outbox/index.js';
 import { LocalTransactions } from '../../index.js';
 import { guardPool, openPool, poolDatabase } from '../pool/index.js';
@@ -116,7 +116,7 @@ describeOnCluster('a service with a synchronous standby', (cluster) => {
 
     it('plans the reversal of a movement for a batch only once the standby has that movement', async () => {
       const shop = requestsTo(client);
-      const reversal = { call: aCall('cancel', shop.gid), moves: {} } as GroupedCall;
+      const reversal = { call: aCall('cancel', shop.gid), moves: {} } as GroupMember;
       const plan = () => plannedMoves({ transactions: client.transactions, retentionMs: DAY_MS }, [reversal]);
       await cluster.cancellingWaits(async () => {
         await expect(shop.call('try')).rejects.toThrow(CommitFailedError);

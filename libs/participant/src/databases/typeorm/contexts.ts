@@ -5,6 +5,7 @@ import type { Cause } from '../../features/movements/index.js';
 import type { EventContext } from '../../features/outcomes/index.js';
 import type { CountedSnapshot } from '../../features/reconciliation/index.js';
 import type { BranchDetails } from '../../service/contract/declarations.js';
+import type { GroupDetails } from '../../service/contract/grouped.js';
 
 /**
  * The context that a branch handler receives as its second argument: the details of the call, such as `gid` and `op`, and the handler's
@@ -16,6 +17,12 @@ export interface BranchContext<Result = unknown> extends BranchDetails<Result> {
    * The entity manager of the handler's local transaction. Make all writes through it, so that they commit atomically with the call's
    * deduplication record.
    */
+  readonly manager: EntityManager;
+}
+
+/** The second argument of a handler under `grouped: true`. The first is a list of `GroupedCall`s. */
+export interface GroupContext extends GroupDetails {
+  /** The entity manager of the local transaction that all calls of the list share. Make all writes through it. */
   readonly manager: EntityManager;
 }
 

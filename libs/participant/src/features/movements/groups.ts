@@ -2,34 +2,38 @@
  * Batches calls with declared movements into groups that share a local transaction (docs/internals/participants.md#groups). While one group
  * runs, new calls queue for the next. This file also decides what happens to the calls of a group that was rolled back. It handles only the
  * common cases: for any other call, `answer` returns `null`, and the barrier then handles that call individually.
+ *
+ * A service has one queue for all its declared movements, and one for each contract with grouped handlers.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { isErrorOf } from '@assent/context';
+// This is not the global, which a test may replace with a fake timer.
+import { setImmediate } from 'node:timers';
+import { captureScopes, isErrorOf } from '@assent/context';
 import { type BarrierAnswer, type BarrierCall, followsForward } from '../../core/barrier/index.js';
 import { CommitFailedError, type ErrorKind, WorkTooLongError } from '../../core/local/index.js';
 import {
   answerTogether,
-  type GroupedCall,
+  type GroupMember,
   type GroupParts,
   HeldError,
   InconsistentError,
+  isIdleTimeout,
   NotBegunError,
   plannedMoves,
   RecordingError,
   RepeatedError,
+  recorderOf,
   UnfitError,
 } from './group.js';
 import type { MovementMetrics, RerunReason } from './metrics.js';
 import type { MovingCall } from './movements.js';
-import { RecorderTrials } from './recorder-trials.js';
+import { PATIENCE_MS, RecorderTrials, type TrialEnd } from './recorder-trials.js';
 
 const MAX_CALLS = 64;
 /** The maximum rows per group, because recorders put them all into one statement. A group's first call may exceed this by itself. */
 const MAX_ROWS = 1_000;
 /** For this many milliseconds after a rejection, groups read and check their rows before updating them. */
 const JUDGE_MS = 1_000;
-/** A group's initial timeout, in milliseconds. A slower group may be waiting for a locked row while it holds other rows locked. */
-const PATIENCE_MS = 250;
 const MAX_DURATION_MS = 60_000;
 /** How long a call gets an immediate "busy" after it timed out waiting for its barrier row, in milliseconds. It doubles each time. */
 const HELD_MS = { first: 1_000, longest: 30_000 };
@@ -38,11 +42,13 @@ const MAX_RUNS = 4;
 
 const busy: BarrierAnswer = { kind: 'busy' };
 
-interface Entry extends GroupedCall {
+interface Entry extends GroupMember {
   /** True for a retry, whose earlier attempt may still be running on another instance. */
   readonly isRepeat: boolean;
   /** True if the call was sent to a recorder trial (see `RecorderTrials`) after its group had timed out in a recorder. */
   readonly isTried: boolean;
+  /** Enters the library's scopes of the call, through which the test kit injects the faults of a handler's providers. */
+  readonly inScopes: <T>(work: () => T) => T;
   readonly settle: (answer: BarrierAnswer | null) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -64,7 +70,8 @@ export class Groups {
   /** While barrier rows are locked, retried calls run serially in this queue, so that they block no group and use one connection. */
   private beside: Promise<void> = Promise.resolve();
   private besideUntilMs = 0;
-  private patienceMs = PATIENCE_MS;
+  private readonly kind: keyof typeof PATIENCE_MS;
+  private patienceMs: number;
   private readonly trials: RecorderTrials;
   /** Runs a group outside any request's async context, because it belongs to no single request. */
   private readonly outside = AsyncLocalStorage.snapshot();
@@ -73,7 +80,9 @@ export class Groups {
     private readonly parts: GroupParts,
     private readonly metrics: MovementMetrics,
   ) {
-    this.trials = new RecorderTrials(parts.movements, parts.transactions);
+    this.kind = parts.handler === undefined ? 'movements' : 'handler';
+    this.patienceMs = PATIENCE_MS[this.kind];
+    this.trials = new RecorderTrials(recorderOf(parts), parts.transactions, this.kind);
   }
 
   /** Handles a call as part of a group. Returns `null` if the call has to run individually, and throws if the outcome is unknown. */
@@ -84,7 +93,7 @@ export class Groups {
     const nowMs = performance.now();
     if ((this.held.get(keyOf(call))?.untilMs ?? 0) > nowMs) return Promise.resolve(busy);
     return new Promise((settle, fail) => {
-      const entry = { call, moves, isRepeat: attempt > 1, isTried: false, settle, fail };
+      const entry = { call, moves, isRepeat: attempt > 1, isTried: false, inScopes: captureScopes(), settle, fail };
       if (entry.isRepeat && this.besideUntilMs > nowMs) this.runBeside([entry]);
       else void this.enter(entry);
     });
@@ -95,7 +104,7 @@ export class Groups {
     const { locked } = this.parts.movements;
     const { changes } = entry.moves;
     const isLocked = locked.suspects(changes) && (await locked.blocksForLong(changes));
-    const end = !isLocked && this.trials.isNeededFor(entry.moves) ? await this.trials.endOf(entry.moves) : 'free';
+    const end = !isLocked && this.trials.isNeededFor(entry.moves) ? await this.trialOf(entry) : 'free';
     if (end === 'alone') entry.settle(null);
     else if (!isLocked && end === 'free') {
       this.waiting.push(entry);
@@ -104,11 +113,20 @@ export class Groups {
     else entry.settle(busy);
   }
 
+  /** Even in a trial, a handler must see neither a duplicate nor a rollback whose forward op never took effect. */
+  private async trialOf(entry: Entry): Promise<TrialEnd> {
+    if (this.kind === 'handler') {
+      const movesOf = await plannedMoves(this.parts, [entry]).catch(() => undefined);
+      if (movesOf?.(entry)?.needsHandler !== true) return 'alone';
+    }
+    return this.trials.endOf(entry.moves);
+  }
+
   /** Queues a commit or rollback op despite locked rows if it turns out to move nothing. Otherwise, responds with "busy". */
   private async endWithoutRows(entry: Entry): Promise<void> {
     const planned = await this.withoutOddOnes({ entries: [entry], runs: 1, reads: 'ends' }).catch(() => [entry]);
     for (const end of planned) {
-      if (end.moves.changes.size > 0) end.settle(busy);
+      if (end.moves.changes.size > 0 || end.moves.needsHandler === true) end.settle(busy);
       else this.waiting.push(end);
     }
     this.runNext();
@@ -150,7 +168,9 @@ export class Groups {
     const runGroup = async () => {
       const entries = this.next();
       this.metrics.grouped(entries.length);
-      await this.run({ entries, runs: 1, reads: 'ends' }).catch((error: unknown) => failAll(entries, error));
+      const run = () => this.run({ entries, runs: 1, reads: 'ends' }).catch((error: unknown) => failAll(entries, error));
+      const isLoneHandler = this.kind === 'handler' && entries.length === 1;
+      await (isLoneHandler ? entries[0]!.inScopes(run) : run());
       this.isRunning = false;
       this.runNext();
     };
@@ -162,7 +182,9 @@ export class Groups {
   private next(): Entry[] {
     const branches = new Set<string>();
     let rows = 0;
+    const oldestOp = this.waiting[0]?.call.op;
     const [taken, left] = divided(this.waiting, ({ call, moves }) => {
+      if (this.kind === 'handler' && call.op !== oldestOp) return false;
       const branch = `${call.gid}/${call.branch}`;
       const size = [...moves.changes.values()].reduce((sum, changed) => sum + changed.size, 0);
       const fits = branches.size === 0 || (branches.size < MAX_CALLS && rows + size <= MAX_ROWS && !branches.has(branch));
@@ -183,7 +205,7 @@ export class Groups {
       const rows = this.judgesUntilMs > performance.now() ? 'judge' : 'change';
       const answers = await answerTogether(this.parts, entries, { limitMs: this.patienceMs, rows });
       if (rows === 'judge' && [...answers.values()].some(({ kind }) => kind === 'rejected')) this.judgeLater();
-      this.patienceMs = Math.max(PATIENCE_MS, this.patienceMs * 0.9);
+      this.patienceMs = Math.max(PATIENCE_MS[this.kind], this.patienceMs * 0.9);
       for (const [{ settle }, answer] of answers) settle(answer);
     } catch (error) {
       // The COMMIT's outcome is unknown. When the calls are retried, the presence or absence of their barrier rows will decide.
@@ -249,6 +271,8 @@ export class Groups {
     // would only make them contend with each other.
     if (kind === 'conflict' || (error instanceof NotBegunError && this.kindOf(error.cause) === 'lock_wait')) return 'busy';
     if (runs === MAX_RUNS || error instanceof NotBegunError) return 'alone';
+    // A handler that waits for something other than the database would hold up the queue again.
+    if (this.kind === 'handler' && error instanceof RecordingError && isIdleTimeout(error.cause)) return 'alone';
     if (error instanceof UnfitError) return 'short';
     if (error instanceof InconsistentError) return 'inconsistent';
     if (error instanceof RepeatedError) return 'repeated';

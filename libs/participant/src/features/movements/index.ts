@@ -1,6 +1,7 @@
 /** Declared movements: a service declares which quantity moves from which column to which, and the library generates the SQL. */
 
 export { modelOfPlaces } from './declared-table.js';
+export type { RunHandler } from './group.js';
 export { Groups } from './groups.js';
 export { MovementMetrics } from './metrics.js';
 export { type Cause, type MovementDeclarations, Mover, type MovingCall } from './movements.js';

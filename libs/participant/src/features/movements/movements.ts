@@ -45,6 +45,8 @@ export interface MovingCall {
   readonly changes: Changes;
   /** True for a forward op, which may be rejected. */
   readonly isForward: boolean;
+  /** @internal True if a grouped handler does the work of this call. Its `changes` are then empty. */
+  readonly needsHandler?: boolean;
 }
 
 /** A service's movement declarations. They are read at startup, once all of them are known. */

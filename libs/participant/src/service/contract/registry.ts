@@ -9,7 +9,17 @@ import type { SagaFunction, SagaOptions } from '@assent/saga';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { BusinessRejection, CHECK } from '../../core/barrier/index.js';
 import { type Mover, opposite } from '../../features/movements/index.js';
-import type { BranchOp, Declaration, DeclaredBranch, DeclaredContract, Handler, HandlerRole, PlannedMoves } from './declarations.js';
+import type {
+  Branch,
+  BranchOp,
+  Declaration,
+  DeclaredBranch,
+  DeclaredContract,
+  Handler,
+  HandlerRole,
+  PlannedMoves,
+} from './declarations.js';
+import type { GroupedHandler } from './grouped.js';
 
 /**
  * Handles a check-back (docs/internals/machine.md#check-back). The barrier runs it only if no local transaction has called `Barrier.vouch`.
@@ -153,6 +163,8 @@ export interface BranchContract extends NamedContract {
   readonly roles?: readonly HandlerRole[];
   /** The declared movements, keyed by op. Knowing them in advance lets many calls share one local transaction. */
   readonly moves?: ReadonlyMap<string, PlannedMoves>;
+  /** Those of the handlers that take a list of calls, keyed by op. */
+  readonly grouped?: ReadonlyMap<string, GroupedHandler> | undefined;
   /** True for a saga step that cannot be compensated. */
   readonly isPivot?: boolean;
   /** Overrides the participant's `strict`. */
@@ -222,7 +234,17 @@ function contractOf(declaration: DeclaredBranch, movements: Mover | undefined): 
   checkOptions(`"${name}" of ${by}`, declaration, { strict: trueOrFalse });
   const roles = permittedRoles[pattern].filter((role) => role !== 'compensate' || declaration.undo === 'handler');
   const isPivot = declaration.undo === 'impossible';
-  return { name, pattern, payload, handlers, roles, isPivot, isStrict, ...(moves !== undefined && { moves }) };
+  const grouped = groupedHandlers(declaration, handlers);
+  return { name, pattern, payload, handlers, grouped, roles, isPivot, isStrict, ...(moves !== undefined && { moves }) };
+}
+
+function groupedHandlers(declaration: DeclaredBranch, handlers: ReadonlyMap<string, unknown>): BranchContract['grouped'] {
+  const { by, contract, grouped, moves, undo } = declaration;
+  if (grouped !== true) return undefined;
+  if (moves !== undefined)
+    throw new Error(`${by} declares what "${contract}" moves, so its calls already share transactions. Remove "grouped: true".`);
+  const own = [...handlers].filter(([op]) => op !== 'compensate' || undo === 'handler');
+  return new Map(own as [string, GroupedHandler][]);
 }
 
 /** Returns the declared movements by op, where a rollback reverses the forward op. Returns `undefined` if the contract uses handlers. */
@@ -239,10 +261,14 @@ function declaredMoves({ by, contract, pattern, undo, moves, handlers, nameOf }:
 
 function moving(planned: PlannedMoves, movements: Mover | undefined): Handler {
   return (payload, branch) => {
-    // Only a handler from an earlier version of this contract can have responded "pending", and what it moved is unknown.
-    if (branch.forward === 'pending') throw new Error('an earlier version of this contract has left the branch pending');
+    refusePendingForward(branch);
     return movements?.makeOrFail(branch, planned(payload));
   };
+}
+
+/** Declared movements and grouped handlers never respond "pending", so they cannot know what such a forward op has done. */
+export function refusePendingForward({ forward }: Branch): void {
+  if (forward === 'pending') throw new Error('an earlier version of this contract has left the branch pending');
 }
 
 function required({ by, contract, handlers, nameOf }: DeclaredBranch, role: HandlerRole): Handler {

@@ -25,6 +25,7 @@ import type { PlannedMoves } from '../contract/declarations.js';
 import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
 import { type BranchContract, type ContractRegistry, NEXT, noCompensation } from '../contract/registry.js';
 import { type Admission } from './admission.js';
+import { GroupedCalls, type GroupedParts } from './grouped-calls.js';
 import { type CallDetails, type CallFields, HandlerCalls } from './handler-calls.js';
 import { isForbidden, type ToRejection } from './handler-errors.js';
 import { answerSagaCall, continueSaga, type SagaSurroundings } from './saga-calls.js';
@@ -62,6 +63,8 @@ interface BranchRequest {
   readonly body: Buffer;
   /** Set if the call has no signature of its own, because it comes from a coordinator in this process or in a verified batch. */
   readonly local?: LocalCall;
+  /** True if middleware has given the request an async context, which a grouped handler could not keep for several calls. */
+  readonly hasRequestContext?: boolean;
 }
 
 /** Logs an unexpected error, whose details are omitted from the response. `call` is the HTTP method and URL, or the NATS subject. */
@@ -70,7 +73,7 @@ export type OnUnexpected = (error: unknown, call: string, fields: CallFields) =>
 /** The response to a call. Saga functions bypass deduplication, and return a `SagaAnswer`. */
 export type EndpointAnswer = BarrierAnswer | SagaAnswer | ContinuedAnswer;
 
-interface EndpointParts {
+interface EndpointParts extends Pick<GroupedParts, 'groupsFor'> {
   readonly verifier: SignatureVerifier;
   readonly registry: ContractRegistry;
   readonly reconciliation: Reconciliation;
@@ -105,9 +108,15 @@ export class BranchEndpoint {
   private readonly pivotsLogged = new Set<string>();
 
   private readonly handlers: HandlerCalls;
+  private readonly grouped: GroupedCalls;
 
   constructor(private readonly parts: EndpointParts) {
     this.handlers = new HandlerCalls({ ...parts, remainingMs: (endsAtMs) => this.remainingMs(endsAtMs) });
+    this.grouped = new GroupedCalls(parts, this.handlers);
+  }
+
+  get hasGroupedHandlers(): boolean {
+    return this.grouped.isUsed;
   }
 
   /** Handles one call. Throws `ProblemError`, or an error from the handler or the database, in which case the outcome is unknown. */
@@ -158,13 +167,19 @@ export class BranchEndpoint {
     const expectsUndo = request.headers[header.undoneBy] !== undefined;
     if (contract.isPivot === true && expectsUndo) this.warnOfPivot(contract.name, details.fields);
     const payload = await payloadOf(contract, call);
-    // A rerun must know that the step has stayed in effect. The barrier runs no handler if the step never took effect.
-    const reporting = handler === noCompensation && expectsUndo ? () => NOT_COMPENSATED : handler;
-    const work = this.handlers.workOf(contract, reporting, call, payload, details);
     const { gid, branch, op, begunAtMs } = call;
     const endedBeforeMs = this.endedBefore(request);
     const remainingMs = () => this.remainingMs(endsAtMs);
     const barrierCall = { gid, branch, op, begunAtMs, endedBeforeMs, remainingMs, isRepair: repeated !== null };
+    if (contract.grouped?.has(op) === true) {
+      const parseAgain = () => payloadOf(contract, call);
+      const received = { call, details, payload, parseAgain, hasRequestContext: request.hasRequestContext === true };
+      const answer = await this.grouped.answer(contract, barrierCall, received);
+      return details.isDryRun ? answer : this.continued(answer, request, details);
+    }
+    // A rerun must know that the step has stayed in effect. The barrier runs no handler if the step never took effect.
+    const reporting = handler === noCompensation && expectsUndo ? () => NOT_COMPENSATED : handler;
+    const work = this.handlers.workOf(contract, reporting, call, payload, details);
     if (dryRun !== null) return this.parts.dryRuns.answer(barrierCall, work);
     const planned = payload.kind === 'fits' ? contract.moves?.get(op) : undefined;
     if (planned === undefined) return this.continued(await this.barrierOf(contract).answer(barrierCall, work), request, details);

@@ -87,6 +87,12 @@ export class HandlerCalls {
     };
   }
 
+  /** Runs a grouped handler for calls of several transactions. Its errors need no conversion, because they decide none of the calls. */
+  runForGroup({ name, isStrict }: BranchContract, op: string, handle: () => Promise<void>): Promise<void> {
+    nameHandler({ name: `${name} ${op}`, isStrict, oversight: this.parts.oversight });
+    return runInContext({ role: 'branch' }, handle);
+  }
+
   /** Applies the option `toRejection` to the error of an operation that may be rejected. */
   private converted(thrown: unknown, op: string): unknown {
     const { transactions, toRejection } = this.parts;

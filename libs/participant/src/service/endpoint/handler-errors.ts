@@ -11,7 +11,12 @@ import {
 } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
 
-const forbidden = [StatementForbiddenError, OutsideTransactionError, RepeatableWorkError];
+/** Thrown when a grouped handler does what only the handler of a single call can do. */
+export class GroupedHandlerError extends Error {
+  override readonly name = 'GroupedHandlerError';
+}
+
+const forbidden = [GroupedHandlerError, StatementForbiddenError, OutsideTransactionError, RepeatableWorkError];
 
 export function isForbidden(error: unknown): boolean {
   return forbidden.some((kind) => isErrorOf<Error>(kind, error));

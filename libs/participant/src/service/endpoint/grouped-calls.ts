@@ -1,0 +1,125 @@
+/**
+ * Serves the contracts that have `grouped: true` (docs/internals/participants.md#groups). A call joins the next group of its contract. If
+ * that hands it back, the barrier runs the same handler with a list of one, and only this run can reject the call or report its error.
+ */
+import { noteRefusal } from '@assent/context';
+import { type Barrier, type BarrierAnswer, type BarrierCall, type BranchWork, roleOf } from '../../core/barrier/index.js';
+import { bothNames, settleResult, type Transactions } from '../../core/local/index.js';
+import type { Groups, MovingCall, RunHandler } from '../../features/movements/index.js';
+import type { BranchOp, Handler } from '../contract/declarations.js';
+import type { GroupedCall, GroupedHandler } from '../contract/grouped.js';
+import type { CheckedPayload } from '../contract/payload.js';
+import { type BranchContract, type ContractRegistry, refusePendingForward } from '../contract/registry.js';
+import type { CallDetails, CallFields, HandlerCalls } from './handler-calls.js';
+import { GroupedHandlerError } from './handler-errors.js';
+import type { VerifiedCall } from './signature.js';
+
+const HAS_HOOK = 'The option "grouped" has no effect, because database.beforeHandler prepares each transaction for a single call.';
+const HAS_RESULT =
+  'A grouped handler has no result, but this one returned a value. Await its last statement instead of returning it, and throw to reject a call.';
+
+/** Decorators cannot check a method's parameters, so a handler that was written for one call would otherwise read `undefined` here. */
+const MEMBERS_OF_ONE_CALL = Object.fromEntries(
+  ['gid', 'branch', 'attempt', 'begunAt', 'payload', 'forward', 'forwardResult', 'pending', 'remainingMs'].map((name) => {
+    const get = () => {
+      const remedy = 'Use the list of calls in its first argument, or remove "grouped: true".';
+      throw noteRefusal(new GroupedHandlerError(`The context of a grouped handler has no "${name}". ${remedy}`));
+    };
+    return [name, { get }];
+  }),
+);
+
+export interface GroupedParts {
+  readonly registry: ContractRegistry;
+  readonly barrier: Barrier;
+  readonly dryRuns: Barrier;
+  readonly transactions: Transactions;
+  /** Creates the queue of one grouped contract. */
+  readonly groupsFor: (handler: RunHandler) => Groups;
+  readonly warn: (message: string, fields: CallFields) => void;
+}
+
+interface ReceivedCall {
+  readonly call: VerifiedCall;
+  readonly details: CallDetails;
+  readonly payload: CheckedPayload;
+  readonly parseAgain: () => Promise<CheckedPayload>;
+  readonly hasRequestContext: boolean;
+}
+
+export class GroupedCalls {
+  /** Each contract has its own queue, so that a slow handler delays no other, and its own operations cannot deadlock each other. */
+  private readonly queues = new Map<BranchContract, Groups>();
+  /** For each queued call, the function that builds its element of the handler's list. */
+  private readonly elements = new WeakMap<MovingCall, () => Promise<GroupedCall>>();
+
+  constructor(
+    private readonly parts: GroupedParts,
+    private readonly handlers: HandlerCalls,
+  ) {
+    const contracts = parts.registry.all.filter((one) => one.pattern !== 'code').filter((one) => one.grouped !== undefined);
+    if (contracts.length > 0 && parts.transactions.dialect.hasBeforeHandler === true) {
+      parts.warn(HAS_HOOK, {});
+      return;
+    }
+    for (const contract of contracts) {
+      const groups = parts.groupsFor((members, tx) => this.runGroup(contract, members, tx));
+      this.queues.set(contract, groups);
+    }
+  }
+
+  get isUsed(): boolean {
+    return this.queues.size > 0;
+  }
+
+  answer(contract: BranchContract, barrierCall: BarrierCall, received: ReceivedCall): Promise<BarrierAnswer> {
+    const { call, details } = received;
+    const nextPayload = freshPayloads(received);
+    const cause = causeOf(contract, received);
+    const withListOfOne: Handler = (payload, branch) => {
+      refusePendingForward(branch);
+      return runList(contract, [{ ...cause, payload }], branch.tx);
+    };
+    const alone: BranchWork<unknown> = async (tx, forward) => {
+      const work = this.handlers.workOf(contract, withListOfOne, call, await nextPayload(), details);
+      return work(tx, forward);
+    };
+    if (details.isDryRun) return this.parts.dryRuns.answer(barrierCall, alone);
+
+    const queue = this.queues.get(contract);
+    const staysSingle = queue === undefined || received.hasRequestContext || received.payload.kind !== 'fits';
+    if (staysSingle) return this.parts.barrier.answer(barrierCall, alone);
+    const member: MovingCall = { cause, changes: new Map(), isForward: roleOf(call.op)?.kind === 'forward', needsHandler: true };
+    this.elements.set(member, async () => {
+      const payload = await nextPayload();
+      if (payload.kind !== 'fits') throw payload.rejection;
+      return { ...cause, payload: payload.value };
+    });
+    return this.parts.barrier.answer(barrierCall, alone, () => queue.answer(barrierCall, member, call.attempt));
+  }
+
+  private async runGroup(contract: BranchContract, members: readonly MovingCall[], tx: unknown): Promise<void> {
+    const calls = await Promise.all(members.map((member) => this.elements.get(member)!()));
+    await this.handlers.runForGroup(contract, calls[0]!.op, () => runList(contract, calls, tx));
+  }
+}
+
+function causeOf({ name: contract }: BranchContract, { call, details, payload }: ReceivedCall): GroupedCall {
+  const { gid, branch, attempt } = call;
+  const begunAt = new Date(call.begunAtMs);
+  return { gid, branch, contract, op: call.op as BranchOp, attempt, begunAt, traceparent: details.traceparent, payload: payload.value };
+}
+
+/** Gives each run its own payload. A run that was rolled back may have changed the last one, for example by adding up quantities in it. */
+function freshPayloads({ payload, parseAgain }: ReceivedCall): () => CheckedPayload | Promise<CheckedPayload> {
+  const unused = [payload];
+  return () => unused.pop() ?? parseAgain();
+}
+
+async function runList({ name, grouped }: BranchContract, calls: GroupedCall[], tx: unknown): Promise<void> {
+  const { op } = calls[0]!;
+  const handler: (...given: Parameters<GroupedHandler>) => unknown = grouped!.get(op)!;
+  const group = Object.defineProperties({ contract: name, op, ...bothNames(tx) }, MEMBERS_OF_ONE_CALL);
+  const result = await settleResult(await handler(calls, group));
+  if (result !== undefined) throw new GroupedHandlerError(HAS_RESULT);
+}
