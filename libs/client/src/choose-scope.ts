@@ -1,18 +1,13 @@
 /** The only place that chooses between the units of the option `propagation` and the older mechanism. */
 import { currentContext, type TransactionContext } from '@assent/context';
-import type { AssentClientOptions } from './client-options.js';
 import { SharedBranches } from './compat/shared-branches.js';
 import type { Scope } from './scope.js';
-import { applicationsByClient, currentUnit, Unit, UnitScope } from './units/index.js';
+import { applicationsByClient, currentUnit, type Terms, Unit, UnitScope } from './units/index.js';
 
 /** Returns the scope of a transaction that `client` has just started. */
-export function startScope(
-  client: object,
-  context: Omit<TransactionContext, 'branches'>,
-  { propagation }: Pick<AssentClientOptions, 'propagation'>,
-): Scope {
-  if (!propagation) return new SharedBranches({ ...context, branches: new Set() });
-  return new UnitScope(new Unit(context, applicationsByClient.get(client)));
+export function startScope(client: object, context: Omit<TransactionContext, 'branches'>, terms: Terms): Scope {
+  if (!terms.settings?.propagation) return new SharedBranches({ ...context, branches: new Set() });
+  return new UnitScope(new Unit(context, applicationsByClient.get(client), terms));
 }
 
 /** Returns the scope of the calling code, which has none outside a transaction. */

@@ -17,6 +17,8 @@ export const originalErrors = new WeakMap<object, Error>();
  */
 export class AssentError extends Error {
   override readonly name: string = 'AssentError';
+  /** True under `idempotencyKey` if the order has committed or was refused permanently, so that repeating it cannot change its outcome. */
+  declare readonly isFinal?: boolean;
 }
 
 // An exception counts as an instance of the error for which it stands, so that `@Catch(BranchRejectedError)` selects it.
@@ -49,18 +51,25 @@ export class AssentUnavailableError extends AssentError {
     /**
      * The cause of the last failed attempt. It is one of the coordinator's error codes, such as `overloaded`, or, if there was no response,
      * the `code` of the `NoAnswer` error. If the response came from a server other than the coordinator, it is a code such as `bad_answer`
-     * or `http_502`.
+     * or `http_502`. Under `idempotencyKey`, it is `earlier_run_unfinished` if an earlier call has not ended in time.
      */
     readonly code: string,
     /** How long the coordinator asked the client to wait before retrying, or `null` if it did not say. */
     readonly retryAfterMs: number | null,
     options?: { readonly cause?: unknown },
   ) {
-    const problem =
-      code === 'overloaded' ? 'overloaded, and has not accepted the request' : `unavailable (${code}${reasonFor(code, options?.cause)})`;
-    const when = retryAfterMs === null ? '' : ` after ${Math.ceil(retryAfterMs / 1_000)} s`;
-    super(`The coordinator is ${problem}. It is safe to retry transaction ${gid} with the same gid${when}.`, options);
+    super(whyUnavailable(gid, code, retryAfterMs, options?.cause), options);
   }
+}
+
+export const EARLIER_RUN_UNFINISHED = 'earlier_run_unfinished';
+
+function whyUnavailable(gid: string, code: string, retryAfterMs: number | null, cause: unknown): string {
+  if (code === EARLIER_RUN_UNFINISHED)
+    return `An earlier run with this idempotencyKey is unfinished (${gid}). It is safe to repeat the call.`;
+  const problem = code === 'overloaded' ? 'overloaded, and has not accepted the request' : `unavailable (${code}${reasonFor(code, cause)})`;
+  const when = retryAfterMs === null ? '' : ` after ${Math.ceil(retryAfterMs / 1_000)} s`;
+  return `The coordinator is ${problem}. It is safe to retry transaction ${gid} with the same gid${when}.`;
 }
 
 /** Returns the suffix that explains a failed request, such as `: connect ECONNREFUSED 127.0.0.1:4100`. It is empty for most codes. */

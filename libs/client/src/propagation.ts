@@ -6,16 +6,20 @@
 import {
   type ContractMap,
   contextHeaders,
+  failureRule,
   fetchService,
   type OptionNames,
   refuseInRepeatableWork,
   reportUnknownOptions,
   unknownOptionsIn,
 } from '@assent/context';
+import { checkOptions, type OptionRule } from '@assent/protocol';
 import { AssentClient } from './assent-client.js';
 import { currentScope, joinableScope } from './choose-scope.js';
 import { refuseUnknownOptions } from './client-options.js';
-import type { GlobalTransactionOptions, GlobalTransaction as RunningTransaction } from './global-transaction.js';
+import type { GlobalTransaction as RunningTransaction } from './global-transaction.js';
+import type { IdempotencyKey } from './idempotency.js';
+import type { GlobalTransactionOptions } from './initiator.js';
 import { checkWaiting } from './requests.js';
 import type { Send } from './scope.js';
 import { contentOf, headersForFetch, isPropagating, READ_METHODS } from './units/index.js';
@@ -26,15 +30,20 @@ import { contentOf, headersForFetch, isPropagating, READ_METHODS } from './units
  */
 export type GlobalTransaction<C extends ContractMap<C>> = RunningTransaction<C>;
 
-export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOptions, 'gid' | 'key'> {
-  /** The name of the transaction. Defaults to the name of the method. */
+export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOptions, 'gid' | 'key' | 'idempotencyKey'> {
+  /** The name of the transaction. Defaults to the name of the method, or to `Class.method` with `idempotencyKey`. */
   readonly name?: string;
+  /**
+   * Derives a key from the method's arguments. Of all calls with one key, at most one commits, and a call that has failed with an error can
+   * be repeated. It needs `propagation`, and is ignored if the method joins a transaction.
+   */
+  readonly idempotencyKey?: ((...parameters: never[]) => IdempotencyKey) | undefined;
   /** The name of the class property that holds the client. It can be omitted if exactly one property holds an `AssentClient`. */
   readonly client?: string;
 }
 
 /** The type leaves out `gid` and `key`, but both take effect. */
-const optionNames: OptionNames<GlobalTransactionMethodOptions & GlobalTransactionOptions> = {
+const optionNames: OptionNames<GlobalTransactionMethodOptions & Pick<GlobalTransactionOptions, 'gid' | 'key'>> = {
   name: true,
   client: true,
   gid: true,
@@ -44,14 +53,18 @@ const optionNames: OptionNames<GlobalTransactionMethodOptions & GlobalTransactio
   lock: true,
   wait: true,
   timeoutMs: true,
+  idempotencyKey: true,
+  isFailure: true,
 };
+
+const keyFunction: OptionRule = { allowed: "a function of the method's arguments", accepts: (value) => typeof value === 'function' };
 
 type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
 
 /**
  * Runs the decorated method in a TCC transaction, with this service as the initiator. The transaction is started before the method runs,
- * and the coordinator is asked to commit it when the method returns, or to abort it if the method throws. If the method is called inside
- * another global transaction, it joins that transaction instead.
+ * and the coordinator is asked to commit it when the method returns, or to abort it if the method throws or returns a failure (see
+ * `isFailure`). If the method is called inside another global transaction, it joins that transaction instead.
  *
  * Add branches with `client.try`, either in the method or in the services that it calls. The transaction travels with `assentFetch`, and
  * under the option `propagation` also with `HttpService` and `ClientProxy.send`. Do not decorate what other services call: if their
@@ -76,24 +89,36 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  */
 export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}): MethodDecorator {
   return (_prototype, methodName, descriptor) => {
-    const { name = String(methodName), client: property, ...transactionOptions } = options;
-    const unknownOptions = unknownOptionsIn(`@GlobalTransaction() on ${String(methodName)}`, options, optionNames);
+    const { name, client: property, idempotencyKey, isFailure, ...others } = options;
+    const transactionOptions = isFailure === undefined ? others : { ...others, isFailure };
+    const joiner = { name: String(methodName), isFailure };
+    const owner = `@GlobalTransaction() on ${joiner.name}`;
+    const unknownOptions = unknownOptionsIn(owner, options, optionNames);
     reportUnknownOptions(unknownOptions);
     checkWaiting(transactionOptions);
+    checkOptions(owner, { idempotencyKey, isFailure }, { idempotencyKey: keyFunction, isFailure: failureRule });
     const method = descriptor.value as Method | undefined;
     if (typeof method !== 'function')
       throw new Error(`@GlobalTransaction() can only decorate methods, but "${String(methodName)}" is not one`);
     const wrapped: Method = async function (...parameters) {
+      const work = () => method.apply(this, parameters);
       const scope = joinableScope();
-      if (scope !== undefined) return scope.join(String(methodName), () => method.apply(this, parameters));
+      if (scope !== undefined) return scope.join(joiner, work);
       const client = clientOf(this, property);
       refuseUnknownOptions(client, unknownOptions);
-      const { value } = await client.globalTransaction(name, () => method.apply(this, parameters), transactionOptions);
+      const key = idempotencyKey && { idempotencyKey: idempotencyKey.apply(this, parameters as never[]) };
+      // The name tells the users of a key apart, and the methods of all cqrs handlers are called `execute`.
+      const defaultName = key ? `${classNameOf(this)}.${joiner.name}` : joiner.name;
+      const { value } = await client.globalTransaction(name ?? defaultName, work, { ...transactionOptions, ...key });
       return value;
     };
     copyMetadata(method, wrapped);
     descriptor.value = wrapped as typeof descriptor.value;
   };
+}
+
+function classNameOf(receiver: object): string {
+  return typeof receiver === 'function' ? receiver.name : receiver.constructor.name;
 }
 
 /** The part of the reflect-metadata API that this file uses. The methods may be missing in an application without Nest. */

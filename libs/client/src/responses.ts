@@ -30,6 +30,11 @@ export function hasReached({ status, timedOut }: { readonly status: Status; read
   return milestone === 'decided' ? status !== 'active' : status === 'committed' || status === 'aborted';
 }
 
+/** True once the decision to commit is durable, even if confirms are still running. */
+export function hasCommitted({ status }: { readonly status: Status }): boolean {
+  return status === 'committing' || status === 'committed';
+}
+
 export function hasEnded(branch: BranchView): boolean {
   return branch.forward?.outcome === 'succeeded' || branch.forward?.outcome === 'rejected';
 }

@@ -1,5 +1,6 @@
 /** What a running global transaction needs from the mechanism that collects its branches for the commit. */
-import type { TransactionContext } from '@assent/context';
+import type { IsFailure, TransactionContext } from '@assent/context';
+import { OptionError } from '@assent/protocol';
 import type { Commands } from './requests.js';
 import type { TransactionResult } from './transaction-result.js';
 
@@ -13,6 +14,12 @@ export interface OutgoingRequest {
   readonly signal: AbortSignal | null | undefined;
 }
 
+/** A decorated method that is called inside a transaction, with its own option. */
+export interface Joiner {
+  readonly name: string;
+  readonly isFailure: IsFailure | false | undefined;
+}
+
 /** The part of a transaction in which some code runs. */
 export interface Scope {
   /** Its `branches` are those that this part would list for the commit. */
@@ -20,7 +27,7 @@ export interface Scope {
   /** Runs the function that has started the transaction. */
   run<T>(work: () => Promise<T>): Promise<T>;
   /** Runs a decorated method that joins the transaction. */
-  join<T>(name: string, method: () => Promise<T>): Promise<T>;
+  join<T>(joiner: Joiner, method: () => Promise<T>): Promise<T>;
   /** Returns a client that may register branches in the transaction. */
   authorize(client: Commands): Commands;
   /** Runs `call`, which adds its branch to the given list once it has succeeded. */
@@ -29,4 +36,8 @@ export interface Scope {
   carry(request: OutgoingRequest, send: Send): Promise<Response>;
   /** Returns the error for the initiator's caller. `state` is the transaction after the request to abort it. */
   explain(cause: unknown, state: TransactionResult): unknown;
+}
+
+export function needsPropagation(option: string): OptionError {
+  return new OptionError(`The option ${option} needs the option propagation. Set propagation: {} on the client or its module.`);
 }

@@ -5,7 +5,7 @@
 import { contextHeaders, runInContext, type TransactionContext } from '@assent/context';
 import { header, isLegalId } from '@assent/protocol';
 import type { Commands } from '../requests.js';
-import type { OutgoingRequest, Scope, Send } from '../scope.js';
+import { type Joiner, needsPropagation, type OutgoingRequest, type Scope, type Send } from '../scope.js';
 
 export class SharedBranches implements Scope {
   constructor(readonly context: TransactionContext) {}
@@ -14,7 +14,8 @@ export class SharedBranches implements Scope {
     return runInContext(this.context, async () => work());
   }
 
-  join<T>(_name: string, method: () => Promise<T>): Promise<T> {
+  join<T>({ isFailure }: Joiner, method: () => Promise<T>): Promise<T> {
+    if (isFailure) throw needsPropagation('isFailure');
     return method();
   }
 

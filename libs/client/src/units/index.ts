@@ -1,6 +1,7 @@
 /** The part of the option `propagation` that does not depend on Nest (docs/internals/calls.md#propagation-of-a-transaction). */
 export { CarriedRequest, contentOf, headersForFetch, isCarriedByHand, READ_METHODS } from './carried-request.js';
 export { resuming, runOutside } from './leaving.js';
+export { alreadyDecided } from './outcome.js';
 export {
   type Application,
   applicationsByClient,
@@ -8,6 +9,7 @@ export {
   isPropagating,
   PropagationError,
   runWithoutUnit,
+  type Terms,
   Unit,
 } from './unit.js';
 export { UnitScope } from './unit-scope.js';

@@ -1,28 +1,39 @@
 /** Chooses the error with which a failed transaction ends, so that it does not hide what the coordinator knows of the outcome. */
 import { AssentRequestError, BranchRejectedError } from '../errors.js';
+import { hasCommitted } from '../responses.js';
 import type { TransactionResult } from '../transaction-result.js';
 import { PropagationError, type Unit } from './unit.js';
 
 /** `cause` has ended the outermost unit or its commit, and `state` is the transaction after the request to abort it. */
 export function explained(cause: unknown, state: TransactionResult, unit: Unit): unknown {
-  const { gid, status, rejection } = state;
-  if (status === 'committed' || status === 'committing') {
-    const detail = `Another run has already committed transaction ${gid}.`;
-    const problem = { status: 409, code: 'already_decided', title: 'The transaction is already decided', detail };
-    return withCause(new AssentRequestError(problem, gid, state), cause);
-  }
+  const { gid, rejection } = state;
+  if (hasCommitted(state)) return alreadyDecided(state, cause);
+  const isOfRequest = unit.requestErrors.has(cause as object);
+  // Only an error of the client can tell a consumer that repeating the order is futile.
+  if (unit.hasKey && isOfRequest && state.cause?.kind === 'operator') return alreadyDecided(state, cause);
   const refusalCode = cause instanceof AssentRequestError && cause.gid === gid ? cause.code : undefined;
   if (cause instanceof AssentRequestError && refusalCode === 'branches_differ')
     return new PropagationError(
       'A method or request has added a branch without reporting its success, and its caller has continued. Do not catch its error, let ' +
-        `handlers return their responses, and set the option propagation in the called services. ${cause.detail}`,
+        `handlers return their responses, and set the option propagation in the called services. ${cause.detail} ` +
+        'A returned failure counts like an error, and the option isFailure tells which results are failures.',
       { cause },
     );
   const isRejected = rejection !== undefined && state.cause?.kind === 'rejection';
   // If a handler has caught the rejection and replied normally, only the commit fails.
-  const hidesRejection = refusalCode === 'already_aborting' || unit.requestErrors.has(cause as object);
+  const hidesRejection = refusalCode === 'already_aborting' || isOfRequest;
   if (!isRejected || !hidesRejection) return cause;
   return withCause(new BranchRejectedError(gid, rejection.branch, rejection.code, rejection.message, rejection.details), cause);
+}
+
+/** The error for a run whose transaction another run has committed, or an operator has aborted. */
+export function alreadyDecided(state: TransactionResult, cause: unknown): Error {
+  const { gid } = state;
+  const detail = hasCommitted(state)
+    ? `Another run has already committed transaction ${gid}.`
+    : `An operator has aborted transaction ${gid}.`;
+  const problem = { status: 409, code: 'already_decided', title: 'The transaction is already decided', detail };
+  return withCause(new AssentRequestError(problem, gid, state), cause);
 }
 
 /** Like the option `cause` of `Error`, the property is not enumerable, so a serialized error does not reveal a request's credentials. */

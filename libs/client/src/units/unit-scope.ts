@@ -2,7 +2,7 @@
 import type { TransactionContext } from '@assent/context';
 import { header } from '@assent/protocol';
 import type { Commands } from '../requests.js';
-import type { OutgoingRequest, Scope, Send } from '../scope.js';
+import type { Joiner, OutgoingRequest, Scope, Send } from '../scope.js';
 import type { TransactionResult } from '../transaction-result.js';
 import { CarriedRequest, headersForFetch } from './carried-request.js';
 import { explained } from './outcome.js';
@@ -19,8 +19,8 @@ export class UnitScope implements Scope {
     return this.unit.run(work);
   }
 
-  join<T>(name: string, method: () => Promise<T>): Promise<T> {
-    return this.unit.open({ name: `the method ${name}` }).run(method);
+  join<T>({ name, isFailure }: Joiner, method: () => Promise<T>): Promise<T> {
+    return this.unit.open({ name: `the method ${name}` }, isFailure).run(method);
   }
 
   /** A unit adds the token to its registrations itself. */

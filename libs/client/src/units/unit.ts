@@ -5,9 +5,12 @@
 import {
   currentAttempt,
   currentContext,
+  type IsFailure,
   isRepeatable,
+  judgeResult,
   refuseInRepeatableWork,
   runInContext,
+  type ServiceSettings,
   shared,
   type TransactionContext,
 } from '@assent/context';
@@ -29,6 +32,7 @@ export class PropagationError extends Error {
 export interface Application {
   /** Makes sure that its clients carry transactions, which may begin before Nest has called any lifecycle hook. */
   prepareClients(): void;
+  readonly settings?: ServiceSettings;
 }
 
 export const applicationsByClient = shared('applications-by-client.v1', () => new WeakMap<object, Application>());
@@ -70,8 +74,21 @@ export interface Work {
   readonly isIdle?: boolean;
 }
 
+/** What a unit passes on to the units inside it. Only the initiator knows more than the settings. */
+export interface Terms {
+  /** Those of the client, with the nearest option `isFailure`. */
+  readonly settings?: ServiceSettings | undefined;
+  /** The transaction's deadline on the clock of `performance.now()`. */
+  readonly endsAtMs?: number | undefined;
+  /** True under the option `idempotencyKey`. */
+  readonly hasKey?: boolean | undefined;
+}
+
 /** One run of a transaction's function, of a decorated method or of a handler, with its own list of branches. */
-export class Unit {
+export class Unit implements Terms {
+  readonly settings: Terms['settings'];
+  readonly endsAtMs: Terms['endsAtMs'];
+  readonly hasKey: Terms['hasKey'];
   readonly branches = new Set<string>();
   readonly context: UnitContext;
   /** The errors with which the requests of all related units have failed. */
@@ -81,12 +98,18 @@ export class Unit {
   private readonly startedIn: { readonly attempt: unknown; readonly isRepeatable: boolean };
   private leaveOuter: (() => void) | undefined;
   private hasEnded = false;
+  /** The last result with which an inner unit has handed up its branches. */
+  private accepted: unknown;
 
   constructor(
     context: Omit<TransactionContext, 'branches'>,
     readonly application: Application | undefined,
+    { settings = application?.settings, endsAtMs, hasKey }: Terms = {},
     private readonly outer?: Unit,
   ) {
+    this.settings = settings;
+    this.endsAtMs = endsAtMs;
+    this.hasKey = hasKey;
     this.context = { ...context, branches: this.branches, [UNIT]: this };
     this.startedIn = outer?.startedIn ?? { attempt: currentAttempt(), isRepeatable: isRepeatable() };
     this.requestErrors = outer?.requestErrors ?? new WeakSet();
@@ -122,23 +145,25 @@ export class Unit {
     );
   }
 
-  /** Returns a new unit inside this one. */
-  open(work: Work): Unit {
-    const inner = new Unit(this.context, this.application, this);
+  /** Returns a new unit inside this one. `isFailure` is the option of its method. */
+  open(work: Work, isFailure?: IsFailure | false): Unit {
+    const { endsAtMs, hasKey } = this;
+    const settings = isFailure === undefined ? this.settings : ({ ...this.settings, isFailure } as ServiceSettings);
+    const inner = new Unit(this.context, this.application, { settings, endsAtMs, hasKey }, this);
     inner.leaveOuter = this.admit(work);
     return inner;
   }
 
-  /** Ends the unit and hands its branches up. Throws `PropagationError` instead if some of its work is still running. */
-  succeed(): void {
-    this.end();
-    const [unfinished] = this.running;
-    if (unfinished !== undefined)
-      throw new PropagationError(
-        `A method or handler of a global transaction has returned while ${unfinished.name} was running. Await it, or start it with ` +
-          'assent.outsideTransaction if it is no part of the transaction.',
-      );
-    for (const id of this.branches) this.outer?.branches.add(id);
+  /**
+   * Ends a handler's unit and hands its branches up, or drops them if one of its responses is a failure. Throws `PropagationError` if
+   * some of its work is still running, and whatever `isFailure` throws.
+   */
+  succeed(...responses: unknown[]): void {
+    this.finish();
+    // A decorated handler has been judged by its own option, which is nearer than the module's.
+    const unjudged = responses.filter((response) => response !== this.accepted);
+    if (unjudged.some((response) => this.fails(response))) this.branches.clear();
+    this.handUp(responses.at(-1));
   }
 
   end(): void {
@@ -155,7 +180,9 @@ export class Unit {
         throw new PropagationError(
           'A global transaction cannot return an Observable, because the commit would not wait for it. Return lastValueFrom(...) instead.',
         );
-      this.succeed();
+      this.finish();
+      // The initiator judges the result of the outermost method.
+      if (this.outer !== undefined && !this.fails(value)) this.handUp(value);
       return value;
     } finally {
       this.end();
@@ -174,6 +201,27 @@ export class Unit {
     const { role, joinToken } = this.context;
     if (role !== 'joined' || gid !== this.context.gid) return undefined;
     return { [header.joined]: 'true', ...(joinToken !== undefined && { [header.joinToken]: joinToken }) };
+  }
+
+  private finish(): void {
+    this.end();
+    const [unfinished] = this.running;
+    if (unfinished !== undefined)
+      throw new PropagationError(
+        `A method or handler of a global transaction has returned while ${unfinished.name} was running. Await it, or start it with ` +
+          'assent.outsideTransaction if it is no part of the transaction.',
+      );
+  }
+
+  /** A result that no branch depends on is not judged, so that a lookup may answer anything. */
+  private fails(result: unknown): boolean {
+    return this.branches.size > 0 && judgeResult(result, this.settings ?? {}) !== 'success';
+  }
+
+  private handUp(result: unknown): void {
+    if (this.outer === undefined || this.branches.size === 0) return;
+    for (const id of this.branches) this.outer.branches.add(id);
+    this.outer.accepted = result;
   }
 
   private liesIn(other: Unit): boolean {

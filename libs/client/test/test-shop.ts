@@ -1,0 +1,66 @@
+/** A client on a `TestCoordinator`, with a stock of tea and a network that a test can interfere with. */
+import { BusinessRejection } from '@assent/context';
+import { TestCoordinator } from '@assent/testing';
+import { type HttpAnswer, type HttpRequest, localChannel } from '../src/http-channel.js';
+import { AssentClient, type AssentClientOptions, GlobalTransaction, type GlobalTransactionMethodOptions } from '../src/index.js';
+
+type Network = (request: HttpRequest, send: () => Promise<HttpAnswer>) => Promise<HttpAnswer>;
+
+export class TestShop {
+  available = 10;
+  sold = 0;
+  failingCancels = 0;
+  network: Network = (_request, send) => send();
+  readonly requests: HttpRequest[] = [];
+  readonly coordinator = new TestCoordinator({
+    'stock.reserve': {
+      try: () => {
+        if (this.available === 0) throw new BusinessRejection('SOLD_OUT', 'The tea is sold out');
+        this.available -= 1;
+      },
+      confirm: () => {
+        this.sold += 1;
+      },
+      cancel: () => {
+        this.failingCancels -= 1;
+        if (this.failingCancels >= 0) throw new Error('The row is locked');
+        this.available += 1;
+      },
+    },
+  });
+  readonly assent: AssentClient;
+
+  constructor(options: Pick<AssentClientOptions, 'defaults' | 'propagation' | 'isFailure'> = { defaults: '0.7' }) {
+    const { coordinator } = this;
+    const local = localChannel(coordinator);
+    const send = (request: HttpRequest) => {
+      this.requests.push(request);
+      return this.network(request, () => local.send(request));
+    };
+    this.assent = new AssentClient({ coordinator, channel: { send, close: () => local.close() }, sharedRequests: false, ...options });
+  }
+
+  /** Reserves one packet, and then returns `result`. */
+  async reserve(result: unknown = 'placed', payload: object = {}): Promise<unknown> {
+    await this.assent.try('stock.reserve', payload);
+    return result;
+  }
+
+  /** Runs `work` as the decorated method `Orders.place`. */
+  place(work: () => unknown, options: GlobalTransactionMethodOptions = {}): Promise<unknown> {
+    class Orders {
+      constructor(readonly assent: AssentClient) {}
+
+      @GlobalTransaction(options)
+      async place(): Promise<unknown> {
+        return work();
+      }
+    }
+    return new Orders(this.assent).place();
+  }
+
+  async soldAtLast(): Promise<number> {
+    await this.coordinator.settle();
+    return this.sold;
+  }
+}
