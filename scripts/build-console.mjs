@@ -2,7 +2,6 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { root } from './root.mjs';
 
@@ -56,5 +55,3 @@ function compress(path) {
   writeFileSync(`${path}.gz`, compressed);
   return compressed.length;
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) buildConsole();

@@ -1,7 +1,4 @@
-/**
- * Builds the apps and libraries into `dist` with swc if a source has changed. Unlike tsc it does not check types (`npm run typecheck` does), and takes less
- * than a third of the time.
- */
+/** Builds the apps and libraries into `dist` with swc if a source has changed. It does not check types. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,7 +23,7 @@ function buildAlone(name) {
   // Removes the output of deleted sources.
   for (const part of ['apps', 'libs']) rmSync(join(root, 'dist', part), { recursive: true, force: true });
   const nest = join(root, 'node_modules/@nestjs/cli/bin/nest.js');
-  const { status, stdout, stderr } = spawnSync(process.execPath, [nest, 'build', ...projects(), '--builder', 'swc'], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [nest, 'build', ...projectsBelow('apps', 'libs'), '--builder', 'swc'], {
     cwd: root,
     encoding: 'utf8',
   });
@@ -36,10 +33,10 @@ function buildAlone(name) {
   return Math.max(1, Math.round((Date.now() - startedMs) / 1000));
 }
 
-/** The projects of nest-cli.json that are neither tests nor examples. */
-function projects() {
+/** The projects of nest-cli.json in these folders. */
+export function projectsBelow(...folders) {
   const { projects } = JSON.parse(readFileSync(join(root, 'nest-cli.json'), 'utf8'));
-  return Object.keys(projects).filter((name) => /^(apps|libs)\//.test(projects[name].root));
+  return Object.keys(projects).filter((name) => folders.includes(projects[name].root.split('/')[0]));
 }
 
 function hashOfSources() {

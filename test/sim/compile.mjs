@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from '@swc/core';
+import { sourceOf, swcOptions } from '../../scripts/typescript.mjs';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -29,18 +30,6 @@ const folders = [
 ];
 /** What the simulator needs of other tests. */
 const others = ['test/support/page-rows.ts', 'test/support/random.ts'];
-const entryPoints = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).compilerOptions.paths;
-const options = {
-  jsc: {
-    parser: { syntax: 'typescript', decorators: true },
-    transform: { legacyDecorator: true, decoratorMetadata: true, useDefineForClassFields: false },
-    target: 'es2023',
-    keepClassNames: true,
-  },
-  module: { type: 'es6' },
-  sourceMaps: 'inline',
-  swcrc: false,
-};
 /** All source files at the start of this process, so that later edits do not affect a long run of mutants. */
 export const sources = new Map(
   [...[...folders, 'libs/engine/test', 'test/sim', 'test/stores'].flatMap(sourcesBelow), ...others].map((file) => [
@@ -80,10 +69,10 @@ function compileOnce(file, source) {
 }
 
 function compile(file, source) {
-  const { code } = transformSync(source, { ...options, filename: file, sourceFileName: join(root, file) });
+  const { code } = transformSync(source, { ...swcOptions('es6'), filename: file, sourceFileName: join(root, file) });
   // Libraries are imported by name, but lie side by side in the tree.
   return code.replace(/(from |import\()(['"])(@assent\/[a-z/-]+)\2/g, (_, before, quote, library) => {
-    const path = relative(dirname(file), entryPoints[library][0].replace(/\.ts$/, '.js'));
+    const path = relative(join(root, dirname(file)), fileURLToPath(sourceOf(library)).replace(/\.ts$/, '.js'));
     return `${before}${quote}${path.startsWith('.') ? path : `./${path}`}${quote}`;
   });
 }
