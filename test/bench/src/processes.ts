@@ -10,6 +10,11 @@ import type { Behaviour, Traffic } from './scripted-participant.js';
 
 export const dist = fileURLToPath(new URL('../../..', import.meta.url));
 
+/** The program and the options with which a Node process starts. */
+export type NodeCommand = readonly [program: string, ...options: string[]];
+
+const OWN_NODE: NodeCommand = [process.execPath, ...process.execArgv];
+
 export interface Running {
   readonly baseUrl: string;
   readonly process: ChildProcess;
@@ -34,11 +39,13 @@ export interface CoordinatorOptions {
   readonly profileFolder?: string | null;
   /** The folder `dist` to run; default: this one. */
   readonly build?: string | undefined;
+  /** Default: that of the benchmark. */
+  readonly node?: NodeCommand | undefined;
   /** What it is told beside. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export interface App extends Pick<CoordinatorOptions, 'build'> {
+export interface App extends Pick<CoordinatorOptions, 'build' | 'node'> {
   readonly name: 'coordinator' | 'order' | 'inventory' | 'payment';
   readonly env: Readonly<Record<string, string>>;
   readonly port: number;
@@ -81,9 +88,9 @@ export async function startCoordinator(
     ASSENT_KEYS_FILE: join(home, 'keys.json'),
     ...options.env,
   };
-  const { profileFolder = null, build } = options;
+  const { profileFolder = null, build, node } = options;
   const nodeOptions = profileFolder === null ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
-  const running = await startApp({ name: 'coordinator', env, port, readyPath: '/health/ready', home, nodeOptions, build });
+  const running = await startApp({ name: 'coordinator', env, port, readyPath: '/health/ready', home, nodeOptions, build, node });
   return {
     ...running,
     async stop() {
@@ -110,8 +117,8 @@ export function coordinatorEnvironment(
 }
 
 /** Starts an app from the build and waits until it is ready (at most five minutes). Throws an Error that ends with the end of its log. */
-export async function startApp({ name, env, port, readyPath, home, nodeOptions = [], build = dist }: App): Promise<Running> {
-  const app = new LaunchedProcess(process.execPath, [...process.execArgv, ...nodeOptions, join(build, `apps/${name}/src/main.js`)], {
+export async function startApp({ name, env, port, readyPath, home, nodeOptions = [], build = dist, node = OWN_NODE }: App): Promise<Running> {
+  const app = new LaunchedProcess(node[0], [...node.slice(1), ...nodeOptions, join(build, `apps/${name}/src/main.js`)], {
     name,
     logFile: join(home, `${name}.log`),
     stdio: ['ignore', 'log', 'log', 'ipc'],
@@ -146,8 +153,8 @@ export interface Asked {
 }
 
 /** Starts a program of the benchmark, and waits for its first message. */
-export async function startAsked(program: string, args: readonly string[], build = dist): Promise<Asked> {
-  const { child, stop } = forkProgram(program, args, build);
+export async function startAsked(program: string, args: readonly string[], build = dist, node = OWN_NODE): Promise<Asked> {
+  const { child, stop } = forkProgram(program, args, build, node);
   return { pid: child.pid, firstMessage: await answerOf(child), ask: (question) => ask(child, question), stop };
 }
 
@@ -168,9 +175,9 @@ export async function startProgram(
   return { baseUrl: `http://127.0.0.1:${port}`, process: child, stop };
 }
 
-function forkProgram(name: string, args: readonly string[], build: string) {
-  const command = [...process.execArgv, join(build, `test/bench/src/${name}.js`), ...args];
-  const program = new LaunchedProcess(process.execPath, command, { name, stdio: ['inherit', 'inherit', 'inherit', 'ipc'] });
+function forkProgram(name: string, args: readonly string[], build: string, node = OWN_NODE) {
+  const command = [...node.slice(1), join(build, `test/bench/src/${name}.js`), ...args];
+  const program = new LaunchedProcess(node[0], command, { name, stdio: ['inherit', 'inherit', 'inherit', 'ipc'] });
   return { child: program.child, stop: () => program.kill() };
 }
 
