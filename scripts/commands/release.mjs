@@ -1,4 +1,4 @@
-/** `npm run release`: checks the current commit, builds the site, the packages and the images, and tags it (docs/internals/releases.md). */
+/** `npm run release`: checks the current commit, builds the site, the packages and the images, and tags it (docs/internals/testing.md). */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

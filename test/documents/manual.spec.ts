@@ -6,8 +6,7 @@ describe('the manual', () => {
   it('lists every page once in its table of contents', () => {
     const contents = readFileSync('docs/README.md', 'utf8');
     const listed = [...contents.matchAll(/^- \[.+?\]\((\w[\w./-]+\.md)\)/gm)].map(([, page]) => page);
-    const withoutDecisions = pages.filter((page) => !/adr\/\d/.test(page));
-    expect(['README.md', ...listed].sort()).toEqual(withoutDecisions.sort());
+    expect(['README.md', ...listed].sort()).toEqual([...pages].sort());
   });
 
   it('redirects only to pages that exist', () => {

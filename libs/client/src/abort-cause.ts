@@ -1,4 +1,4 @@
-/** Describes the error that has ended a `globalTransaction` for the coordinator (docs/internals/design.md#kinds-of-aborts). */
+/** Describes the error that has ended a `globalTransaction` for the coordinator (docs/internals/operators.md#causes). */
 import { BusinessRejection, errorOf, isErrorOf, refusingStatusOf, rejectionFrom4xx, thrownOf } from '@assent/context';
 import { lineOf } from '@assent/protocol';
 import type { AssentClientOptions } from './client-options.js';

@@ -1,5 +1,5 @@
 /**
- * How often a successful transaction waits for the database (docs/internals/machine.md#durable-waits). Its version counts durable images,
+ * How often a successful transaction waits for the database. Its version counts durable images,
  * which are these waits.
  */
 import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';

@@ -1,4 +1,4 @@
-/** The state at each failpoint, as described in `docs/internals/failpoints.md`. */
+/** The state at each failpoint, as described in `libs/protocol/src/failpoints.ts`. */
 import type { FailpointName } from '@assent/protocol';
 import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';
 import { NotingFailpoints } from '../test/noting-failpoints.js';

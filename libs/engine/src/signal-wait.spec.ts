@@ -1,4 +1,4 @@
-/** A request that sends a signal and waits until the saga is suspended again (docs/internals/sagas.md#suspended). */
+/** A request that sends a signal and waits until the saga is suspended again. */
 import { codeSaga, under } from '../test/requests.js';
 import { aTroubledWorld } from '../test/troubled-world.js';
 

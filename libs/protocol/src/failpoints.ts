@@ -4,8 +4,8 @@
  */
 
 /**
- * Every failpoint with the state at this moment and the expected recovery, as printed in `docs/internals/failpoints.md`. A group commit is the
- * database transaction that writes the rows of many transactions; its first statement, the fence, fails if the node was declared dead.
+ * Every failpoint with the state at this moment and the expected recovery. A group commit is the database transaction that writes the rows
+ * of many transactions; its first statement, the fence, fails if the node was declared dead.
  */
 export const failpoints = {
   'engine.before-flush':

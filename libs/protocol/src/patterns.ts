@@ -1,5 +1,5 @@
 /**
- * The table of transaction patterns (docs/internals/design.md#patterns): saga, TCC, XA and message. The state machine reads only its columns, and
+ * The table of transaction patterns (docs/internals/design.md#one-state-machine-for-all-patterns): saga, TCC, XA and message. The state machine reads only its columns, and
  * never checks which pattern a transaction has.
  */
 

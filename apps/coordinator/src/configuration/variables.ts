@@ -190,7 +190,7 @@ export const variables = z.object({
     .default(10_000)
     .meta({ description: 'Time for calls in flight to finish after the shutdown delay, in milliseconds.' }),
   ASSENT_FAILPOINT: enabledFailpoints.default([] as readonly Arming[]).meta({
-    description: 'Failpoints to enable (tests only), see [failpoints](../internals/failpoints.md).',
+    description: 'Failpoints to enable (tests only), see [failpoints](../internals/testing.md#failpoints).',
     details: 'Requires `ASSENT_MODE=development`. Example: `driver.after-persist:crash@3,writer.after-fence:stop`.',
     shownDefault: 'none',
   }),

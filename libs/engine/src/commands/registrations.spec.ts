@@ -1,4 +1,4 @@
-/** The requests of one TCC order reach one node or several (docs/internals/storage.md#registrations-at-several-nodes). */
+/** The requests of one TCC order reach one node or several (docs/internals/storage.md#commands-at-other-nodes). */
 import { branch, initiatorTcc } from '../../test/requests.js';
 import { aTroubledWorld, many } from '../../test/troubled-world.js';
 import type { EngineOptions } from '../options.js';

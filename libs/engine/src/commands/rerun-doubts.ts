@@ -1,5 +1,5 @@
 /**
- * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them (docs/internals/operators.md#doubts).
+ * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them.
  */
 import { abortKindOf, type TransactionView } from '@assent/protocol';
 import type { AuditRow } from '../transaction-store.js';

@@ -1,4 +1,4 @@
-/** Finds the effects and signals that aborted sagas have left behind (docs/internals/operators.md#doubts). */
+/** Finds the effects and signals that aborted sagas have left behind. */
 import { stepsLeftInEffect, type Transaction } from '@assent/protocol';
 import { type Walk, walkDescendants } from './descendants.js';
 import type { CurrentState } from './previews.js';

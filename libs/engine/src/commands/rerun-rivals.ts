@@ -1,4 +1,4 @@
-/** Compares an aborted saga with the other transactions that have its name and key, or its lock (docs/internals/operators.md#doubts). */
+/** Compares an aborted saga with the other transactions that have its name and key, or its lock. */
 import { rerunGidAfter, rerunInputOf } from '@assent/protocol';
 import { everyTransaction, type SearchFilter, type SearchPorts, type SearchPosition } from '../transaction-search.js';
 import type { TransactionStore } from '../transaction-store.js';

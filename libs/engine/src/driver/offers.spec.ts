@@ -1,4 +1,4 @@
-/** A saga function may abandon steps only if every node can drive such a saga (docs/internals/sagas.md#races). */
+/** A saga function may abandon steps only if every node can drive such a saga. */
 import { childGidOf } from '@assent/protocol';
 import { responds, Sagas } from '../../test/sagas.js';
 

@@ -1,4 +1,4 @@
-/** Several nodes divide the transactions that become due together (docs/internals/storage.md#due-transactions). */
+/** Several nodes divide the transactions that become due together. */
 import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/stores/index.js';
 import { saga, under } from '../../test/requests.js';
 import { World } from '../../test/world.js';

@@ -1,5 +1,5 @@
 /**
- * Reads the idle transactions that are due (docs/internals/storage.md#recovery). When many become due together, each node reads only its own
+ * Reads the idle transactions that are due. When many become due together, each node reads only its own
  * share of them, so that nodes neither read nor claim the same rows. Shares only save work: the version check of a claim decides who drives
  * a row.
  */

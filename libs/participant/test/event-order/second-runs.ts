@@ -1,4 +1,4 @@
-/** The events of a transaction that runs again after a restore of its coordinator (docs/internals/events.md#outcomes-after-a-restore). */
+/** The events of a transaction that runs again after a restore of its coordinator (docs/internals/events.md#records-of-a-consumer). */
 import { DeadLetterService } from '../../src/features/outcomes/dead-letters.js';
 import { handlerOf, type OutcomeHandler } from '../../src/features/outcomes/handler.js';
 import { InboxRows } from '../../src/features/outcomes/inbox.js';

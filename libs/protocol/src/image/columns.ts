@@ -1,6 +1,6 @@
 /**
  * Serializes the columns `definition` and `progress`. Those of a long or large transaction are divided into pieces, of which only the
- * changed ones are serialized again (docs/internals/storage.md#unchanged-entries). Joined, the pieces give the same text as `JSON.stringify`.
+ * changed ones are serialized again. Joined, the pieces give the same text as `JSON.stringify`.
  */
 import { withCommas } from '../json/json-text.js';
 import type { Definition } from '../model/definition.js';

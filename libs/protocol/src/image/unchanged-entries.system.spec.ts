@@ -1,4 +1,4 @@
-/** Remembering the entries of a long transaction changes neither its rows nor its calls (docs/internals/storage.md#unchanged-entries). */
+/** Remembering the entries of a long transaction changes neither its rows nor its calls. */
 import { deepStrictEqual } from 'node:assert';
 import { type Driven, saga } from '../../test/driven.js';
 import { KINDS, LongRun } from '../../test/long-runs.js';

@@ -57,7 +57,7 @@ export interface BranchDefinition {
   readonly successor?: Gid;
 }
 
-/** The saga function that chooses the steps of a saga as code, and the data that is stored for it (docs/internals/sagas.md#code-sagas). */
+/** The saga function that chooses the steps of a saga as code, and the data that is stored for it (docs/internals/sagas.md#journal). */
 export interface Code {
   readonly endpoint: Endpoint;
   /** The input of the saga function, as JSON text. */
@@ -77,7 +77,7 @@ export interface Code {
   readonly parent?: Parent;
   /** The limit of entries that the function is told. It is set once all nodes support rules 2 (docs/internals/sagas.md#rules-and-versions). */
   readonly maxEntries?: number;
-  /** Set once all nodes can stop calling a step that has lost a race and has no compensation (docs/internals/sagas.md#races). */
+  /** Set once all nodes can stop calling a step that has lost a race and has no compensation. */
   readonly canAbandon?: true;
   readonly rules?: 2;
   /** The highest version of the function that has run this saga. */

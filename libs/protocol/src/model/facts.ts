@@ -46,7 +46,7 @@ export function patternAt(tx: Pick<Transaction, 'definition'>, index: number): P
   return tx.definition.branches[index]!.tcc ? patterns.tcc : patternOf(tx);
 }
 
-/** True for a saga as code, whose steps are chosen by a saga function (docs/internals/sagas.md#code-sagas). */
+/** True for a saga as code, whose steps are chosen by a saga function (docs/internals/sagas.md#journal). */
 export function isCode({ definition }: Pick<Transaction, 'definition'>): boolean {
   return definition.code !== undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Remembers what was derived from each entry of a long transaction (docs/internals/storage.md#unchanged-entries). States are immutable and share
+ * Remembers what was derived from each entry of a long transaction. States are immutable and share
  * their unchanged parts, so a pure function need not run again while its arguments are identical.
  */
 import type { Definition } from './definition.js';

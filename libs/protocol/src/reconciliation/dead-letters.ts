@@ -1,6 +1,5 @@
 /**
- * The call with which the coordinator asks a participant how many of its events wait for an operator
- * (docs/internals/events.md#counts-of-dead-letters). It is an op of the contract `<participant>.reconcile`. Participants do not announce it,
+ * The call with which the coordinator asks a participant how many of its events wait for an operator. It is an op of the contract `<participant>.reconcile`. Participants do not announce it,
  * because instances of two releases would then disagree about that contract during a rolling upgrade.
  */
 

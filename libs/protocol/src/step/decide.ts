@@ -1,7 +1,7 @@
 /**
  * Makes the decision to commit or abort, and finishes a transaction when all its branches have finished. The decision also records which
  * branches need a commit or rollback op, so that a node that takes over does not roll back a branch that was never called
- * (docs/internals/machine.md#rollback-scope).
+ * (docs/internals/machine.md#send-horizon).
  */
 import { type EpochMs, momentAfter } from '../model/definition.js';
 import {

@@ -1,5 +1,5 @@
 /**
- * Builds the history that a saga function receives with each call (docs/internals/sagas.md#code-sagas): its input, the outcomes of the steps
+ * Builds the history that a saga function receives with each call (docs/internals/sagas.md#journal): its input, the outcomes of the steps
  * that it has requested, and the values that it has recorded.
  */
 import { withCommas } from '../json/json-text.js';

@@ -1,4 +1,4 @@
-/** Turns the entries that a saga function requests into the steps and notes of its saga's definition (docs/internals/sagas.md#code-sagas). */
+/** Turns the entries that a saga function requests into the steps and notes of its saga's definition (docs/internals/sagas.md#journal). */
 import { type BranchDefinition, type Code, type CodeNote, type EpochMs, momentAfter, type Writable } from '../model/definition.js';
 import { lockOf } from '../model/lock.js';
 import type { Transaction } from '../model/transaction.js';

@@ -1,4 +1,4 @@
-/** The form that the 202 response of a saga function must have (docs/reference/participant-protocol.md#sagas-as-code). */
+/** The form that the 202 response of a saga function must have (docs/reference/participant-protocol.md#saga-functions). */
 import { FUNCTION, START_MS, STEP, saga } from '../../test/driven.js';
 import { MAX_CALL_TIMEOUT_MS, MAX_PROGRESS_BYTES, MAX_SAGA_VERSION } from '../index.js';
 

@@ -1,5 +1,5 @@
 /**
- * Applies what a response says about the sleeps and waits that were requested earlier (docs/internals/sagas.md#races): it closes the losers of
+ * Applies what a response says about the sleeps and waits that were requested earlier: it closes the losers of
  * a race, frees their signals, and extends timers. Entries that the function has already got past keep their place and their outcome.
  */
 import { type CodeNote, type EpochMs, momentAfter } from '../model/definition.js';

@@ -1,4 +1,4 @@
-/** Says why transactions need attention, and what an operator can do about it (docs/internals/design.md#causes). */
+/** Says why transactions need attention, and what an operator can do about it (docs/internals/operators.md#causes). */
 
 import { STRICT_REFUSAL, type ThrownError } from '../model/outcome.js';
 import { SEE_LONG_LOOPS } from '../step/index.js';

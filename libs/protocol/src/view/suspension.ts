@@ -1,6 +1,5 @@
 /**
- * Tells whether a transaction has done all that it can do for now, which is what `wait: suspended` waits for
- * (docs/internals/sagas.md#suspended).
+ * Tells whether a transaction has done all that it can do for now, which is what `wait: suspended` waits for.
  */
 import type { EpochMs, Gid } from '../model/definition.js';
 import { hasReached, initiatorBranch, isFinal, type Milestone } from '../model/facts.js';

@@ -1,6 +1,4 @@
 /** Failpoints of real processes: parsing, effect, and refusal in production. */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { failpointsDocument } from '../../test/failpoints-document.js';
 import { type FailpointEffect, failpointsOf, ProcessFailpoints, parseFailpoints } from './index.js';
 
 /** A process that records the effects instead of suffering them. */
@@ -63,13 +61,5 @@ describe('a failpoint', () => {
     const startedAt = performance.now();
     failpointsOf('driver.after-call:delay:50', 'development').hit('driver.after-call');
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(49);
-  });
-});
-
-describe('docs/internals/failpoints.md', () => {
-  it('lists the failpoints of the code with their reasons', () => {
-    const page = new URL('../../../../docs/internals/failpoints.md', import.meta.url);
-    if (process.env.UPDATE_DOCS === '1') writeFileSync(page, failpointsDocument());
-    expect(readFileSync(page, 'utf8')).toBe(failpointsDocument());
   });
 });

@@ -40,7 +40,7 @@ function parseOne(part: string): Arming {
   const [, name = '', kind, delay, at = '1'] = /^([a-z.-]+):(crash|stop|delay)(?::(\d{1,5}))?(?:@(\d{1,9}))?$/.exec(part) ?? [];
   if (!isFailpoint(name)) {
     throw new Error(
-      `"${part}" is not NAME:crash, NAME:stop or NAME:delay:MILLISECONDS with an optional @N; see docs/internals/failpoints.md`,
+      `"${part}" is not NAME:crash, NAME:stop or NAME:delay:MILLISECONDS with an optional @N; see docs/internals/testing.md#failpoints`,
     );
   }
   const delayMs = Number(delay ?? 0);

@@ -1,4 +1,4 @@
-/** Counts what the engine reports by flow, for this node's row in the table `minute` (docs/internals/design.md#health-of-flows). */
+/** Counts what the engine reports by flow, for this node's row in the table `minute` (docs/internals/operators.md#what-the-console-counts). */
 import type { BranchCall } from '@assent/engine';
 import type { FlowWatch } from '@assent/observability';
 import { abortKindOf, initiatorBranch, inlineStepNameOf, type Outcome, type TransactionView } from '@assent/protocol';

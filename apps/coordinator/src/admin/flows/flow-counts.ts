@@ -1,5 +1,5 @@
 /**
- * What a node counts for each flow, that is, for each name of transactions (docs/internals/design.md#health-of-flows). The counts are stored as JSON
+ * What a node counts for each flow, that is, for each name of transactions (docs/internals/operators.md#what-the-console-counts). The counts are stored as JSON
  * in the table `minute`, and those of any nodes and minutes can be added up. All times are database time.
  */
 import { type AbortKind, abortKinds } from '@assent/protocol';

@@ -1,4 +1,4 @@
-/** Judges each flow by its counts of the last minutes (docs/internals/design.md#health-of-flows). */
+/** Judges each flow by its counts of the last minutes (docs/internals/operators.md#what-the-console-counts). */
 import {
   abortsOf,
   addAborts,

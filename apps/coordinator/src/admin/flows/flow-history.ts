@@ -1,5 +1,5 @@
 /**
- * Adds up the flows of all nodes for the last minutes and the last day (docs/internals/design.md#health-of-flows). It reads only the table `minute`,
+ * Adds up the flows of all nodes for the last minutes and the last day (docs/internals/operators.md#what-the-console-counts). It reads only the table `minute`,
  * so its cost does not depend on the number of transactions.
  */
 import { setImmediate } from 'node:timers/promises';

@@ -1,5 +1,5 @@
 /**
- * Runs the items of a `rerun` job in their order of arrival (docs/internals/operators.md#rerun-jobs). That order is kept in memory, because it
+ * Runs the items of a `rerun` job in their order of arrival. That order is kept in memory, because it
  * differs from the stored one: a rerun that has aborted again keeps the place of its original, and older versions collected the newest saga
  * first.
  */

@@ -1,6 +1,5 @@
 /**
- * Decides when a `rerun` job may start a saga that has a lock, so that the sagas of one lock run in order
- * (docs/internals/operators.md#rerun-jobs).
+ * Decides when a `rerun` job may start a saga that has a lock, so that the sagas of one lock run in order.
  */
 import { type Outline, readOutline } from '@assent/engine';
 import { isFinal, lockIdOf } from '@assent/protocol';

@@ -1,5 +1,5 @@
 /**
- * Two uses of NATS by the coordinator (docs/internals/storage.md#nats). `Relay` publishes events about transactions for other services: it
+ * Two uses of NATS by the coordinator. `Relay` publishes events about transactions for other services: it
  * reads them from the outbox table and sends them through `JetStreamPublisher`. `NatsHints` notifies other coordinator nodes of new
  * commands.
  */

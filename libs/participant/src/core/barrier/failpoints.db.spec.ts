@@ -1,4 +1,4 @@
-/** Checks the state at each failpoint of the barrier as `docs/internals/failpoints.md` promises it. */
+/** Checks the state at each failpoint of the barrier as `libs/protocol/src/failpoints.ts` promises it. */
 import type { FailpointName, Failpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
 import { aCall, answer, DAY_MS, effectsOf, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';

@@ -1,5 +1,5 @@
 /**
- * Classifies the ops of all patterns as the forward, commit or rollback op of their branch (docs/internals/design.md#patterns), and parses the op
+ * Classifies the ops of all patterns as the forward, commit or rollback op of their branch (docs/internals/design.md#one-state-machine-for-all-patterns), and parses the op
  * prefixes `seal-` and `dry-run-`.
  */
 import type { BarrierStore } from './port.js';

@@ -1,5 +1,5 @@
 /**
- * Recognizes a transaction on other tables than the outbox's own, where a message would never be sent (docs/internals/events.md#wrong-setups).
+ * Recognizes a transaction on other tables than the outbox's own, where a message would never be sent.
  */
 import { withoutScopes } from '@assent/context';
 import { type DatabaseKind, type Dialect, handlesOf, type Statements, transactionOf } from '../../core/local/index.js';

@@ -1,4 +1,4 @@
-/** The queries on the outbox's start requests that have a lock (docs/internals/operators.md#locked-starts). */
+/** The queries on the outbox's start requests that have a lock (docs/internals/events.md#locked-starts). */
 import { queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
 import { messageState } from './message.js';
 import type { SignalAddress } from './signal-messages.js';

@@ -1,4 +1,4 @@
-/** The option `repositories: 'transactional'`, with which existing services join a handler's transaction (docs/internals/repositories.md). */
+/** The option `repositories: 'transactional'`, with which existing services join a handler's transaction (docs/internals/participants.md). */
 
 export { withTransactionalRepositories } from './dialect.js';
 export { refuseWritesOfHandlers } from './other-data-sources.js';

@@ -1,5 +1,5 @@
 /**
- * Makes a query runner that a handler's code has created use the handler's transaction (docs/internals/repositories.md#joined-runners).
+ * Makes a query runner that a handler's code has created use the handler's transaction (docs/internals/participants.md#transactional-repositories).
  * It keeps its own entity manager, `data` and events. For other code, and after the handler, it is an ordinary runner.
  */
 import { AsyncResource } from 'node:async_hooks';

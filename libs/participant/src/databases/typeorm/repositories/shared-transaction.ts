@@ -1,5 +1,5 @@
 /**
- * A local transaction as all query runners of its handler use it (docs/internals/repositories.md). Statements pass through promise chains
+ * A local transaction as all query runners of its handler use it (docs/internals/participants.md). Statements pass through promise chains
  * instead of async functions, which would each add a frame to the stack of an SQL error.
  */
 import { setImmediate as nextTurnOfLoop } from 'node:timers/promises';

@@ -1,5 +1,5 @@
 /**
- * Lets the inner transactions of one handler take turns (docs/internals/repositories.md#turns). They share a session, so row locks do not
+ * Lets the inner transactions of one handler take turns (docs/internals/participants.md#transactional-repositories). They share a session, so row locks do not
  * separate them, and a rollback to a savepoint undoes the statements of all code.
  */
 import { AsyncResource } from 'node:async_hooks';

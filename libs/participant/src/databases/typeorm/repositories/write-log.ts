@@ -1,6 +1,6 @@
 /**
  * Remembers which query runner has sent each write of a handler, and notices when the transaction of one runner destroys a write of another
- * (docs/internals/repositories.md#lost-writes). On separate connections, that write would have survived or waited for a lock.
+ * (docs/internals/participants.md#transactional-repositories). On separate connections, that write would have survived or waited for a lock.
  */
 import type { QueryRunner } from 'typeorm';
 import { type DatabaseKind, isWrite, savepointCommandOf } from '../../../core/local/index.js';
