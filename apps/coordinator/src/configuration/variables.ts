@@ -164,7 +164,7 @@ export const variables = z.object({
       description:
         'Maximum size of the payload of a branch, in bytes of JSON. A value above the default also raises the limit for results.',
       details:
-        'A transaction with a larger payload is rejected with 422 `payload_too_large`. For the steps of [sagas as code](../guides/code-sagas.md), ' +
+        'A transaction with a larger payload is rejected with 422 `payload_too_large`. For the steps of [saga functions](../guides/code-sagas.md), ' +
         'the limit applies only if you set the variable explicitly.',
     }),
   ASSENT_MAX_BRANCHES: wholeNumber(1, 200).default(200).meta({

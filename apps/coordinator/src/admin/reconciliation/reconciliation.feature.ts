@@ -181,7 +181,7 @@ class ReconciliationController {
 
   @Route('GET /v1/findings', {
     name: 'findings',
-    summary: 'Lists the discrepancies (findings) that reconciliation has detected',
+    summary: 'Lists the findings of reconciliation',
     example: "curl -s 'localhost:4100/v1/findings?state=open'",
     access: openTo.readers,
     query: findingsQuery,
@@ -203,7 +203,7 @@ class ReconciliationController {
 
   @Route('POST /v1/findings/accept', {
     name: 'acceptFindings',
-    summary: 'Accepts discrepancies (findings) that cannot be repaired',
+    summary: 'Accepts findings that cannot be repaired',
     example: `curl -s localhost:4100/v1/findings/accept -H 'content-type: application/json' \\
   -d '{ "participant": "payment", "class": "contradiction", "gid": "order-77", "reason": "refunded by hand" }'`,
     notes:
