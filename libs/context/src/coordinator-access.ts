@@ -1,5 +1,5 @@
 /** How every client in a service reaches a separate coordinator: which of its nodes gets the next request, and with which key. */
-import { baseUrl, checkOptions, credential, listOf, type OptionRule, required } from '@assent/protocol';
+import { baseUrl, credential, listOf, type OptionRule, required } from '@assent/protocol';
 import type { OptionTable } from './resolve-options.js';
 import { withoutScopes } from './scope.js';
 
@@ -16,7 +16,7 @@ export interface CoordinatorOptions<Key extends CoordinatorKey = string> {
 
 export type CoordinatorAccess = CoordinatorOptions<CoordinatorKey>;
 
-export const coordinatorKey: OptionRule = {
+const coordinatorKey: OptionRule = {
   ...credential,
   allowed: `${credential.allowed}, or a function that returns them`,
   accepts: (value) => typeof value === 'function' || credential.accepts(value),
@@ -26,11 +26,6 @@ export const addressOptions = {
   urls: { rule: required(listOf(baseUrl, 1)) },
   key: { rule: coordinatorKey, method: true },
 } satisfies OptionTable<CoordinatorAccess>;
-
-/** Validates the `coordinator` option. Throws `OptionError` if it is invalid. */
-export function checkCoordinatorOptions(options: CoordinatorAccess, owner: string): void {
-  checkOptions(`coordinator of ${owner}`, options, { urls: required(listOf(baseUrl, 1)), key: coordinatorKey });
-}
 
 /**
  * Sends all requests to one node until it fails, and then to the next. It repeats no request itself. A caller that does so must send the

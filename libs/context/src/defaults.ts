@@ -78,17 +78,3 @@ export function behaviourOf(defaults: unknown): Behaviour {
   const supplied = suppliedBy(defaults);
   return Object.fromEntries(Object.keys(WITHOUT_DEFAULTS).map((name) => [name, supplied[name] === true])) as Behaviour;
 }
-
-/** Returns a copy of checked options, in which `defaults` has supplied those of `names` that are not set. */
-export function applyDefaults<Options extends { readonly defaults?: DefaultsVersion | undefined }>(
-  options: Options,
-  names: readonly (string & keyof Options)[],
-): Options {
-  if (options.defaults === undefined) return options;
-  const supplied = Object.fromEntries(names.map((name) => [name, options[name] ?? suppliedBy(options.defaults)[name]]));
-  return Object.setPrototypeOf({ ...options, ...supplied }, Reflect.getPrototypeOf(options)) as Options;
-}
-
-export function refusesUnsentStatements(defaults: DefaultsVersion | undefined): boolean {
-  return behaviourOf(defaults).refusesUnsentStatements;
-}

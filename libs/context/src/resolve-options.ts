@@ -69,8 +69,9 @@ export function resolveOptions<Options extends object, Table extends Rows>(
   for (const [name, row] of rowsInEffect(table)) {
     const preset = inherited[name] ?? supplied[name];
     const fallback = preset ?? row.otherwise;
-    const value = resolveGroup(`${name} of ${owner}`, row, own[name] ?? fallback);
-    if ((own[name] ?? preset) !== undefined) chosen[name] = value;
+    const isSet = own[name] !== undefined && !(row.inherited && own[name] === null);
+    const value = resolveGroup(`${name} of ${owner}`, row, isSet ? own[name] : fallback);
+    if (isSet || preset !== undefined) chosen[name] = value;
     if (row.late && row.members === undefined) readLate(settings, name, given, row, fallback);
     else if (value !== undefined) settings[name] = value;
   }
@@ -85,7 +86,7 @@ export function readOptions<Options extends object>(table: Rows, given: Options)
     const value = row.noEffect === undefined ? readOption(given, name, row) : undefined;
     if (value === undefined) continue;
     if (row.renamedTo === undefined) values[name] = value;
-    else if (!(row.renamedTo in values)) values[row.renamedTo] = value;
+    else values[row.renamedTo] ??= value;
   }
   return values as Options;
 }
@@ -134,7 +135,9 @@ function rulesOf(table: Rows, given: Values): Record<string, OptionRule> {
 
 function readOption(given: object, name: string, row: OptionRow): unknown {
   const value = (given as Values)[name];
-  return row.method && typeof value === 'function' ? value.bind(given) : value;
+  if (!row.method || typeof value !== 'function') return value;
+  // Unlike `bind`, a proxy keeps the function's own members, such as the `close` of a publisher.
+  return new Proxy(value, { apply: (method, _this, parameters): unknown => Reflect.apply(method, given, parameters) });
 }
 
 /** A member that the application has left out is not enumerable, so that a spread does not replace a default by `undefined`. */

@@ -10,7 +10,7 @@ export interface PropagationOptions {
   readonly hosts?: readonly string[] | undefined;
 }
 
-export const propagationRule: OptionRule = {
+const propagationRule: OptionRule = {
   allowed: `${optionGroup.allowed}, such as {} or { hosts }, or false`,
   accepts: (value) => value === false || optionGroup.accepts(value),
 };

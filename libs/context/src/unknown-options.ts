@@ -1,6 +1,6 @@
 /** Finds the options that nothing reads, which are usually misspelled (docs/reference/defaults.md#unknown-options). */
 import { OptionError, optionGroup } from '@assent/protocol';
-import { behaviourOf } from './defaults.js';
+import type { Behaviour } from './defaults.js';
 
 /**
  * The names of options. A name maps to `true`, or to the names of its members if those are our own options too. One that only another
@@ -32,18 +32,18 @@ export function unknownOptionsIn(owner: string, options: unknown, known: KnownNa
   });
 }
 
-/** Throws one `OptionError` with the messages of `unknownOptionsIn` if `defaults` refuses such options, and otherwise logs each. */
+/** Throws one `OptionError` with the messages of `unknownOptionsIn` if the settings refuse such options, and otherwise logs each. */
 export function reportUnknownOptions(
   messages: readonly string[],
-  defaults?: unknown,
+  settings?: Pick<Behaviour, 'refusesUnknownOptions'>,
   log: { warn(message: string): void } = { warn: (message) => process.emitWarning(message) },
 ): void {
-  if (messages.length > 0 && behaviourOf(defaults).refusesUnknownOptions) throw new OptionError(messages.join('\n'));
+  if (messages.length > 0 && settings?.refusesUnknownOptions === true) throw new OptionError(messages.join('\n'));
   for (const message of messages) log.warn(message);
 }
 
-/** A test runner may have several copies of `Object.prototype`. */
-function isPlain(value: object): boolean {
+/** True for a literal. A test runner may have several copies of `Object.prototype`. */
+export function isPlain(value: object): boolean {
   const prototype = Reflect.getPrototypeOf(value);
   return prototype === null || Reflect.getPrototypeOf(prototype) === null;
 }

@@ -13,10 +13,18 @@ import { randomBytes } from 'node:crypto';
 // These are not the globals, which a test may replace with fake timers.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import type { Worker } from 'node:worker_threads';
-import { activeTraceparent, errorOf, inSpanOf, type OptionNames, reportUnknownOptions, unknownOptionsIn } from '@assent/context';
-import { checkOptions, required, textLike } from '@assent/protocol';
+import {
+  activeTraceparent,
+  errorOf,
+  inSpanOf,
+  type OptionTable,
+  reportUnknownOptions,
+  resolveOptions,
+  unknownOptionsOf,
+} from '@assent/context';
+import { required, textLike } from '@assent/protocol';
 import { spawnThread } from './coordinator-thread.js';
-import { checkEmbeddedOptions, type EmbeddedOptions, embeddedOptionNames, type LogLine } from './embedded-options.js';
+import { checkEmbeddedOptions, type EmbeddedOptions, embeddedOptions, type LogLine } from './embedded-options.js';
 import type { ApplicationLogin } from './lent-login.js';
 import type { LocalBranches, LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from './local-coordinator.js';
 import { RegistryMetrics } from './registry-metrics.js';
@@ -251,6 +259,16 @@ export interface StartCoordinatorOptions extends EmbeddedOptions {
   readonly log?: ((line: LogLine) => void) | undefined;
 }
 
+const startOptions = {
+  name: { rule: required(textLike(/^[A-Za-z0-9_-]{1,64}$/, 'a name of 1 to 64 letters, digits, "-" or "_"')) },
+  log: {
+    rule: { allowed: 'a function', accepts: (value) => typeof value === 'function' },
+    method: true,
+    otherwise: (line) => void process.stderr.write(`${JSON.stringify(line)}\n`),
+  },
+  ...embeddedOptions,
+} satisfies OptionTable<StartCoordinatorOptions>;
+
 const noBranches: LocalBranches = { contracts: [], answer: () => Promise.resolve(problem(404, 'contract_unknown')) };
 
 /**
@@ -266,14 +284,10 @@ const noBranches: LocalBranches = { contracts: [], answer: () => Promise.resolve
  * ```
  */
 export async function startCoordinator(options: StartCoordinatorOptions, branches = noBranches): Promise<EmbeddedCoordinator> {
-  const names: OptionNames<StartCoordinatorOptions> = { ...embeddedOptionNames, name: true, log: true };
-  reportUnknownOptions(unknownOptionsIn('startCoordinator', options, names));
-  checkOptions('startCoordinator', options, {
-    name: required(textLike(/^[A-Za-z0-9_-]{1,64}$/, 'a name of 1 to 64 letters, digits, "-" or "_"')),
-    log: { allowed: 'a function', accepts: (value) => typeof value === 'function' },
-  });
+  reportUnknownOptions(unknownOptionsOf('startCoordinator', startOptions, options));
+  const settings = resolveOptions('startCoordinator', startOptions, options);
   checkEmbeddedOptions('startCoordinator', options);
-  const coordinator = new EmbeddedCoordinator(options, options.log ?? ((line) => void process.stderr.write(`${JSON.stringify(line)}\n`)));
-  await coordinator.start({ names: [options.name], contracts: [...branches.contracts], answer: (call) => branches.answer(call) });
+  const coordinator = new EmbeddedCoordinator(settings, settings.log);
+  await coordinator.start({ names: [settings.name], contracts: [...branches.contracts], answer: (call) => branches.answer(call) });
   return coordinator;
 }

@@ -1,7 +1,7 @@
 /** The options of an embedded coordinator and their validation (docs/guides/embedding.md#options). */
 
-import { type OptionNames } from '@assent/context';
-import { checkOptions, OptionError, optionGroup, required, textLike, wholeNumberFrom } from '@assent/protocol';
+import type { OptionTable } from '@assent/context';
+import { OptionError, type OptionRule, optionGroup, required, textLike, wholeNumberFrom } from '@assent/protocol';
 import { isLocalCoordinator } from './local-coordinator.js';
 import type { PrometheusRegistry } from './registry-metrics.js';
 
@@ -28,13 +28,19 @@ export interface EmbeddedOptions {
   readonly metrics?: PrometheusRegistry | undefined;
 }
 
-export const embeddedOptionNames: OptionNames<EmbeddedOptions> = {
-  database: true,
-  password: true,
-  port: true,
-  variables: true,
-  metrics: true,
+const databaseUrl = textLike(/^[a-z]+:./, 'a database URL such as sqlite:.assent/coordinator.sqlite');
+const registry: OptionRule = {
+  allowed: 'a Registry of prom-client',
+  accepts: (value) => typeof (value as Partial<PrometheusRegistry> | null)?.registerMetric === 'function',
 };
+
+export const embeddedOptions = {
+  database: { rule: required({ ...databaseUrl, isSecret: true }) },
+  password: { method: true },
+  port: { rule: wholeNumberFrom(0, 65_535) },
+  variables: { rule: { ...optionGroup, isSecret: true } },
+  metrics: { rule: registry },
+} satisfies OptionTable<EmbeddedOptions>;
 
 /** One line of an embedded coordinator's log. Further fields, such as `gid` and `code`, depend on the message. */
 export interface LogLine {
@@ -49,17 +55,8 @@ export function isEmbeddedOptions(value: unknown): value is EmbeddedOptions {
   return typeof value === 'object' && value !== null && 'database' in value && (value.database !== undefined || !('urls' in value));
 }
 
-/** Throws an `OptionError` that names `owner` if an option is invalid. The worker thread validates `variables` when it starts. */
+/** Throws an `OptionError` that names `owner` if the options contradict each other. The worker thread validates `variables` when it starts. */
 export function checkEmbeddedOptions(owner: string, options: EmbeddedOptions): void {
-  checkOptions(owner, options, {
-    database: required({ ...textLike(/^[a-z]+:./, 'a database URL such as sqlite:.assent/coordinator.sqlite'), isSecret: true }),
-    port: wholeNumberFrom(0, 65_535),
-    variables: { ...optionGroup, isSecret: true },
-    metrics: {
-      allowed: 'a Registry of prom-client',
-      accepts: (value) => typeof (value as Partial<PrometheusRegistry> | null)?.registerMetric === 'function',
-    },
-  });
   const { ASSENT_AUTH: auth, ASSENT_DATABASE_URL: url } = options.variables ?? {};
   if ((options as { readonly urls?: unknown }).urls !== undefined)
     throw new OptionError(

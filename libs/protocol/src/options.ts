@@ -55,7 +55,7 @@ export function listOf(rule: OptionRule, min: number): OptionRule {
   };
 }
 
-/** An option that is itself an object of options. The caller checks those with a second `checkOptions`. */
+/** An option that is itself an object of options. Its members are checked separately. */
 export const optionGroup: OptionRule = {
   allowed: 'an object with options',
   accepts: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
@@ -94,13 +94,6 @@ export function checkOptions<Options extends object>(
 export function withDefaults<Options extends object>(defaults: Options, options: Partial<Options>): Options {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   return { ...defaults, ...Object.fromEntries(given) };
-}
-
-/** Renames deprecated options, using `former` as the map from old to current names. If both names are set, the current one wins. */
-export function underPresentNames<Options extends object>(options: Options, former: Readonly<Record<string, keyof Options>>): Options {
-  const given = Object.entries(options).filter(([, value]) => value !== undefined);
-  const renamed = given.flatMap(([name, value]) => (name in former ? [[former[name], value]] : []));
-  return Object.fromEntries([...renamed, ...given.filter(([name]) => !(name in former))]) as Options;
 }
 
 function isWithin(value: unknown, min: number, max: number): boolean {

@@ -2,7 +2,9 @@
  * The options for NATS connections, which have the same names and meanings as in the NATS client. They do not use the client's types,
  * because a participant that does not use NATS does not install it.
  */
-import { checkOptions, listOf, MAX_TIMER_MS, required, type ThrownError, textLike, wholeNumberFrom } from '@assent/protocol';
+
+import type { OptionRow, OptionTable } from '@assent/context';
+import { listOf, MAX_TIMER_MS, nullOr, optionGroup, required, type ThrownError, textLike, wholeNumberFrom } from '@assent/protocol';
 
 /** A function is called for every attempt to connect, so that it can return a renewed value. It cannot be async. */
 type NatsCredential = string | (() => string);
@@ -71,25 +73,48 @@ const word = textLike(/^\S{1,255}$/, 'a text without spaces');
 const wait = wholeNumberFrom(1, MAX_TIMER_MS);
 const jitter = wholeNumberFrom(0, MAX_TIMER_MS);
 
-/** Validates the numeric and name options, and throws `OptionError` if one is invalid. The NATS client validates the rest. */
-export function checkNatsOptions(options: ParticipantNatsAccess, owner: string): void {
-  checkOptions(`nats of ${owner}`, options, {
-    servers: required(typeof options.servers === 'string' ? word : listOf(word, 1)),
-    queue: word,
-    timeout: wait,
-    pingInterval: wait,
-    maxPingOut: wholeNumberFrom(1, 1_000),
-    reconnectTimeWait: wait,
-    reconnectJitter: jitter,
-    reconnectJitterTLS: jitter,
-  });
-}
+const address = textLike(/^\S{1,255}$/, 'an address without spaces');
 
-/** Validates the `nats` option of `OutboxModule` and `OutcomesModule`. Throws `OptionError` if it is invalid. */
-export function checkNatsAddress(module: string, nats: NatsAccess): void {
-  const address = textLike(/^\S{1,255}$/, 'an address without spaces');
-  checkOptions(`nats of ${module}`, nats, { servers: required(listOf(address, 1)) });
-}
+const tlsOptions = {
+  ca: {},
+  caFile: {},
+  cert: {},
+  certFile: {},
+  key: {},
+  keyFile: {},
+  handshakeFirst: {},
+  rejectUnauthorized: {},
+} satisfies OptionTable<NatsTls>;
+
+/** The NATS client checks the options that have no rule here. */
+const accessOptions = {
+  servers: { rule: required(listOf(address, 1)) },
+  user: { method: true },
+  pass: { method: true },
+  token: { method: true },
+  authenticator: { method: true },
+  tls: { members: tlsOptions, open: true },
+  inboxPrefix: {},
+} satisfies OptionTable<NatsAccess>;
+
+const servingOptions = {
+  ...accessOptions,
+  servers: { rule: ({ servers }) => required(typeof servers === 'string' ? word : listOf(word, 1)) },
+  queue: { rule: word },
+  name: {},
+  timeout: { rule: wait },
+  pingInterval: { rule: wait },
+  maxPingOut: { rule: wholeNumberFrom(1, 1_000) },
+  reconnectTimeWait: { rule: wait },
+  reconnectJitter: { rule: jitter },
+  reconnectJitterTLS: { rule: jitter },
+} satisfies OptionTable<ParticipantNatsAccess>;
+
+/** The row for the option `nats` of a participant. */
+export const participantNats = { rule: optionGroup, members: servingOptions, open: true, late: true } satisfies OptionRow;
+
+/** The row for the option `nats` of the outbox and of the event consumers. */
+export const eventsNats = { ...participantNats, rule: nullOr(optionGroup), members: accessOptions, otherwise: null } satisfies OptionRow;
 
 /**
  * The error in a branch's response over NATS. Only `assent: 'rejected'` guarantees that the operation did not take effect and never will.

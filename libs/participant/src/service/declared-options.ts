@@ -6,7 +6,7 @@ import type { CoordinatorAccess, CoordinatorOptions } from '../core/coordinator/
 import type { NatsAddress, ParticipantNatsOptions } from '../core/nats-options.js';
 import type { OutcomesOptions as AcceptedOutcomes } from '../features/outcomes/index.js';
 import type { ParticipantSetup as AcceptedSetup } from './options.js';
-import type { OutboxOptions as AcceptedOutbox } from './outbox-service.js';
+import type { OutboxOptions as AcceptedOutbox } from './outbox-options.js';
 
 /** Configures a participant: its name, the keys with which calls to it are signed, how it reaches the coordinator, and its limits. */
 export interface ParticipantSetup extends AcceptedSetup {

@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs';
 import type { ApplicationLogin, EmbeddedOptions } from '@assent/embedded';
 import { OptionError } from '@assent/protocol';
-import { type DefaultCoordinator, isProduction } from './options.js';
+import type { DefaultCoordinator } from './options.js';
 import { loginOf } from './pool-login.js';
 import type { Storage } from './ports.js';
+import { isProduction } from './settings.js';
 
 const FILE = '.assent/coordinator.sqlite';
 const REMEDY = "Set coordinator: { database: 'postgres://user:password@host/database' }";

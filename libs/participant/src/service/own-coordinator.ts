@@ -1,24 +1,27 @@
 /** Turns the option `coordinator` of a participant into the coordinator that it uses (docs/guides/embedding.md). */
+
+import { resolveOptions } from '@assent/context';
 import {
   type ApplicationLogin,
   checkEmbeddedOptions,
   EmbeddedCoordinator,
   type EmbeddedOptions,
+  embeddedOptions,
   isEmbeddedOptions,
   type LocalCoordinator,
   type LogLine,
 } from '@assent/embedded';
 import type { CoordinatorAccess } from '../core/coordinator/link.js';
 import { withDefaultDatabase } from './default-coordinator.js';
-import { isDefaultCoordinator, type ParticipantSetup, requireKey } from './options.js';
 import type { Log, Storage } from './ports.js';
+import { isDefaultCoordinator, type ParticipantSettings, requireKey } from './settings.js';
 
 /** An in-process coordinator, the address of a separate one, or `null` if the participant has none configured. */
 export type OwnCoordinator = LocalCoordinator | CoordinatorAccess | null;
 
 /** Throws `OptionError` if a separate one is used and the participant has no key, or if an embedded one has no suitable database. */
 export function coordinatorOf(
-  options: ParticipantSetup,
+  options: ParticipantSettings,
   storage: Pick<Storage, 'postgresPool'>,
   owner: string,
   logger: Log,
@@ -27,13 +30,14 @@ export function coordinatorOf(
   const { coordinator: given = null } = options;
   if (isDefaultCoordinator(given)) {
     const { login, ...chosen } = withDefaultDatabase(given, storage, owner);
-    return embed(chosen, owner, logger, login);
+    const embedded = resolveOptions(`coordinator of ${owner}`, embeddedOptions, chosen);
+    checkEmbeddedOptions(`coordinator of ${owner}`, embedded);
+    return embed(embedded, logger, login);
   }
-  return isEmbeddedOptions(given) ? embed(given, owner, logger) : given;
+  return isEmbeddedOptions(given) ? embed(given, logger) : given;
 }
 
-function embed(coordinator: EmbeddedOptions, owner: string, logger: Log, login?: ApplicationLogin): EmbeddedCoordinator {
-  checkEmbeddedOptions(`coordinator of ${owner}`, coordinator);
+function embed(coordinator: EmbeddedOptions, logger: Log, login?: ApplicationLogin): EmbeddedCoordinator {
   return new EmbeddedCoordinator(coordinator, (line) => write(logger, line), login);
 }
 

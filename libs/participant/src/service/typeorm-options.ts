@@ -1,6 +1,8 @@
 /** The options of a participant that apply only to TypeORM, with their checks. */
-import { OptionError, type OptionRule, oneOf } from '@assent/protocol';
-import { ISOLATION_LEVELS, type IsolationLevel, ownConnectionsRule } from '../core/database-options.js';
+
+import type { OptionTable } from '@assent/context';
+import { OptionError, oneOf } from '@assent/protocol';
+import { commonRows, ISOLATION_LEVELS, type IsolationLevel } from '../core/option-rows.js';
 
 export interface TypeOrmOptions {
   /**
@@ -17,20 +19,19 @@ export interface TypeOrmOptions {
   readonly ownConnections?: number | boolean | undefined;
 }
 
-type Rules = Readonly<Record<keyof TypeOrmOptions, OptionRule>>;
-
-export const typeOrmRules: Rules = {
-  repositories: oneOf('read-only', 'transactional'),
-  isolationLevel: oneOf(...ISOLATION_LEVELS),
-  ownConnections: ownConnectionsRule,
-};
+export const typeOrmOptions = {
+  // A fallback would conflict with an earlier choice for the same data source, so `LocalTransactions` supplies the default.
+  repositories: { rule: oneOf('read-only', 'transactional') },
+  isolationLevel: { rule: oneOf(...ISOLATION_LEVELS) },
+  ownConnections: commonRows.ownConnections,
+} satisfies OptionTable<TypeOrmOptions>;
 
 /** For a participant with another database client, which reports these options like unknown ones. */
-export const adviceWithoutTypeOrm: Readonly<Record<keyof TypeOrmOptions, string>> = {
-  repositories: 'without TypeORM. Write through the handler\'s "tx"',
-  isolationLevel: 'without TypeORM. Set isolationLevel on the adapter',
-  ownConnections: 'without TypeORM. Give the participant its own guarded pool',
-};
+export const withoutTypeOrm = {
+  repositories: { noEffect: 'without TypeORM. Write through the handler\'s "tx"' },
+  isolationLevel: { noEffect: 'without TypeORM. Set isolationLevel on the adapter' },
+  ownConnections: { noEffect: 'without TypeORM. Give the participant its own guarded pool' },
+} satisfies OptionTable<TypeOrmOptions>;
 
 /** No level suits all existing code, so the service has to choose one. */
 export function requireIsolationLevel({ repositories, isolationLevel }: TypeOrmOptions, owner: string): void {

@@ -1,12 +1,15 @@
 /** The publisher and the consumer of a generated life, each with its database, its settings and its backup. */
 import { join } from 'node:path';
+import { resolveOptions } from '@assent/context';
 import type { DataSource } from 'typeorm';
 import type { CoordinatorLink } from '../../src/core/coordinator/link.js';
 import { storageOf } from '../../src/databases/typeorm/storage.js';
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
-import type { DeadLetter } from '../../src/features/outcomes/index.js';
+import { type DeadLetter, type OutcomesOptions, outcomesOptions } from '../../src/features/outcomes/index.js';
+import { resolveOutboxOptions } from '../../src/service/outbox-options.js';
 import { OutboxService } from '../../src/service/outbox-service.js';
 import { OutcomesService } from '../../src/service/outcomes-service.js';
+import { resolveParticipantOptions, typeOrmParticipantOptions } from '../../src/service/settings.js';
 import { type Handle, logInto, onMessage } from '../support/event-instances.js';
 import { DAY_MS } from '../support/event-stage.js';
 
@@ -79,8 +82,9 @@ export class Publisher extends Service {
   async run(work: (service: OutboxService) => Promise<unknown>): Promise<ServiceEvent[]> {
     const { now, release } = this.surroundings;
     const bodies = new Set<string>();
-    const options = { ...this.options, strict: true, publish: async ({ body }: { readonly body: string }) => bodies.add(body) };
-    const parts = { ...this.parts, coordinator: {} as CoordinatorLink, participant: { ...this.names, keys: [], now } };
+    const options = resolveOutboxOptions('the test', { ...this.options, strict: true, publish: async ({ body }) => bodies.add(body) });
+    const participant = resolveParticipantOptions('the test', typeOrmParticipantOptions, { ...this.names, keys: [], now });
+    const parts = { ...this.parts, coordinator: {} as CoordinatorLink, participant };
     const Instance = release().OutboxService;
     let service = new Instance<unknown>(options, parts);
     await work(service);
@@ -109,8 +113,15 @@ export class Consumer extends Service {
   async deploy(topics: readonly string[], handle: Handle): Promise<void> {
     const { now, release } = this.surroundings;
     await this.stop();
-    const options = { ...this.names, nats: null, strict: true, retry: { attempts: 1 }, retentionMs: this.retentionMs, now };
-    this.running = new (release().OutcomesService)(options, this.parts);
+    const options: OutcomesOptions = {
+      ...this.names,
+      nats: null,
+      strict: true,
+      retry: { attempts: 1 },
+      retentionMs: this.retentionMs,
+      now,
+    };
+    this.running = new (release().OutcomesService)(resolveOptions('the test', outcomesOptions, options), this.parts);
     await this.running.start(topics.map((topic, at) => onMessage(topic, handle, at === 0 ? {} : { consumer: undefined })));
   }
 

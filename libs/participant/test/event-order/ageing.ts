@@ -1,5 +1,5 @@
 /** What the purges of both services do to the order of events, and how many topics a key can have. */
-import { checkOutboxOptions } from '../../src/service/outbox-service.js';
+import { resolveOutboxOptions } from '../../src/service/outbox-options.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { DAY_MS, EventStage, keyOf, MINUTE_MS, PAID, PLACED } from '../support/event-stage.js';
 
@@ -64,7 +64,7 @@ export function describeAgeing(open: OpenDatabase): void {
     });
 
     it.each([{ keyRetentionMs: 30 * DAY_MS }, { eventRetentionMs: 7 }])('%j is refused as too short', (options) => {
-      expect(() => checkOutboxOptions(options)).toThrow(Object.keys(options)[0]);
+      expect(() => resolveOutboxOptions('OutboxModule', options)).toThrow(Object.keys(options)[0]);
     });
 
     it('a long keyRetentionMs keeps a yearly event behind a dead letter, and holds no other yearly key', async () => {

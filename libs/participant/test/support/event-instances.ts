@@ -1,15 +1,25 @@
 /** Instances of services that publish and consume events on a real database, without a framework. A test can kill them at any statement. */
+
+import { resolveOptions } from '@assent/context';
 import type { DataSource, EntityManager } from 'typeorm';
 import type { CoordinatorLink } from '../../src/core/coordinator/link.js';
 import type { Statements, Transactions } from '../../src/core/local/index.js';
 import { storageOf } from '../../src/databases/typeorm/storage.js';
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
-import type { DeclaredConsumer, EventContext, OnMessageOptions, OutcomesOptions } from '../../src/features/outcomes/index.js';
+import {
+  type DeclaredConsumer,
+  type EventContext,
+  type OnMessageOptions,
+  type OutcomesOptions,
+  outcomesOptions,
+} from '../../src/features/outcomes/index.js';
 import { outboxMigrations, outcomeMigrations } from '../../src/index.js';
 import type { ParticipantSetup } from '../../src/service/options.js';
-import { type OutboxOptions, OutboxService } from '../../src/service/outbox-service.js';
+import { type OutboxOptions, resolveOutboxOptions } from '../../src/service/outbox-options.js';
+import { OutboxService } from '../../src/service/outbox-service.js';
 import { OutcomesService } from '../../src/service/outcomes-service.js';
 import { type Log, lineOf, type Storage } from '../../src/service/ports.js';
+import { resolveParticipantOptions, typeOrmParticipantOptions } from '../../src/service/settings.js';
 import { migrations } from './data-sources.js';
 
 export const eventMigrations = [...migrations, ...outboxMigrations, ...outcomeMigrations];
@@ -85,7 +95,8 @@ export function onMessage(topic: string, handle: Handle, options: OnMessageOptio
 }
 
 export function consumersOn({ storage }: Process, options: Partial<OutcomesOptions>, lines: string[]): OutcomesService {
-  return new OutcomesService({ name: 'shop', nats: null, ...options }, { owner: 'the test', storage, logger: logInto(lines) });
+  const settings = resolveOptions('the test', outcomesOptions, { name: 'shop', nats: null, ...options });
+  return new OutcomesService(settings, { owner: 'the test', storage, logger: logInto(lines) });
 }
 
 export function outboxOn(
@@ -95,5 +106,6 @@ export function outboxOn(
   lines: string[],
 ): OutboxService<EntityManager> {
   const parts = { owner: 'the test', storage, coordinator: {} as CoordinatorLink, logger: logInto(lines) };
-  return new OutboxService(options, { ...parts, participant: { name: 'order', keys: [], ...participant } });
+  const settings = resolveParticipantOptions('the test', typeOrmParticipantOptions, { name: 'order', keys: [], ...participant });
+  return new OutboxService(resolveOutboxOptions('the test', options, settings), { ...parts, participant: settings });
 }

@@ -1,6 +1,6 @@
 /** How a Nest module receives its options, through `useFactory`, `useClass` or `useExisting`, and how it reports unknown ones. */
 
-import { ERROR_DETAILS, type OptionNames, reportUnknownOptions } from '@assent/context';
+import { behaviourOf, ERROR_DETAILS, type OptionTable, reportUnknownOptions } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import { type FactoryProvider, type InjectionToken, Logger, type ModuleMetadata, type Provider, type Type } from '@nestjs/common';
 
@@ -34,13 +34,13 @@ export type OptionsSource<Options, Factory> = FactoryOptions<Options> | UseClass
 
 type AnySource<Options> = FactoryOptions<Options> & UseClass<object> & UseExisting<object>;
 
-export const sourceOptionNames: OptionNames<AnySource<unknown>> = {
-  imports: true,
-  inject: true,
-  useFactory: true,
-  useClass: true,
-  useExisting: true,
-};
+export const sourceOptions = {
+  imports: {},
+  inject: {},
+  useFactory: {},
+  useClass: {},
+  useExisting: {},
+} satisfies OptionTable<AnySource<unknown>>;
 
 export interface OptionsTarget {
   /** The name of the module, for error messages. */
@@ -95,7 +95,7 @@ export function unknownOptionsReporter<Options>(token: symbol, find: (options: O
     useFactory: (options: Options & WithDefaults, participant?: WithDefaults) => {
       const messages = find(options);
       try {
-        reportUnknownOptions(messages, options.defaults ?? participant?.defaults, new Logger('Assent'));
+        reportUnknownOptions(messages, behaviourOf(options.defaults ?? participant?.defaults), new Logger('Assent'));
       } catch (error) {
         throw error instanceof OptionError ? withoutStack(error) : error;
       }

@@ -3,8 +3,8 @@
  * keep-alive connection after its next response, so that callers without a load balancer reconnect to another server.
  */
 import type { Server, ServerResponse } from 'node:http';
-import { type OptionNames, unknownOptionsIn } from '@assent/context';
-import { checkOptions, wholeNumberFrom } from '@assent/protocol';
+import { type OptionTable, resolveOptions, unknownOptionsOf } from '@assent/context';
+import { wholeNumberFrom } from '@assent/protocol';
 import {
   type BeforeApplicationShutdown,
   Controller,
@@ -91,15 +91,17 @@ export class GracefulShutdownModule implements OnModuleInit, OnModuleDestroy, Be
 
   /** Configures the module. Throws `OptionError` if an option is invalid. */
   static forRoot(options: GracefulShutdownOptions = {}): DynamicModule {
-    const names: OptionNames<GracefulShutdownOptions> = { delayMs: true };
-    checkOptions('GracefulShutdownModule', options, { delayMs: wholeNumberFrom(0, MAX_DELAY_MS) });
+    const table = {
+      delayMs: { rule: wholeNumberFrom(0, MAX_DELAY_MS), otherwise: DEFAULT_DELAY_MS },
+    } satisfies OptionTable<GracefulShutdownOptions>;
+    const { delayMs } = resolveOptions('GracefulShutdownModule', table, options);
     return {
       module: GracefulShutdownModule,
       controllers: [ReadinessController],
       providers: [
         GracefulShutdown,
-        { provide: DELAY, useValue: options.delayMs ?? DEFAULT_DELAY_MS },
-        unknownOptionsReporter(DELAY, () => unknownOptionsIn('GracefulShutdownModule', options, names)),
+        { provide: DELAY, useValue: delayMs },
+        unknownOptionsReporter(DELAY, () => unknownOptionsOf('GracefulShutdownModule', table, options)),
       ],
       exports: [GracefulShutdown],
     };

@@ -1,7 +1,7 @@
 /** The options of `TestCoordinator`, which describe the deployment that it stands in for. */
 
-import { type OptionNames, reportUnknownOptions, unknownOptionsIn } from '@assent/context';
-import { checkOptions, MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
+import { type OptionTable, reportUnknownOptions, resolveOptions, type Settings, unknownOptionsOf } from '@assent/context';
+import { MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
 
 export interface TestCoordinatorOptions {
   /** The retry policies of your deployment, by name. For each policy, list only the fields that differ from the `standard` policy. */
@@ -14,14 +14,17 @@ export interface TestCoordinatorOptions {
   readonly handlerTimeoutMs?: number;
 }
 
-export function checkCoordinatorOptions(options: TestCoordinatorOptions): void {
-  const names: OptionNames<TestCoordinatorOptions> = { policies: true, maxPayloadBytes: true, handlerTimeoutMs: true };
-  reportUnknownOptions(unknownOptionsIn('TestCoordinator', options, names));
-  checkOptions('TestCoordinator', options, {
-    policies: optionGroup,
-    maxPayloadBytes: wholeNumberFrom(1, 16_777_216),
-    handlerTimeoutMs: wholeNumberFrom(1, MAX_TIMER_MS),
-  });
+const coordinatorOptions = {
+  policies: { rule: optionGroup },
+  maxPayloadBytes: { rule: wholeNumberFrom(1, 16_777_216) },
+  handlerTimeoutMs: { rule: wholeNumberFrom(1, MAX_TIMER_MS), otherwise: 5_000 },
+} satisfies OptionTable<TestCoordinatorOptions>;
+
+export type TestCoordinatorSettings = Settings<TestCoordinatorOptions, typeof coordinatorOptions>;
+
+export function resolveCoordinatorOptions(given: TestCoordinatorOptions): TestCoordinatorSettings {
+  reportUnknownOptions(unknownOptionsOf('TestCoordinator', coordinatorOptions, given));
+  return resolveOptions('TestCoordinator', coordinatorOptions, given);
 }
 
 /** The policies that the options add to the built-in ones. One with a built-in name becomes the next version of that policy. */

@@ -1,7 +1,7 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/guides/testing.md). */
 import { type ContractRef, errorOf } from '@assent/context';
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
-import { type StoredTransaction } from '@assent/engine';
+import type { StoredTransaction } from '@assent/engine';
 import { MAX_BRANCHES } from '@assent/protocol';
 import type { FakeBranch, FakeBranches, FakeCall } from '../fake/fake-branch.js';
 import { MemoryDatabase } from '../memory/index.js';
@@ -12,7 +12,7 @@ import { type Fault, InjectedFault } from './faults.js';
 import { Polls } from './idle-time.js';
 import { Mistakes, refusalOf } from './mistakes.js';
 import { abortFamily, retryFamily } from './operator.js';
-import { addedPolicies, checkCoordinatorOptions, type TestCoordinatorOptions } from './options.js';
+import { addedPolicies, resolveCoordinatorOptions, type TestCoordinatorOptions, type TestCoordinatorSettings } from './options.js';
 import { whyOpen } from './reports.js';
 import { Requests } from './requests.js';
 import type { Stage } from './runs.js';
@@ -37,6 +37,7 @@ const KEY = `whsec_${Buffer.from('the signing key of all test runs').toString('b
  * ```
  */
 export class TestCoordinator<C = Readonly<Record<string, { payload: object; result: unknown }>>> implements LocalCoordinator {
+  private readonly options: TestCoordinatorSettings;
   /** Every call that the coordinator has sent since the last `reset`, in order, including those that a fault has affected. */
   readonly calls: FakeCall[] = [];
   /** The virtual clock and the seeded random number generator, which this coordinator shares with its clients. */
@@ -64,12 +65,9 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
   private readonly refusals = new Set<string>();
   private starts = 0;
 
-  constructor(
-    fakes: NoInfer<Partial<FakeBranches<C>>> = {},
-    private readonly options: TestCoordinatorOptions = {},
-  ) {
-    checkCoordinatorOptions(options);
-    const { handlerTimeoutMs = 5_000, maxPayloadBytes = 0 } = options;
+  constructor(fakes: NoInfer<Partial<FakeBranches<C>>> = {}, options: TestCoordinatorOptions = {}) {
+    this.options = resolveCoordinatorOptions(options);
+    const { handlerTimeoutMs, maxPayloadBytes = 0 } = this.options;
     this.clock = new VirtualClock({
       maxWorkMs: handlerTimeoutMs,
       // Let time pass while an outbox sends a signal. Sending holds the clock, but after a crash the engine accepts the signal only once it

@@ -6,7 +6,8 @@ import { type DynamicModule, Module } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { Mover as MovementRunner } from '../../features/movements/index.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
-import type { OutboxOptions } from '../../service/outbox-service.js';
+import type { OutboxOptions } from '../../service/outbox-options.js';
+import { resolveParticipantOptions } from '../../service/settings.js';
 import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, type OutboxOptionsFactory, outboxModule } from '../nest/outbox-module.js';
 import { OutcomesLifecycle, type OutcomesOptionsFactory, outcomesModule } from '../nest/outcomes-module.js';
@@ -17,12 +18,12 @@ import {
   PARTICIPANT_OPTIONS,
   ParticipantLifecycle,
   participantExports,
-  participantOptions,
   participantProviders,
+  participantTarget,
 } from '../nest/participant-module.js';
-import { moduleOptions } from '../nest/providers.js';
+import { moduleSettings } from '../nest/providers.js';
 import { ShutdownOrderModule } from '../nest/shutdown-order.js';
-import { type ClientOptions, checkClientOptions, clientOptionNames, storageFor, tablesIn } from '../shared/client-options.js';
+import { type ClientOptions, type ClientSettings, checkDatabase, clientOptions, storageFor, tablesIn } from '../shared/client-options.js';
 import { Mover, Transactions } from './providers.js';
 
 /** A provider that `ParticipantModule.forRootAsync` takes as `useClass` or `useExisting`. */
@@ -55,10 +56,10 @@ export class ParticipantModule extends ParticipantLifecycle {
       global: true,
       imports: [DiscoveryModule, ShutdownOrderModule, ...(options.imports ?? [])],
       providers: [
-        ...moduleOptions<ClientOptions<Tx>>(options, {
-          ...participantOptions,
-          names: clientOptionNames,
-          check: (given) => checkClientOptions(given, 'ParticipantModule'),
+        ...moduleSettings<ClientOptions<Tx>>(options, {
+          ...participantTarget,
+          table: clientOptions,
+          resolve: (owner, given) => checkDatabase(owner, resolveParticipantOptions(owner, clientOptions, given)),
         }),
         { provide: CLIENT_PARTS, inject: [PARTICIPANT_OPTIONS, DiscoveryService], useFactory: clientParts },
         { provide: Transactions, inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts): Transactions => storage.transactions },
@@ -71,7 +72,7 @@ export class ParticipantModule extends ParticipantLifecycle {
   }
 }
 
-function clientParts(options: ClientOptions, discovery: DiscoveryService): ClientParts {
+function clientParts(options: ClientSettings, discovery: DiscoveryService): ClientParts {
   const storage = storageFor(options);
   return {
     storage,

@@ -16,10 +16,10 @@ import { XaMetrics } from '../../databases/typeorm/xa/in-doubt-resolver.js';
 import { XaBranches } from '../../databases/typeorm/xa/xa-branches.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
 import type * as Declared from '../../service/declared-options.js';
-import { participantOptionNames } from '../../service/option-names.js';
-import { checkParticipantOptions, createsTables, type ParticipantOptions, type ParticipantSetup } from '../../service/options.js';
-import type { OutboxOptions } from '../../service/outbox-service.js';
+import type { ParticipantOptions, ParticipantSetup } from '../../service/options.js';
+import type { OutboxOptions } from '../../service/outbox-options.js';
 import type { Storage } from '../../service/ports.js';
+import { createsTables, type ParticipantSettings, resolveParticipantOptions, typeOrmParticipantOptions } from '../../service/settings.js';
 import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, type OutboxOptionsFactory, outboxModule } from '../nest/outbox-module.js';
 import { OUTCOMES_OPTIONS, OutcomesLifecycle, type OutcomesOptionsFactory, outcomesModule } from '../nest/outcomes-module.js';
@@ -29,10 +29,10 @@ import {
   PARTICIPANT_OPTIONS,
   ParticipantLifecycle,
   participantExports,
-  participantOptions,
   participantProviders,
+  participantTarget,
 } from '../nest/participant-module.js';
-import { type AsyncOptions, type ModuleDataSource, type ModuleOptions, moduleOptions } from '../nest/providers.js';
+import { type AsyncOptions, type ModuleDataSource, type ModuleOptions, moduleSettings } from '../nest/providers.js';
 import { ShutdownOrderModule } from '../nest/shutdown-order.js';
 import { Movements } from './movements.js';
 import { otherDataSourcesGuard } from './other-data-sources.js';
@@ -80,10 +80,10 @@ export class ParticipantModule extends ParticipantLifecycle {
       global: true,
       imports: [DiscoveryModule, ShutdownOrderModule, ...(options.imports ?? [])],
       providers: [
-        ...moduleOptions<ParticipantSetup>(options, {
-          ...participantOptions,
-          names: participantOptionNames,
-          check: checkParticipantOptions,
+        ...moduleSettings<ParticipantSetup>(options, {
+          ...participantTarget,
+          table: typeOrmParticipantOptions,
+          resolve: (owner, given) => resolveParticipantOptions(owner, typeOrmParticipantOptions, given),
         }),
         { provide: LocalTransactions, inject: [token, PARTICIPANT_OPTIONS], useFactory: openTransactions },
         {
@@ -107,7 +107,7 @@ export class ParticipantModule extends ParticipantLifecycle {
   }
 }
 
-async function openTransactions(dataSource: DataSource, options: ParticipantSetup): Promise<LocalTransactions> {
+async function openTransactions(dataSource: DataSource, options: ParticipantSettings): Promise<LocalTransactions> {
   const { lockWaitMs, workMs, repositories, isolationLevel } = options;
   await openOwnPool(dataSource, options.ownConnections);
   const transactions = LocalTransactions.of(dataSource, { lockWaitMs, workMs, repositories, isolationLevel });
@@ -139,7 +139,7 @@ function storageIn({ dataSource }: ModuleDataSource, group: TableGroup) {
     async useFactory(
       source: DataSource,
       pool: Pick<ParticipantSetup, 'ownConnections'>,
-      participant: ParticipantSetup | undefined,
+      participant: ParticipantSettings | undefined,
     ): Promise<Storage> {
       await openOwnPool(source, pool.ownConnections);
       const storage = storageOf(source);

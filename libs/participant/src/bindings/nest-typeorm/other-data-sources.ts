@@ -3,7 +3,7 @@ import type { InjectionToken, OnModuleInit, Provider } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { DataSource } from 'typeorm';
 import { refuseWritesOfHandlers } from '../../databases/typeorm/repositories/index.js';
-import type { ParticipantSetup } from '../../service/options.js';
+import type { ParticipantSettings } from '../../service/settings.js';
 import { PARTICIPANT_OPTIONS } from '../nest/participant-module.js';
 
 const GUARD = Symbol('OtherDataSourcesGuard');
@@ -13,7 +13,7 @@ export function otherDataSourcesGuard(token: InjectionToken): Provider {
   return {
     provide: GUARD,
     inject: [token, PARTICIPANT_OPTIONS, DiscoveryService],
-    useFactory: (own: DataSource, { repositories }: ParticipantSetup, discovery: DiscoveryService): OnModuleInit => ({
+    useFactory: (own: DataSource, { repositories }: ParticipantSettings, discovery: DiscoveryService): OnModuleInit => ({
       onModuleInit() {
         if (repositories !== 'transactional') return;
         for (const { instance } of discovery.getProviders()) if (isOtherThan(own, instance)) refuseWritesOfHandlers(instance);

@@ -2,21 +2,22 @@
 
 import {
   type BranchOptions,
+  branchOptions,
   type Declaration,
   type HandlerRole,
   type Moves,
   plannedMoves,
   requireSchema,
+  sagaDeclarationOptions,
   sagaDefaultsIn,
   undoIn,
 } from '../../service/contract/declarations.js';
 import 'reflect-metadata';
-import { asHandle, type HandleContract, type OptionNames, type SagaDefaults, shared, unknownOptionsIn } from '@assent/context';
+import { asHandle, type HandleContract, type OptionTable, type SagaDefaults, shared, unknownOptionsOf } from '@assent/context';
 import { injectableOptionsOf } from '@assent/runtime/nest-internals';
 import { type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import { Injectable } from '@nestjs/common';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { branchOptionNames, sagaDeclarationNames } from '../../service/option-names.js';
 
 export interface TccOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> extends BranchOptions<Schema> {
   /**
@@ -43,8 +44,8 @@ export interface SagaStepOptions<Schema extends StandardSchemaV1 = StandardSchem
   readonly compensate?: 'none';
 }
 
-const tccOptionNames: OptionNames<TccOptions> = { ...branchOptionNames, try: true, confirm: true };
-const stepOptionNames: OptionNames<SagaStepOptions> = { ...branchOptionNames, action: true, pivot: true, compensate: true };
+const tccOptions = { ...branchOptions, try: {}, confirm: {} } satisfies OptionTable<TccOptions>;
+const stepOptions = { ...branchOptions, action: {}, pivot: {}, compensate: {} } satisfies OptionTable<SagaStepOptions>;
 
 /** The declaration of each class. All copies of this library in the process share the map. */
 const declarations = shared('branch-declarations.v1', () => new WeakMap<object, Declaration>());
@@ -73,7 +74,7 @@ const methods = shared('branch-methods.v1', () => new WeakMap<object, Map<Handle
  */
 export function TccBranch<Schema extends StandardSchemaV1>(name: string, options: TccOptions<Schema> = {}): ClassDecorator {
   const moves = plannedMoves(options.try, options.confirm);
-  const unknownOptions = unknownOptionsIn(`@TccBranch("${name}")`, options, tccOptionNames);
+  const unknownOptions = unknownOptionsOf(`@TccBranch("${name}")`, tccOptions, options);
   return declare({
     pattern: 'tcc',
     contract: name,
@@ -113,7 +114,7 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
     payload: options.payload,
     strict: options.strict,
     undo: undoIn(options),
-    unknownOptions: unknownOptionsIn(`@SagaStep("${name}")`, options, stepOptionNames),
+    unknownOptions: unknownOptionsOf(`@SagaStep("${name}")`, stepOptions, options),
     ...plannedMoves(options.action, undefined),
   });
 }
@@ -137,7 +138,7 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
  * ```
  */
 export function XaBranch(name: string, options: BranchOptions = {}): ClassDecorator {
-  const unknownOptions = unknownOptionsIn(`@XaBranch("${name}")`, options, branchOptionNames);
+  const unknownOptions = unknownOptionsOf(`@XaBranch("${name}")`, branchOptions, options);
   return declare({ pattern: 'xa', contract: name, payload: options.payload, strict: options.strict, undo: 'none', unknownOptions });
 }
 
@@ -173,7 +174,7 @@ export function Saga(name: string, options: BranchOptions & SagaOptions & SagaDe
     requireSchema(type, name, options.payload);
     const owner = `@Saga("${name}")`;
     const checked = { options: sagaOptionsIn(owner, options), defaults: sagaDefaultsIn(owner, options) };
-    const unknownOptions = unknownOptionsIn(owner, options, sagaDeclarationNames);
+    const unknownOptions = unknownOptionsOf(owner, sagaDeclarationOptions, options);
     const saga = { contract: name, payload: options.payload, ...checked, unknownOptions, method: String(method) };
     // Code that applies the decorator by hand may omit the descriptor.
     if (typeof descriptor?.value === 'function') describeMethod(descriptor.value as Method, saga);

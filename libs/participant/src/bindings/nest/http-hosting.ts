@@ -13,10 +13,9 @@ import { EmbeddedCoordinator, isLocalCoordinator } from '@assent/embedded';
 import { GracefulShutdown } from '@assent/runtime/shutdown';
 import { type HttpServer, Logger } from '@nestjs/common';
 import type { DiscoveryService, HttpAdapterHost } from '@nestjs/core';
-import { defaultLimits } from '../../core/local/index.js';
 import type { OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
-import type { ParticipantSetup } from '../../service/options.js';
 import type { OwnCoordinator } from '../../service/own-coordinator.js';
+import type { ParticipantSettings } from '../../service/settings.js';
 import type { StreamedAnswer } from '../../transports/http/batch.js';
 import type { Respond } from '../../transports/http/route.js';
 import type { Target } from '../../transports/http/targets.js';
@@ -34,7 +33,7 @@ export class HttpHosting {
   private operatorEndpoints: readonly OperatorEndpoint[] = [];
 
   constructor(
-    private readonly options: ParticipantSetup,
+    private readonly options: ParticipantSettings,
     private readonly coordinator: OwnCoordinator,
     private readonly host: HttpAdapterHost,
     private readonly discovery: DiscoveryService,
@@ -75,7 +74,7 @@ export class HttpHosting {
 
   /** Opens the port of `listen`, if there is one to open. */
   async open(onUnexpected: OnUnexpected): Promise<void> {
-    const { listen, workMs = defaultLimits.workMs } = this.options;
+    const { listen, workMs } = this.options;
     // Test files run in parallel, and would compete for the port.
     const isUnderTest = isLocalCoordinator(this.coordinator) && !(this.coordinator instanceof EmbeddedCoordinator);
     if (listen === undefined || isUnderTest || this.hasOwnPort) return;

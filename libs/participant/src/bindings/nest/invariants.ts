@@ -1,10 +1,16 @@
 /** `@Invariant` and `@SharedTotal`, with which a service declares the consistency checks that the coordinator runs on its data. */
 
-import { shared, unknownOptionsIn } from '@assent/context';
+import { shared, unknownOptionsOf } from '@assent/context';
 import type { DiscoveryService } from '@nestjs/core';
 import type { HandleName } from '../../core/local/index.js';
-import type { CountedSnapshot, DeclaredCheck, Difference, SharedTotalOptions, TotalOfName } from '../../features/reconciliation/index.js';
-import { sharedTotalOptionNames } from '../../service/option-names.js';
+import {
+  type CountedSnapshot,
+  type DeclaredCheck,
+  type Difference,
+  type SharedTotalOptions,
+  sharedTotalOptions,
+  type TotalOfName,
+} from '../../features/reconciliation/index.js';
 import { boundMethod, declaredIn, staticProviders } from './providers.js';
 
 /** A decorated method. */
@@ -61,7 +67,7 @@ export function SharedTotal(
   options: SharedTotalOptions = {},
 ): DecoratorOf<AnySnapshot & CountedSnapshot<never>, TotalOfName> {
   const { part = false } = options;
-  const unknownOptions = unknownOptionsIn(`@SharedTotal("${name}")`, options, sharedTotalOptionNames);
+  const unknownOptions = unknownOptionsOf(`@SharedTotal("${name}")`, sharedTotalOptions, options);
   return (prototype, method) => declare(prototype, { kind: 'shared total', name, method, isPart: part, unknownOptions });
 }
 

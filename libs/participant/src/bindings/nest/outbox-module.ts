@@ -12,17 +12,17 @@ import {
 import { CoordinatorLink } from '../../core/coordinator/link.js';
 import { withPromClient } from '../../core/metrics.js';
 import { MessageRows, Outbox, OutboxMetrics, outboxRoutes } from '../../features/outbox/index.js';
-import { outboxOptionNames } from '../../service/option-names.js';
-import type { ParticipantSetup } from '../../service/options.js';
-import { checkOutboxOptions, type OutboxOptions, OutboxService } from '../../service/outbox-service.js';
+import { type OutboxOptions, type OutboxSettings, outboxOptions, resolveOutboxOptions } from '../../service/outbox-options.js';
+import { OutboxService } from '../../service/outbox-service.js';
 import { ParticipantService } from '../../service/participant-service.js';
 import type { Storage } from '../../service/ports.js';
+import type { ParticipantSettings } from '../../service/settings.js';
 import { controllerOf, endpointOf, guardProviders } from './operators.js';
 import { PARTICIPANT_OPTIONS } from './participant-module.js';
-import { type ModuleOptions, moduleOptions } from './providers.js';
+import { type ModuleOptions, moduleSettings } from './providers.js';
 import { ShutdownOrderModule } from './shutdown-order.js';
 
-/** The injection token of the checked options. */
+/** The injection token of the settings. */
 const OUTBOX_OPTIONS = Symbol('OutboxOptions');
 const STORAGE = Symbol('OutboxStorage');
 
@@ -44,12 +44,13 @@ export function outboxModule(
     imports: [ShutdownOrderModule, ...(options.imports ?? [])],
     controllers: [OutboxController],
     providers: [
-      ...moduleOptions(options, {
+      ...moduleSettings(options, {
         owner: 'OutboxModule',
         provide: OUTBOX_OPTIONS,
         method: 'createOutboxOptions',
-        names: () => outboxOptionNames,
-        check: checkOutboxOptions,
+        table: outboxOptions,
+        parent: PARTICIPANT_OPTIONS,
+        resolve: resolveOutboxOptions,
       }),
       ...guardProviders(OUTBOX_OPTIONS),
       endpointOf(MessageRows, outboxRoutes),
@@ -63,8 +64,13 @@ export function outboxModule(
   };
 }
 
-function openService(options: OutboxOptions, participant: ParticipantSetup, storage: Storage, coordinator: CoordinatorLink): OutboxService {
-  return new OutboxService(options, { owner: 'OutboxModule', participant, storage, coordinator, logger: new Logger('Outbox') });
+function openService(
+  settings: OutboxSettings,
+  participant: ParticipantSettings,
+  storage: Storage,
+  coordinator: CoordinatorLink,
+): OutboxService {
+  return new OutboxService(settings, { owner: 'OutboxModule', participant, storage, coordinator, logger: new Logger('Outbox') });
 }
 
 export class OutboxLifecycle implements OnApplicationBootstrap, OnApplicationShutdown {

@@ -1,5 +1,6 @@
 /** The client-independent part of `OutcomesModule`, which finds the event handlers, and starts and stops them with the application. */
 
+import { resolveOptions } from '@assent/context';
 import {
   type DynamicModule,
   type FactoryProvider,
@@ -12,28 +13,25 @@ import {
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { withPromClient } from '../../core/metrics.js';
 import {
-  checkOutcomesOptions,
-  completeOutcomesOptions,
   consumerRoutes,
   DeadLetterService,
   deadLetterRoutes,
   Inbox,
   OutcomeMetrics,
   type OutcomesOptions,
+  type OutcomesSettings,
+  outcomesOptions,
 } from '../../features/outcomes/index.js';
-import { outcomesOptionNames } from '../../service/option-names.js';
-import { type ParticipantSetup } from '../../service/options.js';
 import { OutcomeLags, OutcomesService } from '../../service/outcomes-service.js';
 import type { Storage } from '../../service/ports.js';
 import { findConsumers } from './on-event.js';
 import { controllerOf, endpointOf, guardProviders } from './operators.js';
 import { PARTICIPANT_OPTIONS } from './participant-module.js';
-import { type ModuleOptions, moduleOptions } from './providers.js';
+import { type ModuleOptions, moduleSettings } from './providers.js';
 import { ShutdownOrder, ShutdownOrderModule } from './shutdown-order.js';
 import { StartWarnings } from './start-warnings.js';
 
-const OWN_OPTIONS = Symbol('OwnOutcomesOptions');
-/** The injection token of the checked options, completed by those of the participant and by `defaults`. */
+/** The injection token of the settings. */
 export const OUTCOMES_OPTIONS = Symbol('OutcomesOptions');
 const STORAGE = Symbol('OutcomesStorage');
 
@@ -56,20 +54,15 @@ export function outcomesModule(
     imports: [DiscoveryModule, ShutdownOrderModule, ...(options.imports ?? [])],
     controllers: [DeadLetterController, ConsumersController],
     providers: [
-      ...moduleOptions(options, {
+      ...moduleSettings(options, {
         owner: 'OutcomesModule',
-        provide: OWN_OPTIONS,
-        method: 'createOutcomesOptions',
-        names: () => outcomesOptionNames,
-        check: checkOutcomesOptions,
-      }),
-      {
         provide: OUTCOMES_OPTIONS,
-        inject: [OWN_OPTIONS, { token: PARTICIPANT_OPTIONS, optional: true }],
-        useFactory: withParticipantOptions,
-      },
-      // The completed options are a copy, which lacks the getters of a configuration class.
-      ...guardProviders(OWN_OPTIONS),
+        method: 'createOutcomesOptions',
+        table: outcomesOptions,
+        parent: PARTICIPANT_OPTIONS,
+        resolve: (owner, given, participant) => resolveOptions(owner, outcomesOptions, given, participant),
+      }),
+      ...guardProviders(OUTCOMES_OPTIONS),
       endpointOf(DeadLetterService, deadLetterRoutes),
       endpointOf(OutcomesService, consumerRoutes),
       { ...storage, provide: STORAGE },
@@ -83,13 +76,8 @@ export function outcomesModule(
   };
 }
 
-function withParticipantOptions(own: OutcomesOptions, participant: ParticipantSetup | undefined): OutcomesOptions {
-  // In a test without a participant, Nest's `useMocker` supplies a mock of its options.
-  return completeOutcomesOptions(own, typeof participant?.name === 'string' ? participant : undefined);
-}
-
-function openService(options: OutcomesOptions, storage: Storage): OutcomesService {
-  return new OutcomesService(options, { owner: 'OutcomesModule', storage, logger: new Logger('Outcomes') });
+function openService(settings: OutcomesSettings, storage: Storage): OutcomesService {
+  return new OutcomesService(settings, { owner: 'OutcomesModule', storage, logger: new Logger('Outcomes') });
 }
 
 export class OutcomesLifecycle implements OnApplicationBootstrap, OnModuleDestroy {
@@ -101,9 +89,9 @@ export class OutcomesLifecycle implements OnApplicationBootstrap, OnModuleDestro
     @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
     @Inject(ShutdownOrder) order: ShutdownOrder,
     @Inject(StartWarnings) warnings: StartWarnings,
-    @Inject(OUTCOMES_OPTIONS) options: OutcomesOptions,
+    @Inject(OUTCOMES_OPTIONS) settings: OutcomesSettings,
   ) {
-    warnings.expectStart(options.name);
+    warnings.expectStart(settings.name);
     order.beforeDestroyHooks.push(() => this.onModuleDestroy());
   }
 

@@ -3,20 +3,20 @@
  * discovery of classes that use the library's decorators.
  */
 
-import { type KnownNames, unknownOptionsIn } from '@assent/context';
+import { isResolved, type OptionTable, reportUnknownOptions, unknownOptionsOf } from '@assent/context';
 import { OptionError } from '@assent/protocol';
 import {
   type FactoryOptions,
   type OptionsSource,
   type OptionsTarget,
   optionsProviders,
-  sourceOptionNames,
-  unknownOptionsReporter,
+  sourceOptions,
   withoutStack,
 } from '@assent/runtime/module-options';
 import { declaresDependencies, untilCreated } from '@assent/runtime/nest-internals';
 import { type FactoryProvider, Logger, type Provider } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
+import type { ParticipantSettings } from '../../service/settings.js';
 
 /** Selects a module's data source. Nest needs the name before an options factory runs, so the factory cannot provide it. */
 export interface ModuleDataSource {
@@ -29,39 +29,48 @@ export interface AsyncOptions<Options> extends FactoryOptions<Options>, ModuleDa
 /** The argument of `forRootAsync` for a module that may use TypeORM. */
 export type ModuleOptions<Options, Factory> = OptionsSource<Options, Factory> & ModuleDataSource;
 
-interface CheckedTarget<Options> extends OptionsTarget {
-  readonly check: (options: Options) => Options;
-  readonly names: (options: Options) => KnownNames;
+interface SettingsTarget<Options> extends OptionsTarget {
+  readonly table: OptionTable<Options>;
+  /** The injection token of the participant's settings, for a module that inherits from them. */
+  readonly parent?: symbol;
+  readonly resolve: (owner: string, given: Options, participant?: ParticipantSettings) => object;
 }
 
-/** Provides the options of a module, after `check` has accepted them. */
-export function moduleOptions<Options>(source: ModuleOptions<Options, object>, target: CheckedTarget<Options>): Provider[] {
+/** Provides the settings of a module, and reports its unknown options. */
+export function moduleSettings<Options>(source: ModuleOptions<Options, object>, target: SettingsTarget<Options>): Provider[] {
+  const { owner, table, provide, parent } = target;
   const [factory, ...needed] = optionsProviders(source, target);
-  const reporter = unknownOptionsReporter(target.provide, (options: Options) => [
-    ...unknownOptionsIn(`${target.owner}.forRootAsync`, source, { ...sourceOptionNames, dataSource: true }),
-    ...unknownOptionsIn(target.owner, options, { ...target.names(options), dataSource: true }),
-  ]);
-  return [checkedOptions(target.provide, { ...factory, dataSource: source.dataSource }, target.check), reporter, ...needed];
+  const resolve = (given: Options, participant?: ParticipantSettings) => {
+    const settings = target.resolve(owner, given, participant);
+    const messages = [
+      ...unknownOptionsOf(`${owner}.forRootAsync`, { ...sourceOptions, dataSource: {} }, source),
+      ...unknownOptionsOf(owner, { ...table, dataSource: {} }, given),
+    ];
+    reportUnknownOptions(messages, isResolved(settings) ? settings : participant, new Logger('Assent'));
+    return settings;
+  };
+  return [checkedOptions(provide, { ...factory, dataSource: source.dataSource }, resolve, parent), ...needed];
 }
 
-/** Provides the options that the factory returns. `check` returns them unchanged, or throws if one is invalid. */
+/** Provides what `resolve` makes of the options that the factory returns. */
 export function checkedOptions<Options>(
   provide: symbol,
   { dataSource = 'default', inject = [], useFactory }: AsyncOptions<Options>,
-  check: (options: Options) => Options,
-): FactoryProvider<Options> {
+  resolve: (options: Options, participant?: ParticipantSettings) => unknown,
+  parent?: symbol,
+): FactoryProvider<unknown> {
   return {
     provide,
-    inject,
-    useFactory: async (...given: readonly unknown[]) => {
-      const options = await useFactory(...given);
+    inject: parent === undefined ? inject : [...inject, { token: parent, optional: true }],
+    useFactory: async (...injected: readonly unknown[]) => {
+      const options = await useFactory(...injected.slice(0, inject.length));
       const { dataSource: made = dataSource } = (options ?? {}) as ModuleDataSource;
       if (made !== dataSource)
         new Logger(provide.description ?? '').warn(
           `The data source "${dataSource}" is used, not "${made}": write dataSource beside useFactory, not into what it returns`,
         );
       try {
-        return check(options);
+        return resolve(options, injected[inject.length] as ParticipantSettings | undefined);
       } catch (error) {
         throw error instanceof OptionError ? withoutStack(error) : error;
       }

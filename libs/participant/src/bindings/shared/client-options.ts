@@ -1,7 +1,7 @@
 /** The options and setup with which the two entry points without TypeORM use the service's own database client (docs/guides/standalone.md). */
 
-import { type OptionNames } from '@assent/context';
-import { checkOptions, OptionError, optionGroup, withDefaults } from '@assent/protocol';
+import type { OptionTable } from '@assent/context';
+import { OptionError, optionGroup } from '@assent/protocol';
 import { defaultLimits, Transactions } from '../../core/local/index.js';
 import { findDatabaseRisks } from '../../core/sql/index.js';
 import { bindPrismaBatches, type Database, guardOf, openPool } from '../../databases/pool/index.js';
@@ -9,10 +9,10 @@ import { modelOfPlaces, type TableModel } from '../../features/movements/index.j
 import { LentCommits } from '../../features/outbox/index.js';
 import type { ParticipantSetup as DeclaredSetup } from '../../service/declared-options.js';
 import { noStorage } from '../../service/no-database.js';
-import { participantOptionNames } from '../../service/option-names.js';
-import { checkCommonOptions, createsTables, type ParticipantSetup } from '../../service/options.js';
+import type { ParticipantSetup } from '../../service/options.js';
 import type { Storage } from '../../service/ports.js';
-import { adviceWithoutTypeOrm, type TypeOrmOptions } from '../../service/typeorm-options.js';
+import { createsTables, type ParticipantSettings, participantOptions } from '../../service/settings.js';
+import { type TypeOrmOptions, withoutTypeOrm } from '../../service/typeorm-options.js';
 import { createTables } from './create-tables.js';
 import { checkTables } from './table-checks.js';
 
@@ -36,17 +36,20 @@ export interface DeclaredClientOptions<Tx = unknown> extends ClientOptions<Tx> {
   readonly coordinator?: DeclaredSetup['coordinator'];
 }
 
-export function clientOptionNames(options: Pick<ClientOptions, 'coordinator'>): OptionNames<ClientOptions> {
-  return { ...participantOptionNames(options), ...adviceWithoutTypeOrm, database: true, places: true };
-}
+export const clientOptions = {
+  ...participantOptions,
+  ...withoutTypeOrm,
+  database: { rule: optionGroup },
+  places: { late: true },
+} satisfies OptionTable<ClientOptions>;
 
-/** Returns the options. Throws `OptionError` if one is invalid, with a message that begins with `owner`. */
-export function checkClientOptions<Options extends Omit<ClientOptions, 'database'> & { readonly database?: object | undefined }>(
-  given: Options,
+export type ClientSettings<Tx = unknown> = ParticipantSettings & Pick<ClientOptions<Tx>, 'database' | 'places'>;
+
+/** Returns the options. Throws `OptionError` if `database` or `places` is of the wrong kind, with a message that begins with `owner`. */
+export function checkDatabase<Options extends { readonly database?: object; readonly places?: unknown }>(
   owner: string,
+  options: Options,
 ): Options {
-  const options = checkCommonOptions(given, owner);
-  checkOptions(owner, { database: options.database }, { database: optionGroup });
   if (options.database !== undefined && typeof Reflect.get(options.database, 'transaction') !== 'function')
     throw new OptionError(`${owner}: database must be an adapter with "pool" and "transaction", such as prismaDatabase(prisma, pool).`);
   if (options.places !== undefined && !Array.isArray(options.places))
@@ -54,10 +57,10 @@ export function checkClientOptions<Options extends Omit<ClientOptions, 'database
   return options;
 }
 
-export function storageFor<Tx>(options: ClientOptions<Tx>): Storage<Tx> {
+export function storageFor<Tx>(options: ClientSettings<Tx>): Storage<Tx> {
   const { database, lockWaitMs, workMs } = options;
   if (database === undefined) return noStorage();
-  const limits = withDefaults(defaultLimits, { lockWaitMs, workMs });
+  const limits = { ...defaultLimits, lockWaitMs, workMs };
   const dialect = openPool(database, limits);
   const transactions = new Transactions(dialect, limits);
   const { driver, beforeEnd, schema } = guardOf(database.pool);
@@ -79,6 +82,6 @@ export function storageFor<Tx>(options: ClientOptions<Tx>): Storage<Tx> {
   };
 }
 
-export function tablesIn<Tx>({ places = [] }: ClientOptions<Tx>, { transactions }: Storage<Tx>): TableModel[] {
+export function tablesIn<Tx>({ places = [] }: ClientSettings<Tx>, { transactions }: Storage<Tx>): TableModel[] {
   return places.map((table) => modelOfPlaces(transactions.dialect.name, table));
 }

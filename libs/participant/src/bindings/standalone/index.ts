@@ -6,4 +6,5 @@
 export * from '../shared/public.js';
 export type { BranchHandler, StepDefinition, TccDefinition } from './definitions.js';
 export type { ParticipantLogger } from './logger.js';
-export { createParticipant, type Participant, type StandaloneOptions } from './participant.js';
+export type { StandaloneOptions } from './options.js';
+export { createParticipant, type Participant } from './participant.js';

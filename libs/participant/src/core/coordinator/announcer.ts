@@ -3,7 +3,8 @@
  * (docs/reference/participant-protocol.md#announcing-an-instance). This is how the coordinator discovers participants whose address is `registry:`.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { baseUrl, checkOptions, isLegalId, listOf, type OptionRule, required } from '@assent/protocol';
+import type { OptionTable } from '@assent/context';
+import { baseUrl, isLegalId, listOf, type OptionRule, required } from '@assent/protocol';
 import { PeriodicTask } from '@assent/runtime/tasks';
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec';
 import { type CoordinatorAnswer, type CoordinatorLink, canonicalText, type SignedRoute } from './link.js';
@@ -31,15 +32,13 @@ const endpoint: OptionRule = {
   accepts: (value) => value === 'nats:' || baseUrl.accepts(value),
 };
 
-/** Validates the `announce` option. Throws `OptionError` if it is invalid. */
-export function checkAnnounceOptions(options: AnnounceOptions, owner: string): void {
-  checkOptions(`announce of ${owner}`, options, {
-    endpoints: required(listOf(endpoint, 1)),
-    service: id,
-    instance: id,
-    version: id,
-  });
-}
+export const announceOptions = {
+  endpoints: { rule: required(listOf(endpoint, 1)) },
+  service: { rule: id },
+  instance: { rule: id },
+  version: { rule: id },
+  coordinators: {},
+} satisfies OptionTable<AnnounceOptions>;
 
 interface AnnouncedContract {
   readonly name: string;

@@ -9,7 +9,7 @@ import { isLocalCoordinator, type LocalCoordinator } from '@assent/embedded';
 import { header, networkProblem } from '@assent/protocol';
 import { configure } from 'safe-stable-stringify';
 
-export { type CoordinatorAccess, type CoordinatorOptions, checkCoordinatorOptions } from '@assent/context';
+export type { CoordinatorAccess, CoordinatorOptions } from '@assent/context';
 
 export interface CoordinatorLinkParts {
   /** How to reach the coordinator. If it is `undefined`, only signed requests over NATS are possible. */

@@ -2,15 +2,7 @@
  * How a service judges and reports the lazy results of its handlers, and the writes with which they bypass their transactions
  * (docs/internals/participants.md#no-write-after-a-rollback).
  */
-import {
-  type DefaultsVersion,
-  type Observables,
-  refusesUnsentStatements,
-  settleLazy,
-  shared,
-  WarningThrottle,
-  withoutScopes,
-} from '@assent/context';
+import { type Observables, settleLazy, shared, WarningThrottle, withoutScopes } from '@assent/context';
 
 const WARNINGS = {
   exhaustedPool:
@@ -31,7 +23,7 @@ export interface OversightParts {
   /** The default of the service's handlers. */
   readonly isStrict: boolean;
   readonly observables?: Observables | undefined;
-  readonly defaults?: DefaultsVersion | undefined;
+  readonly refusesUnsentStatements?: boolean | undefined;
   warn(message: string, fields: object): void;
   countLateWrite?(): void;
 }
@@ -42,7 +34,7 @@ export interface OverseenHandler {
   /** Overrides the service's default. */
   readonly isStrict?: boolean | undefined;
   readonly observables?: Observables | undefined;
-  readonly defaults?: DefaultsVersion | undefined;
+  readonly refusesUnsentStatements?: boolean | undefined;
   /** True for an operation whose writes commit when it calls `pending`. */
   readonly commitsIfPending?: boolean;
   /** The log fields of the call. */
@@ -61,7 +53,7 @@ export class Oversight {
   }
 
   refusesUnsentStatements(handler: OverseenHandler): boolean {
-    return refusesUnsentStatements(handler.defaults ?? this.parts.defaults);
+    return handler.refusesUnsentStatements === true || this.parts.refusesUnsentStatements === true;
   }
 
   report(topic: Topic, handler: OverseenHandler, detail = ''): void {

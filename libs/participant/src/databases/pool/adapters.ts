@@ -1,8 +1,8 @@
 /** The adapters for common database clients. None of them imports its client; the type of the handle is inferred from the argument. */
 import { shared } from '@assent/context';
 import { MAX_TIMER_MS } from '@assent/protocol';
-import { type IsolationLevel } from '../../core/database-options.js';
-import { type HandledCall } from '../../core/local/index.js';
+import type { HandledCall } from '../../core/local/index.js';
+import type { IsolationLevel } from '../../core/option-rows.js';
 
 type Work<Tx> = (tx: Tx) => Promise<unknown>;
 

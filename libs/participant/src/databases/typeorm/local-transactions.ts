@@ -1,9 +1,9 @@
 /** The local transactions of a TypeORM data source (docs/internals/participants.md#local-transactions). */
-import { shared } from '@assent/context';
-import { checkOptions, OptionError, withDefaults } from '@assent/protocol';
+import { type OptionTable, resolveOptions, shared } from '@assent/context';
+import { OptionError, withDefaults } from '@assent/protocol';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { defaultLimits, localTransactionRules, Transactions } from '../../core/local/index.js';
-import { requireIsolationLevel, typeOrmRules } from '../../service/typeorm-options.js';
+import { requireIsolationLevel, typeOrmOptions } from '../../service/typeorm-options.js';
 import { type TransactionSettings, withNestedLevelCheck } from './isolation.js';
 import { openMysql } from './mysql.js';
 import { openPostgres } from './postgres.js';
@@ -48,9 +48,8 @@ export class LocalTransactions extends Transactions<EntityManager, QueryRunner> 
    * It wraps the data source's query runners so that writes cannot bypass local transactions. Throws if the database type is not supported,
    * and throws `OptionError` if an option is invalid, or if `repositories` or `isolationLevel` comes too late to take effect.
    */
-  static of(dataSource: DataSource, options: Partial<TransactionSettings> = {}): LocalTransactions {
-    const { repositories, isolationLevel } = typeOrmRules;
-    checkOptions('LocalTransactions', options, { ...localTransactionRules, repositories, isolationLevel });
+  static of(dataSource: DataSource, given: Partial<TransactionSettings> = {}): LocalTransactions {
+    const options = resolveOptions('LocalTransactions', transactionOptions, given);
     requireIsolationLevel(options, 'LocalTransactions');
     const present = byDataSource.get(dataSource);
     if (present !== undefined) {
@@ -70,6 +69,15 @@ export class LocalTransactions extends Transactions<EntityManager, QueryRunner> 
     return joined === undefined ? super.run(work) : joined.dataSource.transaction(work);
   }
 }
+
+const transactionOptions = {
+  lockWaitMs: { rule: localTransactionRules.lockWaitMs },
+  workMs: { rule: localTransactionRules.workMs },
+  answerMs: { rule: localTransactionRules.answerMs },
+  maxWaiting: { rule: localTransactionRules.maxWaiting },
+  repositories: typeOrmOptions.repositories,
+  isolationLevel: typeOrmOptions.isolationLevel,
+} satisfies OptionTable<TransactionSettings>;
 
 function openDialect(dataSource: DataSource, settings: TransactionSettings): TypeOrmDialect {
   const dialect = dialectOf(dataSource, openers[databaseOf(dataSource)](dataSource, settings));

@@ -3,7 +3,7 @@
  * count units or money, and `move` describes a transfer between such columns. Neither writes to the database; `movements.ts` does that.
  */
 
-import { type KnownNames, type OptionNames, shared, unknownOptionsIn } from '@assent/context';
+import { type OptionTable, shared, unknownOptionsOf } from '@assent/context';
 import { checkOptions, listOf, oneOf, required, textLike } from '@assent/protocol';
 import { BusinessRejection } from '../../core/barrier/index.js';
 
@@ -98,7 +98,7 @@ export const countables = shared('movement-places.v1', () => new Set<Countable>(
  * ```
  */
 export function placesOf<Entity extends object>(entity: new () => Entity, options: PlacesOptions<Entity>): Places<Entity> {
-  const of = countableOf(entity, options, optionNames);
+  const of = countableOf(entity, options, placesOptions);
   countables.add(of);
   const place = (_target: object, name: string | symbol) => {
     // Returning this object from an async function reads its `then` property, which must not be treated as a place.
@@ -126,15 +126,15 @@ export interface TablePlacesOptions<Column extends string> extends TableColumns<
   readonly mayBeNegative?: readonly NoInfer<Column>[];
 }
 
-const optionNames: OptionNames<PlacesOptions<object>> = { refuse: true, mayBeNegative: true };
+const placesOptions = { refuse: {}, mayBeNegative: {} } satisfies OptionTable<PlacesOptions<object>>;
 
-const tableOptionNames: OptionNames<TablePlacesOptions<string>> = {
-  ...optionNames,
-  columns: true,
-  version: true,
-  updatedAt: true,
-  deletedAt: true,
-};
+const tableOptions = {
+  ...placesOptions,
+  columns: {},
+  version: {},
+  updatedAt: {},
+  deletedAt: {},
+} satisfies OptionTable<TablePlacesOptions<string>>;
 
 /** A row's primary key: either a single value, or an object that maps the name of each key column to its value. */
 export type TableKey = string | number | bigint | Readonly<Record<string, string | number | bigint>>;
@@ -169,7 +169,7 @@ export function placesOfTable<const Column extends string>(table: string, option
     updatedAt: name,
     deletedAt: name,
   });
-  const of: Countable = { ...countableOf({ name: table }, options, tableOptionNames), table: options, used: new Set(options.columns) };
+  const of: Countable = { ...countableOf({ name: table }, options, tableOptions), table: options, used: new Set(options.columns) };
   const places = Object.fromEntries(options.columns.map((column) => [column, (key: TableKey): Place => ({ of, key, name: column })]));
   byPlaces.set(places, of);
   return places as TablePlaces<Column>;
@@ -185,7 +185,7 @@ export function declarationOfPlaces(places: object): Countable {
 function countableOf(
   entity: Countable['entity'],
   options: Pick<TablePlacesOptions<string>, 'refuse' | 'mayBeNegative'>,
-  names: KnownNames,
+  rows: OptionTable<PlacesOptions<object>>,
 ): Countable {
   const { refuse, mayBeNegative = [] } = options;
   return {
@@ -194,7 +194,7 @@ function countableOf(
       typeof refuse === 'string' ? new BusinessRejection(refuse, textOf(entity.name, shortage, exact)) : refuse(shortage),
     mayBeNegative: new Set(mayBeNegative),
     used: new Set(mayBeNegative),
-    unknownOptions: unknownOptionsIn(`placesOf(${entity.name})`, options, names),
+    unknownOptions: unknownOptionsOf(`placesOf(${entity.name})`, rows, options),
   };
 }
 

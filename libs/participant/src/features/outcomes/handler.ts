@@ -2,9 +2,18 @@
  * A service's event handlers. `@OnOutcome` and `@OnMessage` declare them, and `handlerOf` turns each one into a named consumer with
  * validated options.
  */
+
+import { type OptionTable, resolveOptions } from '@assent/context';
 import { checkOptions, listOf, OptionError, oneOf, type Status, wholeNumberFrom, withDefaults } from '@assent/protocol';
 import { topicRule } from '../outbox/index.js';
-import { defaultRetryRule, type FormerRetryRule, type OutcomesOptions, type RetryRule, readRetryRule } from './options.js';
+import {
+  defaultRetryRule,
+  type FormerRetryRule,
+  type OutcomesOptions,
+  type OutcomesSettings,
+  type RetryRule,
+  retryOptions,
+} from './options.js';
 import { type AnyEvent, digestOf, isServiceEvent } from './read-event.js';
 
 type EventOrdering = 'report' | 'hold' | 'ignore';
@@ -85,24 +94,32 @@ export interface OutcomeHandler {
   /** The consumers' `strict`, which also applies to the writes with which this handler bypasses its transaction. */
   readonly isStrict?: boolean | undefined;
   readonly observables?: OutcomesOptions['observables'];
-  readonly defaults?: OutcomesOptions['defaults'];
+  readonly refusesUnsentStatements?: boolean | undefined;
   readonly handle: (event: AnyEvent, context: EventContext) => unknown;
 }
 
 /** The names that are valid both in NATS and in the `consumer` column. */
 const CONSUMER = /^[A-Za-z0-9_-]{1,64}$/;
 const statuses: readonly Status[] = ['active', 'committing', 'committed', 'aborting', 'aborted'];
-const DEFAULT_CONCURRENCY = 8;
 /** NATS delivers at most this many unacknowledged events, see `subscription.ts`. */
 const MAX_CONCURRENCY = 1_000;
 
+export const handlerOptions = {
+  consumer: {},
+  statuses: { rule: listOf(oneOf(...statuses), 1) },
+  takes: { rule: oneOf('every', 'newest'), otherwise: 'every' },
+  order: { rule: oneOf('report', 'hold', 'ignore') },
+  concurrency: { rule: wholeNumberFrom(1, MAX_CONCURRENCY), otherwise: 8 },
+  retry: { members: retryOptions },
+} satisfies OptionTable<OnMessageOptions & OnOutcomeOptions>;
+
 /** Builds a handler, and throws if an option is invalid. `isAlone` means that no other class has a same-named method for these events. */
 export function handlerOf(
-  service: ServiceNames & Pick<OutcomesOptions, 'strict' | 'observables' | 'defaults'> & { readonly retry: Partial<RetryRule> },
+  service: ServiceNames & Partial<OutcomesSettings> & Pick<OutcomesSettings, 'retry'>,
   declaration: DeclaredConsumer,
   isAlone = true,
 ): OutcomeHandler {
-  const { type, method, transaction, topic, options, isOnlyDeclaration, handle } = declaration;
+  const { type, method, transaction, topic, isOnlyDeclaration, handle } = declaration;
   const given = consumerNameOf(service, declaration, type, isAlone);
   // A name from the class and method is ambiguous if the method has several declarations, but a default name includes the events. The
   // latest comes first, because earlier releases began such a consumer anew at each renaming.
@@ -115,19 +132,9 @@ export function handlerOf(
       `${type}.${method} has the invalid consumer name "${consumer}". Set "consumer" to 1 to 64 letters, digits, "-" or "_".`,
     );
   }
-  checkOptions(
-    `${type}.${method}`,
-    { ...options, topic },
-    {
-      // A topic with a wildcard would subscribe to events that the handler does not accept.
-      topic: topicRule,
-      statuses: listOf(oneOf(...statuses), 1),
-      takes: oneOf('every', 'newest'),
-      order: oneOf('report', 'hold', 'ignore'),
-      concurrency: wholeNumberFrom(1, MAX_CONCURRENCY),
-    },
-  );
-  const retry = readRetryRule(`retry of ${type}.${method}`, options.retry ?? {});
+  // A topic with a wildcard would subscribe to events that the handler does not accept.
+  checkOptions(`${type}.${method}`, { topic }, { topic: topicRule });
+  const options = resolveOptions(`${type}.${method}`, handlerOptions, declaration.options);
   const needsEveryEvent = topic !== undefined && options.takes !== 'newest';
   if (!needsEveryEvent && (options.order ?? 'ignore') !== 'ignore')
     throw new OptionError(`${type}.${method}: order "${options.order}" applies only to @OnMessage handlers that take every event`);
@@ -137,13 +144,13 @@ export function handlerOf(
     transaction: transaction ?? null,
     topic: topic ?? null,
     statuses: options.statuses === undefined ? null : new Set(options.statuses),
-    takes: options.takes ?? 'every',
+    takes: options.takes,
     order: needsEveryEvent ? (options.order ?? (service.strict === true ? 'hold' : 'report')) : 'ignore',
-    retry: withDefaults(withDefaults(defaultRetryRule, service.retry), retry),
-    concurrency: options.concurrency ?? DEFAULT_CONCURRENCY,
+    retry: withDefaults(withDefaults(defaultRetryRule, service.retry), options.retry ?? {}),
+    concurrency: options.concurrency,
     isStrict: service.strict,
     observables: service.observables,
-    defaults: service.defaults,
+    refusesUnsentStatements: service.refusesUnsentStatements,
     handle,
   };
 }

@@ -1,4 +1,6 @@
 /** The invariants and shared totals, which are the consistency checks that the coordinator runs on a service's data. */
+
+import type { OptionTable } from '@assent/context';
 import { isLine, MAX_DECLARED, MAX_DECLARED_NAME_LENGTH } from '@assent/protocol';
 
 /** A consistent, read-only view of the participant's database, which is passed to each function that checks an invariant. */
@@ -101,3 +103,5 @@ export class DeclaredReads {
     known.set(name, { by, isPart, read });
   }
 }
+
+export const sharedTotalOptions = { part: {} } satisfies OptionTable<SharedTotalOptions>;

@@ -7,6 +7,7 @@ export {
   type Difference,
   type SharedTotalOptions,
   type Snapshot,
+  sharedTotalOptions,
   type TotalOfName,
 } from './declarations.js';
 export { branchesOf, isCompared, Reconciliation, stateOf } from './reconciliation.js';

@@ -24,10 +24,11 @@ import type { Reconciliation } from '../../features/reconciliation/index.js';
 import type { PlannedMoves } from '../contract/declarations.js';
 import { type CheckedPayload, checkAcceptedPayload, checkPayload, parsePayload } from '../contract/payload.js';
 import { type BranchContract, type ContractRegistry, NEXT, noCompensation } from '../contract/registry.js';
-import { type Admission } from './admission.js';
+import type { ParticipantSettings } from '../settings.js';
+import type { Admission } from './admission.js';
 import { GroupedCalls, type GroupedParts } from './grouped-calls.js';
 import { type CallDetails, type CallFields, HandlerCalls } from './handler-calls.js';
-import { isForbidden, type ToRejection } from './handler-errors.js';
+import { isForbidden } from './handler-errors.js';
 import { answerSagaCall, continueSaga, type SagaSurroundings } from './saga-calls.js';
 import type { SignatureVerifier, VerifiedBatch, VerifiedCall } from './signature.js';
 import { isUnservedRollback, opUnknown } from './unserved-ops.js';
@@ -85,7 +86,7 @@ interface EndpointParts extends Pick<GroupedParts, 'groupsFor'> {
   readonly transactions: Transactions;
   /** Judges the writes with which handlers bypass their transactions. Defaults to that of the database. */
   readonly oversight?: Oversight;
-  readonly toRejection?: ToRejection | false | undefined;
+  readonly settings: ParticipantSettings;
   /** `null` if the service has no XA branches. */
   readonly xa: Pick<Barrier, 'answer'> | null;
   /** The barrier for `dry-run-<op>` calls, which rolls back every local transaction. */

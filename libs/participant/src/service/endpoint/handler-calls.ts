@@ -13,7 +13,8 @@ import { bothNames, nameHandler, type Oversight, settleResult, type Transactions
 import type { Branch, BranchOp, Handler } from '../contract/declarations.js';
 import type { CheckedPayload } from '../contract/payload.js';
 import type { BranchContract } from '../contract/registry.js';
-import { convertError, mistakeBehind, type ToRejection } from './handler-errors.js';
+import type { ParticipantSettings } from '../settings.js';
+import { convertError, mistakeBehind } from './handler-errors.js';
 import type { VerifiedCall } from './signature.js';
 
 const REJECTABLE_OPS = ['try', 'action', PREPARE];
@@ -42,7 +43,7 @@ export interface CallDetails {
 interface HandlerParts {
   readonly transactions: Transactions;
   readonly oversight?: Oversight;
-  readonly toRejection?: ToRejection | false | undefined;
+  readonly settings: ParticipantSettings;
   readonly warn: (message: string, fields: CallFields) => void;
   readonly remainingMs: (endsAtMs: number) => number;
 }
@@ -95,7 +96,8 @@ export class HandlerCalls {
 
   /** Applies the option `toRejection` to the error of an operation that may be rejected. */
   private converted(thrown: unknown, op: string): unknown {
-    const { transactions, toRejection } = this.parts;
+    const { transactions } = this.parts;
+    const { toRejection } = this.parts.settings;
     const error = transactions.unwrap(thrown);
     return toRejection && REJECTABLE_OPS.includes(op) ? convertError(error, toRejection, transactions.dialect) : error;
   }
