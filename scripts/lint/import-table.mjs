@@ -30,7 +30,7 @@ export const modules = {
   'libs/engine': { libraries: ['protocol'], packages: ['heap-js'], builtins: 'none' },
   'libs/database': { libraries: [] },
   'libs/runtime': { libraries: ['protocol', 'context'] },
-  'libs/store': { libraries: ['protocol', 'engine', 'database/sqlite', 'database/mysql'] },
+  'libs/store': { libraries: ['protocol', 'engine', 'database/sqlite', 'database/mysql', 'database/postgres', 'database/typeorm'] },
   'libs/transport': { libraries: ['protocol', 'engine', 'nats', 'context', 'embedded'] },
   'libs/nats': { libraries: ['protocol', 'context'] },
   'libs/context': { libraries: ['protocol'] },
@@ -41,6 +41,8 @@ export const modules = {
     libraries: [
       'protocol',
       'database/mysql',
+      'database/postgres',
+      'database/typeorm',
       'nats',
       'runtime/tasks',
       'context',
@@ -177,7 +179,7 @@ export const participantLayers = {
 /** The files that choose between today's behaviour and that of an earlier release. Only they and entry points may import from `compat`. */
 const compatChoices = ['libs/client/src/choose-scope.ts', 'libs/client/src/nest/assent.module.ts'];
 
-const frameworkPackages = { nest: /^(@nestjs\/|reflect-metadata$|rxjs)/, typeorm: /^(@nestjs\/)?typeorm(\/|$)/ };
+const frameworkPackages = { nest: /^(@nestjs\/|reflect-metadata$|rxjs)/, typeorm: /^(@nestjs\/|@assent\/database\/)?typeorm(\/|$)/ };
 
 /** The problem of one import as `{ messageId, data }`, or null. `file` and `root` are absolute paths, `source` is the imported path. */
 export function problemOfImport(root, file, source) {

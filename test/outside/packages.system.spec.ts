@@ -3,6 +3,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { betterSqlite3For } from '../../libs/database/src/sqlite/driver.js';
+import { describeTypeOrmInternals } from '../../libs/database/test/typeorm-internals.js';
 import {
   createTestDatabase,
   describeInMatrix,
@@ -221,6 +222,7 @@ it('getting started has at most 39 lines of code for NestJS, including the impor
 
 describe('getting started with NestJS 12 and SQLite, installed from the folder', () => {
   const project = itFollowsThePage(() => openProject('nest-12', repository), sourceFilesFor('better-sqlite3'));
+  describeTypeOrmInternals(postgres, () => project().folder);
   describeInMatrix('a further application', () => itRunsTheCinema(project));
 });
 
@@ -237,6 +239,7 @@ describeOnMariadbInMatrix('getting started with NestJS 11, CommonJS and MariaDB,
     database = await createTestDatabase();
     return openProject('nest-11', tarball, { DATABASE_URL: database.url });
   }, filesFor('mysql'));
+  describeTypeOrmInternals(postgres, () => project().folder);
 
   it(
     'a saga survives a restart by nest start --watch',

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { describeTypeOrmInternals } from '../../../libs/database/test/typeorm-internals.js';
 import type { TestDatabase, TestServer } from '../../support/databases.js';
 import { freePortsInARow } from '../../support/ports.js';
 import { until } from '../../support/until.js';
@@ -43,6 +44,8 @@ export function itAdoptsAssent(server: TestServer, build: () => Promise<OutsideP
     await shop.close();
     await Promise.all([project.remove(), ...databases.map(({ drop }) => drop())]);
   }, COMMAND_WITHIN_MS);
+
+  describeTypeOrmInternals(server, () => project.folder);
 
   async function outcomeOf(wanted: Omit<Order, 'id'>): Promise<string> {
     const order = { ...wanted, id: randomUUID() };

@@ -1,6 +1,6 @@
 /**
  * The MySQL and MariaDB connection code that coordinators and participants share: URL parsing and login (`database-url.ts`), connection
- * pool maintenance (`pool.ts`), and error classification and server capabilities (`server.ts`).
+ * pool maintenance (`pool.ts`), error classification and server capabilities (`server.ts`), and the driver's internals (`internals.ts`).
  */
 
 export {
@@ -14,6 +14,16 @@ export {
   type ServerAddress,
   withHost,
 } from './database-url.js';
+export {
+  hasTypeCastFunction,
+  idleConnectionsOf,
+  isPoolClosed,
+  openConnectionsOf,
+  poolsOfCluster,
+  restoreFailedNodes,
+  socketOf,
+  usageOf,
+} from './internals.js';
 export { MIGRATION_WAIT_MS, migrateAlone, readUpToDate } from './migration-lock.js';
 export {
   ALLOW_WRITES,

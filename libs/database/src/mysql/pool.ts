@@ -3,8 +3,8 @@
  * itself, the pool reuses a connection for as long as TCP works, even if the server has become read-only in a failover, or the host name
  * now resolves to another address.
  */
-import type { Socket } from 'node:net';
 import type { Pool, PoolConnection, RowDataPacket } from 'mysql2';
+import { beforeResult, idleMsOf, isRunningCommand, reportsSessionChange, socketOf } from './internals.js';
 import { isServerUnfit, isWholeServerUnfit } from './server.js';
 
 /** The maximum age of a connection, so that even a busy client picks up a DNS change. Reconnecting costs a few milliseconds. */
@@ -69,7 +69,7 @@ export function replaceUnfitConnections(
     take((error, connection) => {
       const age = error ? undefined : ages.get(connection);
       const isOld = (of: ConnectionAge) =>
-        of.openedAtMs < renewedAtMs || of.endsAtMs < performance.now() || idleMs(connection) >= longestIdleMs;
+        of.openedAtMs < renewedAtMs || of.endsAtMs < performance.now() || idleMsOf(connection) >= longestIdleMs;
       if (age !== undefined && (age.isUnfit || retired.has(connection) || isOld(age))) {
         connection.destroy();
         pool.getConnection(callback);
@@ -88,7 +88,7 @@ export function replaceUnfitConnections(
         age.isReset = false;
         opened?.(connection);
       }
-      if (age === undefined || idleMs(connection) < UNTESTED_IDLE_MS) {
+      if (age === undefined || idleMsOf(connection) < UNTESTED_IDLE_MS) {
         callback(error, connection);
         return;
       }
@@ -143,35 +143,25 @@ function ping(connection: PoolConnection, done: (state: 'alive' | 'lost') => voi
  * open, because its user may be holding a lock on it.
  */
 function endWhenSilent(connection: PoolConnection, silenceMs: number): void {
-  const stream = streamOf(connection);
+  const stream = socketOf(connection);
   // The next statement starts the timer again.
   stream.setTimeout(silenceMs).on('timeout', () => {
-    // The driver's types omit `_command`, which holds the running command.
-    const { _command: command } = connection as PoolConnection & { readonly _command?: object | null };
-    if (command && !stream.isPaused()) stream.destroy(new Error(`no response within ${silenceMs} ms; the statement may still take effect`));
+    if (isRunningCommand(connection) && !stream.isPaused())
+      stream.destroy(new Error(`no response within ${silenceMs} ms; the statement may still take effect`));
   });
-}
-
-function idleMs(connection: PoolConnection): number {
-  // The driver records when a connection was released, but its types omit the field.
-  const { lastActiveTime } = connection as PoolConnection & { readonly lastActiveTime: number };
-  return Date.now() - lastActiveTime;
 }
 
 /** Inspects the result of every statement. It flags a connection that must be replaced, and calls `renew` if all of them must be. */
 function watchQueries(connection: PoolConnection, age: ConnectionAge, renew: () => void): void {
-  const query = connection.query.bind(connection) as (...parameters: readonly unknown[]) => Command;
-  const watched = (...parameters: readonly unknown[]): Command => {
+  const query = connection.query.bind(connection) as (...parameters: readonly unknown[]) => object;
+  const inspect = (error: unknown, result: unknown) => {
+    age.isUnfit ||= isServerUnfit(error) || hasChangedSession(result);
+    if (Array.isArray(result) && result.some(reportsSessionChange)) changedInString.add(connection);
+    if (isWholeServerUnfit(error)) renew();
+  };
+  const watched = (...parameters: readonly unknown[]) => {
     const command = query(...parameters);
-    const { onResult } = command;
-    if (onResult !== undefined) {
-      command.onResult = (error, result, ...rest) => {
-        age.isUnfit ||= isServerUnfit(error) || hasChangedSession(result);
-        if (Array.isArray(result) && result.some(reportsChange)) changedInString.add(connection);
-        if (isWholeServerUnfit(error)) renew();
-        onResult.call(command, error, result, ...rest);
-      };
-    }
+    beforeResult(command, inspect);
     return command;
   };
   Object.assign(connection, { query: watched });
@@ -182,13 +172,7 @@ function watchQueries(connection: PoolConnection, age: ConnectionAge, renew: () 
  * temporary table. This requires `session_track_state_change`. For a stored procedure, the report is the last element of the result.
  */
 function hasChangedSession(result: unknown): boolean {
-  return reportsChange(Array.isArray(result) ? result.at(-1) : result);
-}
-
-/** `part` may also be a row, with a column of any name. */
-function reportsChange(part: unknown): boolean {
-  const { stateChanges } = (part ?? {}) as { readonly stateChanges?: { readonly trackStateChange?: unknown } | null };
-  return typeof stateChanges?.trackStateChange === 'string';
+  return reportsSessionChange(Array.isArray(result) ? result.at(-1) : result);
 }
 
 /** The connections on which any statement of a string has changed the session. */
@@ -201,10 +185,6 @@ const retired = new WeakSet<PoolConnection>();
  */
 export function retireIfChanged(connection: PoolConnection, outcome: 'fulfilled' | 'rejected'): void {
   if (outcome === 'rejected' || changedInString.has(connection)) retired.add(connection);
-}
-
-interface Command {
-  onResult?: (error: unknown, result: unknown, ...rest: readonly unknown[]) => void;
 }
 
 const COLLATION = '@@SESSION.collation_connection';
@@ -294,7 +274,7 @@ export function openSession(connection: PoolConnection, sql: string): void {
       resolve(error === null ? rows[0]?.server : undefined);
       if (error === null && rows[0]?.text === LETTERS && rows[0].bytes === BYTES) return;
       const changed = `The connection changes the letters "${LETTERS}". Set the option charset to utf8mb4, and use no proxy that changes sessions`;
-      streamOf(connection).destroy(error ?? new Error(changed));
+      socketOf(connection).destroy(error ?? new Error(changed));
     });
   });
   servers.set(connection, server);
@@ -317,10 +297,6 @@ export async function interruptSession(
 export function setUpSession(connection: PoolConnection, sql: string, harmless?: number): void {
   // Without a listener, the `error` event would crash the process.
   connection.query(sql).on('error', (error: Error & { readonly errno?: number }) => {
-    if (error.errno === undefined || error.errno !== harmless) streamOf(connection).destroy(error);
+    if (error.errno === undefined || error.errno !== harmless) socketOf(connection).destroy(error);
   });
-}
-
-function streamOf(connection: PoolConnection): Socket {
-  return (connection as PoolConnection & { readonly stream: Socket }).stream;
 }

@@ -2,8 +2,7 @@
  * The connection over which a node writes global transactions. It allows several statements per packet, verifies its session settings, and
  * has a response timeout. `WriterConnections` replaces it after a failure, and every few minutes to pick up DNS changes.
  */
-import type { Socket } from 'node:net';
-import { ageLimitMs, type RenewablePool, readUpToDate, type ServerAddress } from '@assent/database/mysql';
+import { ageLimitMs, type RenewablePool, readUpToDate, type ServerAddress, socketOf } from '@assent/database/mysql';
 import mysql, { type Connection } from 'mysql2';
 import { refuseMysqlEngine } from '../server/engines.js';
 import { UnusableServerError } from '../server/errors.js';
@@ -158,7 +157,7 @@ export class WriterConnection {
 
 /** Closes the socket immediately. The driver's own `destroy` would wait for queued packets. */
 function cutOff(connection: Connection): void {
-  (connection as Connection & { readonly stream: Socket }).stream.destroy();
+  socketOf(connection).destroy();
 }
 
 function connected(connection: Connection): Promise<void> {

@@ -4,7 +4,8 @@
  * has restarted.
  */
 import { randomInt } from 'node:crypto';
-import type { DataSource, QueryRunner } from 'typeorm';
+import { presentConnectionOf } from '@assent/database/typeorm';
+import type { DataSource } from 'typeorm';
 import { reasonOf } from '../server/errors.js';
 import { failure } from './errors.js';
 import type { SessionPool } from './primary.js';
@@ -32,12 +33,12 @@ export function confirmReads(dataSource: DataSource, pool: SessionPool): void {
   const standby = new Standby(pool);
   const create = dataSource.createQueryRunner.bind(dataSource);
   dataSource.createQueryRunner = (mode) => {
-    const runner: QueryRunner & { readonly databaseConnection?: Session } = create(mode);
+    const runner = create(mode);
     const release = runner.release.bind(runner);
     runner.release = async () => {
       // By the time of a second call, the session may serve another runner.
       runner.release = release;
-      const observation = runner.databaseConnection?.unconfirmed.take() ?? null;
+      const observation = presentConnectionOf<Session>(runner)?.unconfirmed.take() ?? null;
       await release();
       if (observation !== null) await standby.confirm(observation);
     };

@@ -4,6 +4,7 @@
  * nothing.
  */
 import { currentAttempt, Scope, shared } from '@assent/context';
+import type { Dialect } from './dialect.js';
 
 /** One call of a client's method for nested transactions. */
 export interface Nesting {
@@ -12,6 +13,7 @@ export interface Nesting {
 }
 
 type Method = (this: unknown, ...parameters: unknown[]) => unknown;
+type ClientBehind = Dialect['clientBehind'];
 
 /** Prisma 7 uses the second name, MikroORM the third, and all other clients the first. */
 const METHODS = ['transaction', '$transaction', 'transactional'];
@@ -27,16 +29,15 @@ export function isWithin(inner: Nesting | undefined, outer: Nesting): boolean {
 }
 
 /** Wraps the handle's methods where they are defined, which for most clients is once, on a prototype. */
-export function followNesting(tx: unknown): void {
+export function followNesting(tx: unknown, clientBehind: ClientBehind): void {
   if (Object(tx) !== tx) return;
-  // Prisma 7's handle is a proxy that hides its prototype, and Sequelize nests transactions through the instance that they belong to.
-  const handle = tx as { readonly _originalClient?: object; readonly sequelize?: object };
-  const client = handle._originalClient ?? handle.sequelize ?? handle;
+  const client = clientBehind?.(tx as object) ?? (tx as object);
   for (const name of METHODS) {
     const owner = ownerOf(client, name);
     if (owner === undefined) continue;
     const method: unknown = Object.getOwnPropertyDescriptor(owner, name)?.value;
-    if (typeof method === 'function' && !state.wrappers.has(method)) Reflect.defineProperty(owner, name, { value: wrap(method as Method) });
+    if (typeof method !== 'function' || state.wrappers.has(method)) continue;
+    Reflect.defineProperty(owner, name, { value: wrap(method as Method, clientBehind) });
   }
 }
 
@@ -45,12 +46,13 @@ function ownerOf(object: object | null, name: string): object | undefined {
   return Object.hasOwn(object, name) ? object : ownerOf(Reflect.getPrototypeOf(object), name);
 }
 
-function wrap(method: Method): Method {
+function wrap(method: Method, clientBehind: ClientBehind): Method {
   const wrapper = new Proxy(method, {
     apply(_, client, parameters: unknown[]) {
       if (currentAttempt() === undefined || !parameters.some((one) => typeof one === 'function')) return method.apply(client, parameters);
       state.count += 1;
-      return state.scope.withLabel({ id: state.count, outer: currentNesting() }, () => method.apply(client, parameters.map(followInner)));
+      const followed = parameters.map((parameter) => followInner(parameter, clientBehind));
+      return state.scope.withLabel({ id: state.count, outer: currentNesting() }, () => method.apply(client, followed));
     },
   });
   state.wrappers.add(wrapper);
@@ -58,10 +60,10 @@ function wrap(method: Method): Method {
 }
 
 /** The callback receives another handle, which may have methods of its own. */
-function followInner(parameter: unknown): unknown {
+function followInner(parameter: unknown, clientBehind: ClientBehind): unknown {
   if (typeof parameter !== 'function') return parameter;
   return function (this: unknown, ...handles: unknown[]) {
-    followNesting(handles[0]);
+    followNesting(handles[0], clientBehind);
     return (parameter as Method).apply(this, handles);
   };
 }

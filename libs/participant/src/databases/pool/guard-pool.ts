@@ -4,6 +4,7 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { type Attempt, currentAttempt, noteOutsideRead, shared, withoutScopes } from '@assent/context';
+import { isPgPool } from '@assent/database/postgres';
 import type { Pool as Mysql2Pool } from 'mysql2';
 import { conductOf, type Dialect } from '../../core/local/index.js';
 import type { Driver, Method, Methods } from './driver.js';
@@ -86,7 +87,7 @@ function driverOf(pool: object): Driver {
   if (has('taskQueueSize') && pool.constructor.name !== 'PoolCallback') return mariadbDriver(pool as MariadbPool);
   if (has('getConnection') && has('promise')) return mysql2Driver(pool as Mysql2Pool);
   // A single pg connection also has a `connect` method, so that alone does not identify a pool.
-  if (has('connect') && (has('_pulseQueue') || !has('query'))) return pgDriver(pool as PgPool);
+  if (has('connect') && (isPgPool(pool) || !has('query'))) return pgDriver(pool as PgPool);
   throw new TypeError('guardPool needs a pool of pg or mysql2, or one of the promise API of mariadb');
 }
 

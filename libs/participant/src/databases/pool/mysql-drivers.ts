@@ -1,12 +1,15 @@
 /** The `Driver`s for pools of `mysql2` and of `mariadb`, which Prisma uses for both MySQL and MariaDB. */
 import {
   ALLOW_WRITES,
+  hasTypeCastFunction,
   interruptSession,
+  isPoolClosed,
   PLAIN_MODE,
   READ_UP_TO_DATE,
   sessionOf,
   setUpSession,
   UNKNOWN_VARIABLE,
+  usageOf,
 } from '@assent/database/mysql';
 import type { Pool, PoolConnection, QueryOptions } from 'mysql2';
 import { effectOfStatement, type MysqlLink } from '../../core/local/index.js';
@@ -90,18 +93,10 @@ function withDefaultFormat({ config }: PoolConnection, send: () => void): void {
   }
 }
 
-/** The private members of a mysql2 pool that are used here. */
-interface PoolState {
-  readonly _allConnections: { readonly length: number };
-  readonly _freeConnections: { readonly length: number };
-  readonly _closed: boolean;
-}
-
 export function mysql2Driver(pool: Pool): Driver {
-  const { connectionLimit, connectionConfig } = pool.config as { connectionLimit?: number; connectionConfig?: { typeCast?: unknown } };
+  const { connectionLimit } = pool.config;
   // A pool's `typeCast` function can be overridden only by another function, which slows down reads, so pass one only if needed.
-  const options = { ...OWN_OPTIONS, typeCast: typeof connectionConfig?.typeCast === 'function' ? withoutConversion : true };
-  const state = pool as Pool & PoolState;
+  const options = { ...OWN_OPTIONS, typeCast: hasTypeCastFunction(pool) ? withoutConversion : true };
   const connectionOf = (raw: PoolConnection) => {
     const query: Connection['query'] = (sql, parameters = []) =>
       viaCallback((done) => withDefaultFormat(raw, () => raw.query({ sql, ...options } as QueryOptions, parameters, done))).then(
@@ -117,8 +112,11 @@ export function mysql2Driver(pool: Pool): Driver {
     style: 'callbacks',
     size: connectionLimit === 0 ? Number.POSITIVE_INFINITY : connectionLimit,
     emptyResponse: () => [{ affectedRows: 0, insertId: 0 }, undefined],
-    inUse: () => state._allConnections.length - state._freeConnections.length,
-    isClosed: () => state._closed,
+    inUse() {
+      const { open, idle } = usageOf(pool);
+      return open - idle;
+    },
+    isClosed: () => isPoolClosed(pool),
     take: () => viaCallback((done) => pool.getConnection(done)).then(([raw]) => connectionOf(raw as PoolConnection)),
     open(limits) {
       const { renew } = prepareMysqlPools([pool], limits, 'SHARED');

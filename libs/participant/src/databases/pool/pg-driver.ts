@@ -1,4 +1,6 @@
 /** The `Driver` for a `pg` pool, or for any object whose `connect` method hands out `pg` connections from another pool. */
+
+import { activityOf, listsClients } from '@assent/database/postgres';
 import {
   isEnding,
   numbered,
@@ -42,7 +44,7 @@ export function pgDriver(pool: PgPool): Driver {
     isClosed: () => pool.ending === true,
     take,
     open(limits) {
-      if (!('_clients' in pool)) return renewable(take, ({ raw }) => raw);
+      if (!listsClients(pool)) return renewable(take, ({ raw }) => raw);
       // Without a listener, losing an idle connection would crash the process.
       const own = (pool as object as PostgresPool).on('error', ignore);
       const pools = new PostgresPools([own], { silenceMs: silenceMsOf(limits), answerMs: limits.answerMs });
@@ -82,7 +84,7 @@ function keptWhileReplicating(connection: Connection, pools: PostgresPools): Con
   return {
     ...connection,
     end: endingOnce((how) => {
-      const isCommitting = how === 'destroy' && connection.standby?.mayBeWaiting === true && client.readyForQuery === false;
+      const isCommitting = how === 'destroy' && connection.standby?.mayBeWaiting === true && activityOf(client) === 'busy';
       if (isCommitting) void pools.replicated(client).then(() => connection.end(how));
       else connection.end(how);
     }),

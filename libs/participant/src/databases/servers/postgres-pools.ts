@@ -5,6 +5,7 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { activityOf, backendIdOf, type ClientClass, clientClassOf, clientsOf, setClientClass, socketOf } from '@assent/database/postgres';
 
 /** The connect timeout in milliseconds, as in mysql2. `pg` has none, so a server that accepts connections and hangs would fill the pool. */
 const HANDSHAKE_MS = 10_000;
@@ -12,12 +13,8 @@ const HANDSHAKE_MS = 10_000;
 /** The interval between checks of whether a session is still waiting for its standby, in milliseconds. */
 const STANDBY_POLL_MS = 1_000;
 
-/** The part of `pg` that is used here. The native client has no `connection`. */
-export interface Client extends EventEmitter {
-  readonly connection?: { readonly stream: Socket };
-  readonly processID?: number;
-  readonly readyForQuery?: boolean;
-}
+/** A connection of `pg`. */
+export type Client = EventEmitter;
 
 /** The argument of `release` with which `pg` closes a connection instead of returning it to the pool. */
 const DESTROY = true;
@@ -29,14 +26,10 @@ interface Options {
   readonly connectionTimeoutMillis?: number | undefined;
 }
 
-type ClientClass = new (options: Options) => object;
-
 export interface Pool extends EventEmitter {
-  Client: ClientClass;
   readonly options: Options;
   readonly ending: boolean;
-  /** A private member of the `pg` pool that lists all open connections. */
-  readonly _clients: readonly Client[];
+  readonly waitingCount?: number;
   connect(callback?: Connected): Promise<Client> | undefined;
   query<Row>(sql: string, parameters: readonly unknown[]): Promise<{ readonly rows: readonly Row[] }>;
 }
@@ -79,9 +72,9 @@ export class PostgresPools {
     private readonly limits: PoolLimits,
   ) {
     for (const pool of pools) {
-      pool.Client = withHandshakeLimit(pool.Client);
+      setClientClass(pool, withHandshakeLimit(clientClassOf(pool)));
       const backends = new Backends(pool, limits.answerMs);
-      for (const client of pool._clients) this.watch(client, backends);
+      for (const client of clientsOf(pool)) this.watch(client, backends);
       pool.on('connect', (client: Client) => this.watch(client, backends));
       this.skipOldConnections(pool);
     }
@@ -110,10 +103,10 @@ export class PostgresPools {
       session.endedBy ??= error;
     });
     const { silenceMs } = this.limits;
-    const stream = client.connection?.stream;
+    const stream = socketOf(client);
     // The next statement starts the timer again.
     stream?.setTimeout(silenceMs).on('timeout', () => {
-      if (client.readyForQuery !== true) void this.endSilent(client, stream, backends);
+      if (activityOf(client) !== 'idle') void this.endSilent(client, stream, backends);
     });
   }
 
@@ -164,14 +157,14 @@ class Backends {
    * Waits until a session is no longer waiting for a standby. Such a session does not notice that its connection has closed, so replacing
    * these connections would exhaust `max_connections`. Cancelling the wait is unsafe, because it exposes a commit that the standby lacks.
    */
-  async replicated({ processID }: Client): Promise<void> {
-    while (await this.finds(`SELECT 1 FROM ${BACKEND} AND wait_event = 'SyncRep'`, [processID])) await pause(STANDBY_POLL_MS);
+  async replicated(client: Client): Promise<void> {
+    while (await this.finds(`SELECT 1 FROM ${BACKEND} AND wait_event = 'SyncRep'`, [backendIdOf(client)])) await pause(STANDBY_POLL_MS);
   }
 
   /** Cancels the statement of a session if it has run for at least `runningMs`. */
-  async cancel({ processID }: Client, runningMs: number): Promise<void> {
+  async cancel(client: Client, runningMs: number): Promise<void> {
     const isLong = "query_start < now() - $2 * interval '1 millisecond' AND wait_event IS DISTINCT FROM 'SyncRep'";
-    await this.finds(`SELECT pg_cancel_backend(pid) FROM ${BACKEND} AND ${isLong}`, [processID, runningMs]);
+    await this.finds(`SELECT pg_cancel_backend(pid) FROM ${BACKEND} AND ${isLong}`, [backendIdOf(client), runningMs]);
   }
 
   /** True if the query returns a row. It also returns false if the server does not respond. */

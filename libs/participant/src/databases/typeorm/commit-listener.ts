@@ -1,5 +1,6 @@
 /** Notifies the outbox of a data source's commits, including those of transactions that the application has opened itself. */
 
+import { transactionDepthOf } from '@assent/database/typeorm';
 import type { EntityManager, EntitySubscriberInterface, QueryRunner } from 'typeorm';
 import type { Appended, Commits } from '../../features/outbox/index.js';
 
@@ -21,7 +22,7 @@ export class CommitListener implements EntitySubscriberInterface, Commits<Entity
   }
 
   depthOf({ queryRunner }: EntityManager): number {
-    return depthOf(queryRunner);
+    return queryRunner === undefined ? 0 : transactionDepthOf(queryRunner);
   }
 
   afterTransactionCommit({ queryRunner }: { readonly queryRunner: QueryRunner }): void {
@@ -30,7 +31,7 @@ export class CommitListener implements EntitySubscriberInterface, Commits<Entity
     // TypeORM also reports the release of a savepoint.
     if (queryRunner.isTransactionActive) {
       for (const [transaction, depth] of appended.transactions)
-        appended.transactions.set(transaction, Math.min(depth, depthOf(queryRunner)));
+        appended.transactions.set(transaction, Math.min(depth, transactionDepthOf(queryRunner)));
       return;
     }
     this.open.delete(queryRunner);
@@ -46,11 +47,6 @@ export class CommitListener implements EntitySubscriberInterface, Commits<Entity
   afterTransactionRollback({ queryRunner }: { readonly queryRunner: QueryRunner }): void {
     if (!queryRunner.isTransactionActive) this.open.delete(queryRunner);
     const transactions = this.open.get(queryRunner)?.transactions;
-    for (const [transaction, depth] of transactions ?? []) if (depth > depthOf(queryRunner)) transactions?.delete(transaction);
+    for (const [transaction, depth] of transactions ?? []) if (depth > transactionDepthOf(queryRunner)) transactions?.delete(transaction);
   }
-}
-
-/** Returns TypeORM's transaction nesting depth, which the runner's type declares as protected. */
-function depthOf(runner: QueryRunner | undefined): number {
-  return (runner as { readonly transactionDepth?: number } | undefined)?.transactionDepth ?? 0;
 }

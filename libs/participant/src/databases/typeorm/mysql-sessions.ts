@@ -1,6 +1,8 @@
 /** Accesses and prepares the `mysql2` pools inside a data source. */
 
-import type { Pool, PoolConnection } from 'mysql2';
+import { idleConnectionsOf, poolsOfCluster, restoreFailedNodes } from '@assent/database/mysql';
+import { poolsOf } from '@assent/database/typeorm';
+import type { Pool, PoolCluster, PoolConnection } from 'mysql2';
 import type { DataSource, Driver } from 'typeorm';
 import { type MysqlSessions, prepareMysqlPools, type SessionLimits } from '../servers/index.js';
 import { ownDriverOf } from './own-driver.js';
@@ -10,14 +12,16 @@ const RESTORE_MS = 1_000;
 
 /** Prepares all connections that the library may take for a data source. */
 export function prepareSessions(dataSource: DataSource, limits: SessionLimits, access?: 'READ ONLY'): MysqlSessions {
-  const driver: PooledDriver = ownDriverOf(dataSource);
-  if (driver.poolCluster !== undefined) driver.poolCluster._restoreNodeTimeout ||= RESTORE_MS;
+  const driver = ownDriverOf(dataSource);
+  const { poolCluster } = poolsOf<Pool, PoolCluster>(driver);
+  if (poolCluster !== undefined) restoreFailedNodes(poolCluster, RESTORE_MS);
   return prepareMysqlPools(mysqlPoolsOf(driver), limits, access);
 }
 
 /** Returns the driver's pool, or one pool per server with the `replication` option. */
-export function mysqlPoolsOf({ pool, poolCluster }: PooledDriver): readonly Pool[] {
-  const pools = poolCluster === undefined ? [pool] : Object.values(poolCluster._nodes).map((node) => node.pool);
+export function mysqlPoolsOf(driver: Driver): readonly Pool[] {
+  const { pool, poolCluster } = poolsOf<Pool, PoolCluster>(driver);
+  const pools = poolCluster === undefined ? [pool] : poolsOfCluster(poolCluster);
   return pools.filter((one) => one !== undefined).map(requireMysql2);
 }
 
@@ -27,10 +31,6 @@ function requireMysql2(pool: Pool): Pool {
   throw new Error(
     "Assent needs the driver mysql2, but TypeORM uses mysql. Add connectorPackage: 'mysql2' to the options of the data source",
   );
-}
-
-export function mysqlConnectionsOf(pool: Pool): PoolConnection[] {
-  return (pool as OpenPool)._allConnections.toArray();
 }
 
 /** The connection that `openDataSource` has configured for migrations, before it could know about `ownConnections`. */
@@ -44,19 +44,7 @@ export function noteMigrationSession(dataSource: DataSource, connection: PoolCon
 export function closeMigrationSession(dataSource: DataSource): void {
   const connection = migrationSessions.get(dataSource);
   if (connection === undefined) return;
-  const idle = mysqlPoolsOf(dataSource.driver).flatMap((pool) => (pool as OpenPool)._freeConnections.toArray());
+  const idle = mysqlPoolsOf(dataSource.driver).flatMap(idleConnectionsOf);
   if (idle.includes(connection)) connection.destroy();
   else connection.release = () => connection.destroy();
-}
-
-/** A driver, including the members that TypeORM's types omit. */
-type PooledDriver = Driver & { readonly pool?: Pool; readonly poolCluster?: PoolCluster };
-
-/** A mysql2 pool, including two of its private members. */
-type OpenPool = Pool & Readonly<Record<'_allConnections' | '_freeConnections', { toArray(): PoolConnection[] }>>;
-
-/** The private members of mysql2's `PoolCluster` class that are used here. */
-interface PoolCluster {
-  readonly _nodes: Readonly<Record<string, { readonly pool: Pool }>>;
-  _restoreNodeTimeout: number;
 }

@@ -1,5 +1,6 @@
 /** Routes the library's query runners to its own pool, if the data source has one (docs/internals/participants.md#own-connections). */
 import { shared } from '@assent/context';
+import { driverOf, moveToDriver } from '@assent/database/typeorm';
 import type { DataSource, Driver, QueryRunner } from 'typeorm';
 
 /** For each driver of the application, a view of it that uses the library's pool. All copies of this library share the map. */
@@ -21,11 +22,11 @@ export function ownDriverOf({ driver }: DataSource): Driver {
 /** Moves a new runner to the library's pool. The application's data source creates it, so its entities, subscribers and hooks apply. */
 export function onOwnPool(dataSource: DataSource, runner = dataSource.createQueryRunner()): QueryRunner {
   const driver = ownDrivers.get(dataSource.driver);
-  return driver === undefined ? runner : Object.assign(runner, { driver });
+  return driver === undefined ? runner : moveToDriver(runner, driver);
 }
 
 export function isOnOwnPool(dataSource: DataSource, runner: QueryRunner | undefined): boolean {
-  return runner !== undefined && Reflect.get(runner, 'driver') === ownDriverOf(dataSource);
+  return runner !== undefined && driverOf(runner) === ownDriverOf(dataSource);
 }
 
 export async function queryOnOwnPool<T>(dataSource: DataSource, sql: string, parameters?: unknown[]): Promise<T> {

@@ -1,14 +1,16 @@
 /** The pool that `ownConnections` gives the library, beside that of the application (docs/internals/participants.md#own-connections). */
 import type { EventEmitter } from 'node:events';
 import { shared } from '@assent/context';
+import { openConnectionsOf } from '@assent/database/mysql';
+import { clientsOf } from '@assent/database/postgres';
+import { connectionOf, withPoolsOf } from '@assent/database/typeorm';
 import type { DataSource, Driver } from 'typeorm';
 import { withinMs } from '../../core/local/index.js';
 import { hasLocalTransactions, LocalTransactions } from './local-transactions.js';
-import { closeMigrationSession, mysqlConnectionsOf, mysqlPoolsOf } from './mysql-sessions.js';
+import { closeMigrationSession, mysqlPoolsOf } from './mysql-sessions.js';
 import { onOwnPool, setOwnDriver } from './own-driver.js';
-import { inheritListeners, openSecondPool, withPoolsOf } from './pools.js';
+import { inheritListeners, openSecondPool } from './pools.js';
 import { postgresPoolsOf } from './postgres-pools.js';
-import { connectionOf } from './query-runners.js';
 import { readSession, requireEscapes, requireFitSessions, type SessionSettings } from './session-comparison.js';
 import { databaseOf } from './tables.js';
 
@@ -37,7 +39,7 @@ const kinds: Readonly<Record<'mysql' | 'postgres', PoolKind>> = {
   mysql: {
     opened: 'connection',
     poolsOf: mysqlPoolsOf,
-    connectionsOf: (driver) => mysqlPoolsOf(driver).flatMap(mysqlConnectionsOf),
+    connectionsOf: (driver) => mysqlPoolsOf(driver).flatMap(openConnectionsOf),
     // TypeORM adds the primary after the replicas.
     sizeOf: (driver) => mysqlPoolsOf(driver).at(-1)!.config.connectionLimit!,
     async closeFirst(driver) {
@@ -48,7 +50,7 @@ const kinds: Readonly<Record<'mysql' | 'postgres', PoolKind>> = {
   postgres: {
     opened: 'connect',
     poolsOf: postgresPoolsOf,
-    connectionsOf: (driver) => postgresPoolsOf(driver).flatMap((pool) => pool._clients),
+    connectionsOf: (driver) => postgresPoolsOf(driver).flatMap(clientsOf),
     sizeOf: (driver) => postgresPoolsOf(driver)[0]!.options.max!,
     async closeFirst(driver) {
       const [, release] = (await driver.obtainMasterConnection()) as [unknown, (reason: Error) => void];
@@ -159,7 +161,7 @@ async function checkMysqlListeners(dataSource: DataSource): Promise<void> {
   if (listening.every((pool) => pool.listenerCount('connection') === 0)) return;
   const probe = await openSecondPool(dataSource, 1);
   try {
-    inheritListeners(listening, mysqlPoolsOf(probe.driver), 'connection', mysqlConnectionsOf);
+    inheritListeners(listening, mysqlPoolsOf(probe.driver), 'connection', openConnectionsOf);
     requireEscapes(await readSession(probe, probe.createQueryRunner()));
   } finally {
     await probe.destroy();

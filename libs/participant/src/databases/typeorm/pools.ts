@@ -5,7 +5,9 @@
 
 import type { EventEmitter } from 'node:events';
 import { currentAttempt, isErrorOf, noteFailure, noteOutsideRead } from '@assent/context';
-import { DataSource, type Driver, type QueryRunner } from 'typeorm';
+import { clientClassOf } from '@assent/database/postgres';
+import { connectionOf, hasAskedForConnection, moveToDriver, withPoolsOf } from '@assent/database/typeorm';
+import { DataSource, type QueryRunner } from 'typeorm';
 import {
   conductOf,
   isNotification,
@@ -19,7 +21,7 @@ import {
 import { isLostConnection, MAX_CONNECTIONS_TRIED, withHandshakeLimit } from '../servers/index.js';
 import { prepareSessions } from './mysql-sessions.js';
 import { postgresPoolsOf, surviveEarlyErrors } from './postgres-pools.js';
-import { hasFailedToConnect, ownRunner, type Statement } from './query-runners.js';
+import { ownRunner, type Statement } from './query-runners.js';
 import { databaseOf } from './tables.js';
 
 interface ConnectionPool {
@@ -113,7 +115,7 @@ export class OutsideReads {
     });
     const driver = withPoolsOf(opened.driver, dataSource.driver);
     // Use a runner from the application's data source, so that its hooks apply. With the `replication` option, it reads from a replica.
-    const runner = Object.assign(ownRunner(dataSource, 'slave'), { driver });
+    const runner = moveToDriver(ownRunner(dataSource, 'slave'), driver);
     try {
       return await withinMs(this.limits.workMs, connections.read(runner, statement));
     } catch (error) {
@@ -147,12 +149,8 @@ export class OutsideReads {
   }
 }
 
-/** The members in which TypeORM's drivers for PostgreSQL and MySQL keep their connections. */
-const POOL_MEMBERS = ['master', 'slaves', 'connectedQueryRunners', 'pool', 'poolCluster'];
-
-/** A view of `driver` that takes its connections from the pools of `other`. */
-export function withPoolsOf(other: Driver, driver: Driver): Driver {
-  return Object.assign(Object.create(driver) as Driver, Object.fromEntries(POOL_MEMBERS.map((name) => [name, Reflect.get(other, name)])));
+async function hasFailedToConnect(runner: QueryRunner): Promise<boolean> {
+  return hasAskedForConnection(runner) && (await connectionOf(runner)) === null;
 }
 
 /**
@@ -185,7 +183,7 @@ export async function openSecondPool({ options, driver }: DataSource, connection
   };
   const [postgres] = options.type === 'postgres' ? postgresPoolsOf(driver) : [];
   const limits =
-    postgres === undefined ? { connectionLimit: connections } : { max: connections, Client: withHandshakeLimit(postgres.Client) };
+    postgres === undefined ? { connectionLimit: connections } : { max: connections, Client: withHandshakeLimit(clientClassOf(postgres)) };
   const extra = { ...(options.extra as object | undefined), ...limits };
   const opened = await new DataSource({ ...options, ...nothing, extra }).initialize();
   if (postgres !== undefined) surviveEarlyErrors(opened.driver);

@@ -1,10 +1,12 @@
 /** Accesses and prepares the `pg` pools inside a data source. */
+
+import { poolsOf } from '@assent/database/typeorm';
 import type { Driver } from 'typeorm';
 import type { PostgresClient, PostgresPool } from '../servers/index.js';
 
 export function postgresPoolsOf(driver: Driver): readonly PostgresPool[] {
-  const { master, slaves } = driver as Driver & { readonly master: PostgresPool; readonly slaves: readonly PostgresPool[] };
-  return [master, ...slaves];
+  const { master, slaves } = poolsOf<PostgresPool>(driver);
+  return [master!, ...slaves!];
 }
 
 /**

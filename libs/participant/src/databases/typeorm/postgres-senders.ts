@@ -2,6 +2,8 @@
  * How the query runners of a PostgreSQL data source send their statements. Placeholders are converted to `$1` style, and the start and end
  * of a local transaction are extended. That happens at the connection, because hooks may look for the exact text that TypeORM sends.
  */
+
+import { presentConnectionOf } from '@assent/database/typeorm';
 import type { DataSource, QueryRunner } from 'typeorm';
 import {
   type DeferredStart,
@@ -16,7 +18,7 @@ import type { Send } from './query-runners.js';
 
 type Client = PostgresClient & { query: Send };
 
-/** A query runner with the state that the library stores on it, and its connection, which TypeORM keeps private. */
+/** A query runner with the state that the library stores on it. */
 export interface SendingRunner extends QueryRunner {
   /** Set for the runner of a local transaction. */
   assentLimits?: PostgresSettings;
@@ -24,7 +26,6 @@ export interface SendingRunner extends QueryRunner {
   assentDeferred?: DeferredStart;
   /** Set for a local transaction, and for a transaction of the application that has used the outbox or `Barrier.vouch`. */
   assentStandby?: PostgresStandby | undefined;
-  readonly databaseConnection?: Client;
 }
 
 const START = 'START TRANSACTION';
@@ -41,7 +42,8 @@ export class PostgresSenders {
   /** Wraps `send`, which is the runner's own `query` method. */
   of(runner: SendingRunner, send: Send, kind: 'plain' | 'hooked'): Send {
     return (sql, parameters, isStructured) => {
-      const { assentLimits: limits, assentStandby: standby, databaseConnection: client } = runner;
+      const { assentLimits: limits, assentStandby: standby } = runner;
+      const client = presentConnectionOf<Client>(runner);
       if (standby === undefined || client === undefined) {
         if (runner.isTransactionActive && MESSAGE_INSERT.test(sql)) runner.assentStandby ??= this.assumedStandby();
       } else if (isEnding(sql)) {

@@ -3,6 +3,7 @@
  * `createQueryRunner`, for example to choose a tenant for row-level security, so the runners are still created by that method.
  */
 import { currentAttempt, Scope } from '@assent/context';
+import { hasAskedForConnection } from '@assent/database/typeorm';
 import type { DataSource, EntityManager, QueryRunner, ReplicationMode } from 'typeorm';
 import { type Dialect, RefusedTransaction, refuseOutsideWrite } from '../../core/local/index.js';
 
@@ -32,9 +33,6 @@ interface Watch {
 }
 
 type WatchedRunner = QueryRunner & { assentWatch?: Watch };
-
-/** A query runner, including one of TypeORM's protected members. */
-type ConnectingRunner<Connection = unknown> = QueryRunner & { readonly databaseConnectionPromise?: Promise<Connection> };
 
 interface Watching {
   /** The scope that identifies code running inside a local transaction. */
@@ -66,7 +64,7 @@ export function watchQueryRunners({ driver }: DataSource, { inside, original, se
     if (mustNotWrite(inside)) {
       const release = () => (original.release as QueryRunner['release']).call(runner);
       // A runner that already has a connection is released through the hooks, so that they can reset its session.
-      const isUnused = () => isForeign() && (runner as ConnectingRunner).databaseConnectionPromise === undefined;
+      const isUnused = () => isForeign() && !hasAskedForConnection(runner);
       bypassHooks(runner, 'query', isForeign, sendForeign);
       bypassHooks(runner, 'release', isUnused, release);
     }
@@ -150,18 +148,4 @@ export function exemptHooks(runner: QueryRunner, plain: Methods | null): void {
       },
     });
   }
-}
-
-/** True if a runner has asked for a connection, and has not got one. */
-export async function hasFailedToConnect(runner: QueryRunner): Promise<boolean> {
-  return (runner as ConnectingRunner).databaseConnectionPromise !== undefined && (await connectionOf(runner)) === null;
-}
-
-/**
- * Returns the connection that a runner has or is waiting for, without calling hooks, or `null` if it gets none. Await this before releasing
- * a runner, because a runner that is released while it waits still takes the connection, and leaks it.
- */
-export async function connectionOf<Connection>(runner: QueryRunner): Promise<Connection | null> {
-  const { databaseConnectionPromise } = runner as ConnectingRunner<Connection>;
-  return (await databaseConnectionPromise?.catch(() => null)) ?? null;
 }

@@ -2,6 +2,8 @@
  * Handlers that hold all connections of a pool, and each await another one in `outsideHandler`, wait for each other until `workMs`. This
  * file prevents that with a spare connection, and otherwise lets the log explain it (docs/reference/hosting.md#writes-outside-a-handlers-transaction).
  */
+
+import { usageOf } from '@assent/database/mysql';
 import { MAX_TIMER_MS } from '@assent/protocol';
 import type { DataSource, QueryRunner } from 'typeorm';
 import type { TransactionSettings } from './isolation.js';
@@ -49,10 +51,9 @@ function poolOf(dataSource: DataSource): { readonly size: number; readonly waiti
   const driver = ownDriverOf(dataSource);
   if (databaseOf(dataSource) === 'postgres') {
     const pool = postgresPoolsOf(driver)[0];
-    return { size: pool?.options.max ?? 0, waiting: (pool as { readonly waitingCount?: number } | undefined)?.waitingCount ?? 0 };
+    return { size: pool?.options.max ?? 0, waiting: pool?.waitingCount ?? 0 };
   }
   // TypeORM adds the primary after the replicas. For mysql2, a limit of 0 means none.
   const pool = mysqlPoolsOf(driver).at(-1);
-  const queue = (pool as { readonly _connectionQueue?: { readonly length: number } } | undefined)?._connectionQueue;
-  return { size: pool?.config.connectionLimit || Number.POSITIVE_INFINITY, waiting: queue?.length ?? 0 };
+  return { size: pool?.config.connectionLimit || Number.POSITIVE_INFINITY, waiting: pool === undefined ? 0 : usageOf(pool).waiting };
 }

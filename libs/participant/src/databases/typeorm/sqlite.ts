@@ -5,6 +5,7 @@
  */
 
 import { currentAttempt, isErrorOf, noteOutsideRead, Scope } from '@assent/context';
+import { setTransactionDepth, transactionDepthOf } from '@assent/database/typeorm';
 import type { DataSource, QueryRunner } from 'typeorm';
 import type { BetterSqlite3Driver } from 'typeorm/driver/better-sqlite3/BetterSqlite3Driver.js';
 import {
@@ -249,8 +250,7 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
     if (this.isTransactionActive) return super.startTransaction(...isolation);
     const isRefused = this.gate.isForbidden && this.refused.absorbs(['BEGIN', undefined]);
     if (!isRefused) await this.beginImmediate();
-    this.isTransactionActive = true;
-    this.transactionDepth = 1;
+    setTransactionDepth(this, 1);
     if (!isRefused) await this.broadcaster.broadcast('AfterTransactionStart');
   }
 
@@ -272,14 +272,13 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
   }
 
   override async rollbackTransaction(): Promise<void> {
-    const outermost = this.transactionDepth === 1;
+    const outermost = transactionDepthOf(this) === 1;
     try {
       await super.rollbackTransaction();
     } catch (error) {
       // SQLite rolls back by itself after some errors (disk full, I/O).
       if (!outermost || this.gate.inTransaction) throw error;
-      this.isTransactionActive = false;
-      this.transactionDepth = 0;
+      setTransactionDepth(this, 0);
     } finally {
       // If ROLLBACK failed, the transaction is still open, and the lock is kept until the release.
       if (outermost && !this.gate.inTransaction) this.end();

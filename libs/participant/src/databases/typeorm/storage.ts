@@ -1,5 +1,6 @@
 /** A TypeORM data source as the storage of a service. */
 
+import { poolsOf } from '@assent/database/typeorm';
 import type { DataSource, EntityManager } from 'typeorm';
 import { findDatabaseRisks, tableProbes } from '../../core/sql/index.js';
 import type { PostgresPool, Storage } from '../../service/ports.js';
@@ -27,7 +28,7 @@ export function storageOf(dataSource: DataSource): Storage<EntityManager> {
     transactions,
     isOpen: () => dataSource.isInitialized,
     ...(dataSource.options.type === 'postgres' && {
-      postgresPool: () => (dataSource.driver as { readonly master?: PostgresPool }).master,
+      postgresPool: () => poolsOf<PostgresPool>(dataSource.driver).master,
     }),
     async requireTables(group) {
       const { list, late } = MIGRATIONS[group];

@@ -4,10 +4,11 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { noteRefusal, Scope, withoutScopes } from '@assent/context';
+import { connectionOf, markReleased, setTransactionDepth, transactionDepthOf } from '@assent/database/typeorm';
 import { type QueryRunner, QueryRunnerAlreadyReleasedError } from 'typeorm';
 import { StatementForbiddenError } from '../../../core/local/index.js';
 import { requireNestedLevel } from '../isolation.js';
-import { bypassHooks, connectionOf, isOwnRunner, type Statement } from '../query-runners.js';
+import { bypassHooks, isOwnRunner, type Statement } from '../query-runners.js';
 import { type InnerTransaction, joinableOn, type SharedTransaction } from './shared-transaction.js';
 import { type Call, calls } from './turns.js';
 
@@ -72,7 +73,7 @@ class JoinedRunner {
 
   /** The open transaction, unless TypeORM has nested another one in it. */
   private get outermost(): Promise<InnerTransaction> | undefined {
-    return Reflect.get(this.runner, 'transactionDepth') === 1 ? this.inner : undefined;
+    return transactionDepthOf(this.runner) === 1 ? this.inner : undefined;
   }
 
   private get isClosed(): boolean {
@@ -142,14 +143,13 @@ class JoinedRunner {
   /** A runner has a connection only if code outside the handler has used it. */
   private async releaseConnection(): Promise<void> {
     const { runner } = this;
-    if ((await connectionOf(runner)) === null) Object.assign(runner, { isReleased: true });
+    if ((await connectionOf(runner)) === null) markReleased(runner);
     else if (!runner.isReleased) await withoutScopes(() => runner.release());
   }
 
   private setInner(inner: Promise<InnerTransaction> | undefined): void {
     this.inner = inner;
     this.isRollingBack = false;
-    const isTransactionActive = inner !== undefined;
-    Object.assign(this.runner, { isTransactionActive, transactionDepth: isTransactionActive ? 1 : 0 });
+    setTransactionDepth(this.runner, inner === undefined ? 0 : 1);
   }
 }

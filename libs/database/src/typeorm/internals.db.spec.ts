@@ -1,0 +1,5 @@
+import { mariadb, postgres } from '../../../../test/support/databases.js';
+import { describeTypeOrmInternals } from '../../test/typeorm-internals.js';
+
+describeTypeOrmInternals(mariadb, () => '.');
+describeTypeOrmInternals(postgres, () => '.');

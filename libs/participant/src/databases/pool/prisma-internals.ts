@@ -1,0 +1,72 @@
+/**
+ * The private members of Prisma 7 that Assent uses. Each accessor says what happens if a new version drops its member, and
+ * `test/clients/prisma-internals.system.spec.ts` notices that. The handles of other clients, including Prisma 8, have none of them.
+ */
+import { shared } from '@assent/context';
+
+interface Loaders {
+  batchBy: (request: object) => string | undefined;
+  singleLoader: (request: object) => unknown;
+  batchLoader: (requests: readonly [object]) => unknown;
+}
+
+interface Batcher {
+  readonly options: Loaders;
+  request: (this: Batcher, request: object) => unknown;
+}
+
+interface HandleInternals {
+  readonly _originalClient?: object;
+  readonly _requestHandler?: { readonly dataloader?: Partial<Batcher> };
+}
+
+export interface BatchHooks {
+  /** Called in the async context of the code that issues a query. */
+  issued(request: object): void;
+  /** Queries of an interactive transaction share a batch only if this returns the same value for them. */
+  partOfTransaction(): number | undefined;
+  /** Surrounds the sending of a single query, or of the batch that begins with `first`. */
+  around(first: object, send: () => unknown): unknown;
+}
+
+/** The objects and methods of Prisma that any copy of this library has patched. */
+export const patched = shared('prisma-batchers.v1', () => new WeakSet<object>());
+
+/**
+ * The client behind a transaction's handle, which is a proxy that hides its prototype. Without the member, statements are not attributed
+ * to their nested transactions, and the rollback of a handler's `$disconnect` counts as a forbidden statement.
+ */
+export function prismaClientOf(tx: unknown): object | undefined {
+  return (tx as HandleInternals | undefined)?._originalClient;
+}
+
+/**
+ * Adds hooks to the batchers of all clients of the Prisma that `tx` belongs to, unless they have some. Without the members it returns
+ * false, and all queries of one tick are judged as if the code behind the first had sent them.
+ */
+export function hookBatches(tx: unknown, hooks: BatchHooks): boolean {
+  const batcher = (tx as HandleInternals | undefined)?._requestHandler?.dataloader;
+  if (typeof batcher?.options?.batchLoader !== 'function') return false;
+  const prototype = Object.getPrototypeOf(batcher) as Batcher;
+  if (patched.has(prototype)) return true;
+  patched.add(prototype);
+  const enqueue = prototype.request;
+  prototype.request = function (request) {
+    if (!patched.has(this.options)) hookLoaders(this.options, hooks);
+    hooks.issued(request);
+    return enqueue.call(this, request);
+  };
+  return true;
+}
+
+function hookLoaders(loaders: Loaders, hooks: BatchHooks): void {
+  patched.add(loaders);
+  const { singleLoader, batchLoader, batchBy } = loaders;
+  loaders.batchBy = (request) => {
+    const key = batchBy(request);
+    const part = key?.startsWith('itx-') === true ? hooks.partOfTransaction() : undefined;
+    return part === undefined ? key : `${key}-${part}`;
+  };
+  loaders.singleLoader = (request) => hooks.around(request, () => singleLoader(request));
+  loaders.batchLoader = (requests) => hooks.around(requests[0], () => batchLoader(requests));
+}
