@@ -1,6 +1,6 @@
 /**
  * `npm run example`: runs one of the example shops with a temporary PostgreSQL server and a coordinator, and places two orders. It also
- * runs the travel and subscription examples, which start everything that they need themselves.
+ * runs the checkout, travel and subscription examples, which start everything that they need themselves.
  */
 
 import { spawn, spawnSync } from 'node:child_process';
@@ -26,10 +26,11 @@ const READY_WITHIN_MS = 300_000;
 /** `args`: the name of an example or the path of a copy, and `--once` to exit after the orders. */
 export async function run(args) {
   const [name = '', ...others] = args.filter((arg) => arg !== '--once');
+  if (name === 'checkout') return runCheckout(args.filter((arg) => arg !== name));
   if (SELF_CONTAINED.includes(name) && others.length === 0) return runSelfContained(name, args);
   const folder = EXAMPLES.includes(name) ? join(root, 'examples', name) : resolve(name);
   if (name === '' || others.length > 0 || !existsSync(join(folder, 'src/main.ts')))
-    giveUp(NAME, `Usage: npm run example -- ${[...SELF_CONTAINED, ...EXAMPLES].join('|')} [--once]`);
+    giveUp(NAME, `Usage: npm run example -- ${['checkout', ...SELF_CONTAINED, ...EXAMPLES].join('|')} [--once]`);
   await install(folder);
   const support = (file) => import(pathToFileURL(join(root, 'dist/test/support', file)).href);
   const [{ startPostgres }, { freePortsInARow }] = await Promise.all([support('postgres.js'), support('ports.js')]);
@@ -43,6 +44,13 @@ export async function run(args) {
     say(NAME, error.message);
     await stop(1);
   }
+}
+
+function runCheckout(args) {
+  installPackages(NAME);
+  buildTestProjects(NAME, ['checkout']);
+  process.env.COORDINATOR_COMMAND = join(root, 'dist/apps/coordinator/src/cli.js');
+  runProgram(join(root, 'dist/examples/checkout/src/demo/main.js'), args);
 }
 
 function runSelfContained(name, args) {

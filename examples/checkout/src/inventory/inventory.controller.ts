@@ -1,0 +1,16 @@
+/** The handler runs in the transaction of the message's sender, and adds this service's branch to it. */
+import { Controller } from '@nestjs/common';
+import { MessagePattern } from '@nestjs/microservices';
+import { AssentClient } from 'assent/client';
+import type { Order } from '../shared/order.js';
+
+@Controller()
+export class InventoryController {
+  constructor(private readonly assent: AssentClient) {}
+
+  @MessagePattern('reserve')
+  async reserve({ sku, quantity }: Order) {
+    await this.assent.try('inventory.reserve', { sku, quantity });
+    return 'reserved';
+  }
+}

@@ -1,0 +1,28 @@
+/** The order service takes orders over HTTP, and sends messages to the other two services. */
+import { Module, StandardSchemaValidationPipe } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { ClientsModule } from '@nestjs/microservices';
+import { modulesOf } from '../shared/modules.js';
+import { HOST, setting, tcp } from '../shared/settings.js';
+import { CheckoutService } from './checkout.service.js';
+import { CreateOrder } from './create-order.branch.js';
+import { OrderRow } from './order.entity.js';
+import { OrdersController } from './orders.controller.js';
+
+@Module({
+  imports: [
+    ...modulesOf('order', [OrderRow]),
+    ClientsModule.register([
+      { name: 'INVENTORY', ...tcp('INVENTORY') },
+      { name: 'PAYMENT', ...tcp('PAYMENT') },
+    ]),
+  ],
+  controllers: [OrdersController],
+  providers: [CheckoutService, CreateOrder],
+})
+class OrderModule {}
+
+const app = await NestFactory.create(OrderModule, { logger: ['warn', 'error'] });
+app.useGlobalPipes(new StandardSchemaValidationPipe());
+app.enableShutdownHooks();
+await app.listen(setting('ORDER_PORT'), HOST);

@@ -1,0 +1,26 @@
+/** `POST /orders`. If a branch rejects the order, the customer gets the status 409 and the reason. */
+import { Body, Controller, Post } from '@nestjs/common';
+import { z } from 'zod';
+import { CheckoutService } from './checkout.service.js';
+
+const PRICES_IN_CENTS = { tea: 500, coffee: 800 };
+
+/** The shop's page makes a random id for each cart, so a double click sends the same one twice. */
+const Cart = z.object({
+  id: z.uuid().toLowerCase(),
+  account: z.string().max(40),
+  sku: z.enum(['tea', 'coffee']),
+  quantity: z.int().min(1).max(1000),
+});
+
+@Controller('orders')
+export class OrdersController {
+  constructor(private readonly orders: CheckoutService) {}
+
+  @Post()
+  async place(@Body({ schema: Cart }) cart: z.infer<typeof Cart>) {
+    const cents = PRICES_IN_CENTS[cart.sku] * cart.quantity;
+    await this.orders.checkout({ ...cart, cents });
+    return { status: 'placed', cents };
+  }
+}

@@ -1,0 +1,15 @@
+/** Reads the environment variables with which a service is started. */
+import { Transport } from '@nestjs/microservices';
+
+export const HOST = '127.0.0.1';
+
+export function setting(name: string): string {
+  const value = process.env[name];
+  if (!value) throw new Error(`The environment variable ${name} is not set.`);
+  return value;
+}
+
+/** Nest's TCP transport carries a global transaction from version 12.1.1 on. */
+export function tcp(service: 'INVENTORY' | 'PAYMENT') {
+  return { transport: Transport.TCP, options: { host: HOST, port: Number(setting(`${service}_PORT`)) } } as const;
+}
