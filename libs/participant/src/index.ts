@@ -123,7 +123,7 @@ export {
 export type { BranchError, NatsAddress, NatsAuthenticator, NatsTls, ParticipantNatsOptions } from './core/nats-options.js';
 export { OperatorKey, type ServiceMode } from './core/operators/index.js';
 export { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './databases/migrations/barrier.migration.js';
-export type { BranchContext, InvariantContext, MovementCause, TotalContext } from './databases/typeorm/contexts.js';
+export type { BranchContext, GroupContext, InvariantContext, MovementCause, TotalContext } from './databases/typeorm/contexts.js';
 export { LocalTransactions } from './databases/typeorm/local-transactions.js';
 export { openDataSource, resumable } from './databases/typeorm/migrations.js';
 export { countOpenReservations } from './databases/typeorm/tables.js';
@@ -165,6 +165,7 @@ export {
   type TotalOfName,
 } from './features/reconciliation/index.js';
 export type { BranchOp, BranchOptions, Moves } from './service/contract/declarations.js';
+export type { GroupedCall } from './service/contract/grouped.js';
 export type { OutboxOptions, OutcomesOptions, ParticipantSetup } from './service/declared-options.js';
 export type { ParticipantOptions } from './service/options.js';
 export { publishToClientProxy, publishToKafka, publishToRabbitMq } from './transports/brokers/index.js';

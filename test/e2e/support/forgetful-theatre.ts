@@ -86,7 +86,12 @@ export class ForgetfulTheatre {
 
   static async open(options: Parameters<typeof runService>[1] = {}, environment: Environment = {}): Promise<ForgetfulTheatre> {
     const providers = [HoldSeat, PrintTicket, RaiseCurtain, Box, Parcel, Sagas];
-    const theatre = new ForgetfulTheatre(await runService(await openSqlite()(), options, providers));
+    return ForgetfulTheatre.around(await runService(await openSqlite()(), options, providers), environment);
+  }
+
+  /** Starts a coordinator for a service that has other contracts or another database. */
+  static async around(service: RunningService, environment: Environment = {}): Promise<ForgetfulTheatre> {
+    const theatre = new ForgetfulTheatre(service);
     await theatre.start(environment);
     return theatre;
   }

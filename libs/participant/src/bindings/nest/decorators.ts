@@ -12,6 +12,7 @@ import {
   sagaDefaultsIn,
   undoIn,
 } from '../../service/contract/declarations.js';
+import type { GroupedOption } from '../../service/contract/grouped.js';
 import 'reflect-metadata';
 import { asHandle, type HandleContract, type OptionTable, type SagaDefaults, shared, unknownOptionsOf } from '@assent/context';
 import { injectableOptionsOf } from '@assent/runtime/nest-internals';
@@ -19,7 +20,7 @@ import { type SagaOptions, sagaOptionsIn } from '@assent/saga';
 import { Injectable } from '@nestjs/common';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 
-export interface TccOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> extends BranchOptions<Schema> {
+export interface TccOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> extends BranchOptions<Schema>, GroupedOption {
   /**
    * The quantity transfers (see `move`) that make the reservation. If this is set, the class has no handler methods, and the library
    * reverses the transfers on `cancel`.
@@ -29,7 +30,7 @@ export interface TccOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> 
   readonly confirm?: Moves<Schema>;
 }
 
-export interface SagaStepOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> extends BranchOptions<Schema> {
+export interface SagaStepOptions<Schema extends StandardSchemaV1 = StandardSchemaV1> extends BranchOptions<Schema>, GroupedOption {
   /**
    * The quantity transfers (see `move`) that the step makes. If this is set, the class has no handler methods, and the library reverses the
    * transfers on `compensate`.
@@ -44,8 +45,8 @@ export interface SagaStepOptions<Schema extends StandardSchemaV1 = StandardSchem
   readonly compensate?: 'none';
 }
 
-const tccOptions = { ...branchOptions, try: {}, confirm: {} } satisfies OptionTable<TccOptions>;
-const stepOptions = { ...branchOptions, action: {}, pivot: {}, compensate: {} } satisfies OptionTable<SagaStepOptions>;
+const tccOptions = { ...branchOptions, grouped: {}, try: {}, confirm: {} } satisfies OptionTable<TccOptions>;
+const stepOptions = { ...branchOptions, grouped: {}, action: {}, pivot: {}, compensate: {} } satisfies OptionTable<SagaStepOptions>;
 
 /** The declaration of each class. All copies of this library in the process share the map. */
 const declarations = shared('branch-declarations.v1', () => new WeakMap<object, Declaration>());
@@ -80,6 +81,7 @@ export function TccBranch<Schema extends StandardSchemaV1>(name: string, options
     contract: name,
     payload: options.payload,
     strict: options.strict,
+    grouped: options.grouped,
     undo: 'handler',
     unknownOptions,
     ...moves,
@@ -113,6 +115,7 @@ export function SagaStep<Schema extends StandardSchemaV1>(name: string, options:
     contract: name,
     payload: options.payload,
     strict: options.strict,
+    grouped: options.grouped,
     undo: undoIn(options),
     unknownOptions: unknownOptionsOf(`@SagaStep("${name}")`, stepOptions, options),
     ...plannedMoves(options.action, undefined),

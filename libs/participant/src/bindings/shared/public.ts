@@ -94,6 +94,7 @@ export {
 } from '../../features/outcomes/index.js';
 export type { CountedSnapshot, Difference, SharedTotalOptions, Snapshot, TotalOfName } from '../../features/reconciliation/index.js';
 export type { Branch, BranchOp, BranchOptions, Moves } from '../../service/contract/declarations.js';
+export type { Group, GroupedCall } from '../../service/contract/grouped.js';
 export type { OutboxOptions, OutcomesOptions } from '../../service/declared-options.js';
 export type { ConsumerLag } from '../../service/outcomes-service.js';
 export { publishToClientProxy, publishToKafka, publishToRabbitMq } from '../../transports/brokers/index.js';

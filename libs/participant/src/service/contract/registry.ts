@@ -231,7 +231,7 @@ function contractOf(declaration: DeclaredBranch, movements: Mover | undefined): 
     });
   }
   const { by, contract: name, pattern, payload, strict: isStrict } = declaration;
-  checkOptions(`"${name}" of ${by}`, declaration, { strict: trueOrFalse });
+  checkOptions(`"${name}" of ${by}`, declaration, { strict: trueOrFalse, grouped: trueOrFalse });
   const roles = permittedRoles[pattern].filter((role) => role !== 'compensate' || declaration.undo === 'handler');
   const isPivot = declaration.undo === 'impossible';
   const grouped = groupedHandlers(declaration, handlers);
