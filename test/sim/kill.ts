@@ -1,5 +1,6 @@
 /** Searches for the first seed that violates an invariant, to test whether the simulator detects a mutant. */
 import { Backends } from './backends.js';
+import { runFailoverWorlds } from './failovers.js';
 import { runGatewayWorld } from './gateways.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
@@ -12,8 +13,8 @@ export interface Kill {
   readonly finding: Pick<Finding, 'invariant' | 'detail'>;
 }
 
-/** The worlds with a gateway differ little, so only the first seeds have one. */
-const GATEWAY_SEEDS = 10;
+/** The worlds with a gateway or a failover differ little, so only the first seeds have them. */
+const SMALL_WORLD_SEEDS = 10;
 
 /** Begins with the seeds in `first`. Returns `null` if no seed up to `max` has a finding. */
 export async function firstKill(max: number, first: readonly number[]): Promise<Kill | null> {
@@ -37,7 +38,7 @@ export async function firstKill(max: number, first: readonly number[]): Promise<
     const { findings } = await runSeed(world);
     const [finding] = findings;
     if (finding !== undefined) return { seed, seeds: run, finding: { invariant: finding.invariant, detail: finding.detail } };
-    const [detail] = run <= GATEWAY_SEEDS ? await runGatewayWorld(seed) : [];
+    const [detail] = run <= SMALL_WORLD_SEEDS ? [...(await runGatewayWorld(seed)), ...(await runFailoverWorlds(seed))] : [];
     if (detail !== undefined) return { seed, seeds: run, finding: { invariant: 'B', detail } };
   }
   return null;

@@ -214,13 +214,11 @@ describe('backpressure', () => {
       maxIntervalMs: 1,
       forwardAttempts: 1_000,
     });
-    const { engine, store, monitor } = await world.start('a', { leaseMs: 600_000 });
+    const { engine, monitor } = await world.start('a', { leaseMs: 600_000, lazyFlushMs: 600_000 });
     world.branches.script('stock', 'action', ...many(300).map(() => ({ kind: 'impossible' as const })));
     await world.clock.settled(engine.begin(under('hasty', saga('g', 'stock'))));
-    store.disconnect();
     await world.clock.advance(5_000);
     expect(monitor.ignoredEvents.filter((reason) => reason === 'attempt_row_dropped')).toHaveLength(100);
-    store.reconnect();
     await world.allFinal(['g']);
     expect(world.database.attempts.get('g')).toHaveLength(200);
   });

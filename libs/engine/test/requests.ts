@@ -49,6 +49,10 @@ export function under(policyName: string, original: BeginRequest): BeginRequest 
   return { ...original, definition: { ...original.definition, policy: { name: policyName, version: 1 } } };
 }
 
+export function withDeadline(deadlineMs: number, original: BeginRequest): BeginRequest {
+  return { ...original, definition: { ...original.definition, deadlineMs } };
+}
+
 /** The same request, with this text as the payload of every branch. */
 export function withPayload(text: string, original: BeginRequest): BeginRequest {
   const branches = original.definition.branches.map((one) => ({ ...one, payload: JSON.stringify(text) }));

@@ -7,8 +7,8 @@ export const dispatchMutants = [
     name: 'sends queued calls to a participant that was paused meanwhile',
     seed: 311,
     file: `${engine}/driver/calls.ts`,
-    original: '!this.ports.lease.isValid() || isHeldBack(submitted)) return false;',
-    mutated: '!this.ports.lease.isValid()) return false;',
+    original: 'this.stalled.mustWait || isHeldBack(submitted)) return false;',
+    mutated: 'this.stalled.mustWait) return false;',
   },
   {
     name: 'sends calls to a paused participant',

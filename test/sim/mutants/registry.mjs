@@ -8,6 +8,7 @@ import { byHandMutants } from './by-hand.mjs';
 import { chainMutants } from './chains.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
+import { failoverMutants } from './failovers.mjs';
 import { familyMutants } from './families.mjs';
 import { firstCallMutants } from './first-calls.mjs';
 import { journalMutants } from './journal.mjs';
@@ -36,6 +37,7 @@ export const mutants = [
   ...batchedCallMutants,
   ...familyMutants,
   ...engineMutants,
+  ...failoverMutants,
   ...lockMutants,
   ...dispatchMutants,
   ...barrierMutants,

@@ -13,6 +13,8 @@ const PACKET_MARGIN_BYTES = 1_024;
 const MAX_PACKET_BYTES = 64 * 1_048_576;
 
 export class WriterConnections {
+  /** Called when the connection in use breaks. */
+  onLost: (() => void) | undefined;
   private current: WriterConnection | null = null;
   /** A connection that was opened in the background. The next call of `take` replaces the current connection with it. */
   private next: WriterConnection | null = null;
@@ -64,6 +66,7 @@ export class WriterConnections {
 
   private use(connection: WriterConnection): WriterConnection {
     this.current = connection;
+    connection.onLost = () => this.onLost?.();
     this.allowedPacket = Number(connection.variables.get('max_allowed_packet'));
     return connection;
   }
@@ -91,6 +94,8 @@ export interface WriterOptions extends SessionSettings {
 
 /** A verified connection for writes. Destroy it after any failure, so that nothing runs in a session whose state is unknown. */
 export class WriterConnection {
+  /** Called once if the connection breaks, but not after `destroy`. */
+  onLost: (() => void) | undefined;
   private broken = false;
 
   private constructor(
@@ -98,9 +103,11 @@ export class WriterConnection {
     private readonly answerTimeoutMs: number,
     readonly variables: ServerVariables,
   ) {
-    // Only set a flag. If the connection were destroyed here, the driver would never reject the query that is in flight.
+    // If the connection were destroyed here, the driver would never reject the query that is in flight.
     const note = () => {
+      if (this.broken) return;
       this.broken = true;
+      this.onLost?.();
     };
     connection.on('error', note);
     connection.on('end', note);
