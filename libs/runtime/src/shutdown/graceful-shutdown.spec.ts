@@ -47,10 +47,12 @@ describe('a stopping application', () => {
     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
     try {
       const startedMs = Date.now();
-      const mayClose = app.get(GracefulShutdownModule).beforeApplicationShutdown(signal);
+      const mayCloseAtMs = app
+        .get(GracefulShutdownModule)
+        .beforeApplicationShutdown(signal)
+        .then(() => Date.now());
       await jest.runAllTimersAsync();
-      await mayClose;
-      expect(Date.now() - startedMs).toBe(delayMs);
+      expect((await mayCloseAtMs) - startedMs).toBe(delayMs);
     } finally {
       jest.useRealTimers();
     }

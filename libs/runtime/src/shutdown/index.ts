@@ -19,6 +19,7 @@ import {
 } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import { unknownOptionsReporter } from '../module-options/index.js';
+import { SilentConnections, type WatchedServer } from './silent-connections.js';
 
 /**
  * Tracks whether the server is shutting down, so that a load balancer can stop sending requests before the server closes.
@@ -83,6 +84,8 @@ class ReadinessController {
  */
 @Module({})
 export class GracefulShutdownModule implements OnModuleInit, OnModuleDestroy, BeforeApplicationShutdown {
+  #silent: SilentConnections | undefined;
+
   constructor(
     @Inject(GracefulShutdown) private readonly shutdown: GracefulShutdown,
     @Inject(DELAY) private readonly delayMs: number,
@@ -111,11 +114,14 @@ export class GracefulShutdownModule implements OnModuleInit, OnModuleDestroy, Be
   onModuleInit(): void {
     // A microservice has no HTTP adapter.
     const server = this.host.httpAdapter?.getHttpServer() as Server | undefined;
-    if (server !== undefined) this.shutdown.watch(server);
+    if (server === undefined) return;
+    this.shutdown.watch(server);
+    this.#silent = new SilentConnections(server);
   }
 
   /** Marks the server as not ready at once, because other modules may take some time to stop. */
   async onModuleDestroy(): Promise<void> {
+    this.#silent?.closeWithServer();
     await this.shutdown.begin(0);
   }
 
@@ -128,14 +134,16 @@ const checkIntervalMs = 50;
 
 /** The part of a Fastify instance that is used here. Fastify's own type is not imported, because Express applications lack that package. */
 interface FastifyLike {
-  readonly server: Pick<Server, 'closeIdleConnections' | 'once'>;
+  readonly server: WatchedServer & Pick<Server, 'closeIdleConnections'>;
   addHook(name: 'preClose', hook: () => Promise<void>): unknown;
 }
 
 /** Keeps closing idle connections during shutdown. Node does so only once, and one that becomes idle later would block the exit. */
 export function closeIdleConnectionsOnShutdown(fastify: FastifyLike): void {
   const { server } = fastify;
+  const silent = new SilentConnections(server);
   fastify.addHook('preClose', async () => {
+    silent.closeWithServer();
     const timer = setInterval(() => server.closeIdleConnections(), checkIntervalMs);
     server.once('close', () => clearInterval(timer));
   });

@@ -1,8 +1,12 @@
+import { once } from 'node:events';
 import type { Server } from 'node:http';
+import { connect } from 'node:net';
 import { EngineError } from '@assent/engine';
+import { fastify } from 'fastify';
 import { Pool } from 'undici';
 import { startApi } from '../../../../../test/support/coordinator/api-harness.js';
 import { scriptedEngine } from '../../../../../test/support/coordinator/scripted-engine.js';
+import { limitClosing } from './connections.js';
 
 const SOON_MS = 30_000;
 
@@ -40,4 +44,15 @@ it('A closing server completes requests in flight, and does not wait for idle co
   await closing;
   expect(performance.now() - answeredMs).toBeLessThan(SOON_MS);
   await caller.close();
+});
+
+it('A closing server gives up on a request that never arrives in full', async () => {
+  const app = fastify().post('/', () => 'unreachable');
+  limitClosing(app, 10);
+  const { port } = new URL(await app.listen({ host: '127.0.0.1', port: 0 }));
+  const socket = connect(Number(port), '127.0.0.1').resume();
+  socket.write('POST / HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 9\r\n\r\n{');
+  await once(app.server, 'request');
+  await Promise.all([app.close(), once(socket, 'close')]);
+  expect(socket.bytesRead).toBe(0);
 });

@@ -125,3 +125,12 @@ export function closeUnreadConnections(server: FastifyInstance, afterMs = UNREAD
     done();
   });
 }
+
+/** Limits the wait of a closing server. Node no longer times out requests then, so one that never arrives in full would block the exit. */
+export function limitClosing(server: FastifyInstance, withinMs: number): void {
+  server.addHook('preClose', (done) => {
+    const timer = setTimeout(() => server.server.closeAllConnections(), withinMs).unref();
+    server.server.once('close', () => clearTimeout(timer));
+    done();
+  });
+}

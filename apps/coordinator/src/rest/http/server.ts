@@ -15,7 +15,7 @@ import type { Route } from '../api/route.js';
 import { ApiError, type ErrorCode } from '../errors.js';
 import type { Log } from '../handles.js';
 import { checkQueries, MAX_PUBLIC_BODY_BYTES, rejectCrossSiteRequests } from './checks.js';
-import { closeUnreadConnections, LargeBodies, paceBegins, queueRequestsPerConnection } from './connections.js';
+import { closeUnreadConnections, LargeBodies, limitClosing, paceBegins, queueRequestsPerConnection } from './connections.js';
 import { sendFailure, setKnownRoutes } from './problems.js';
 import { limitHeldBytes, type Quota } from './quota.js';
 import { answerNotModified, cacheSharedResponses } from './response-cache.js';
@@ -63,7 +63,7 @@ export function createHttpAdapter(bodyLimit: number, log: Log, scheme: 'http' | 
     headersTimeout: REQUEST_TIMEOUT_MS,
     connectionsCheckingInterval: LATENESS_CHECK_MS,
   };
-  return new FastifyAdapter({
+  const adapter = new FastifyAdapter({
     bodyLimit,
     requestTimeout: REQUEST_TIMEOUT_MS,
     keepAliveTimeout: KEEP_ALIVE_MS,
@@ -75,6 +75,9 @@ export function createHttpAdapter(bodyLimit: number, log: Log, scheme: 'http' | 
       sendFailure(error, request, reply.headers(securityHeaders), log),
     clientErrorHandler: answerBrokenRequest,
   });
+  // The engine has answered its waiting requests before the server closes.
+  limitClosing(adapter.getInstance(), REQUEST_TIMEOUT_MS);
+  return adapter;
 }
 
 /** Adds hooks that apply to every route registered later, so call it before any route is registered. */
