@@ -18,6 +18,26 @@ describeInBrowser('The transactions in the console', () => {
 
   const open = (page: Page, query: string) => page.goto(`${stage.assent.url}/console/transactions?${query}`);
 
+  it('open on the latest ones, unless some need attention or that view was chosen', async () => {
+    await stage.begin('latest', 'patient');
+    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const view = page.getByRole('navigation', { name: 'Views' }).locator('[aria-current]');
+    await page.getByRole('link', { name: 'Transactions' }).click();
+    await page.getByRole('link', { name: 'latest' }).waitFor();
+    expect(await view.textContent()).toBe('All');
+
+    await page.getByRole('link', { name: 'Need attention' }).click();
+    await page.getByText('Nothing needs attention.').waitFor();
+
+    const gid = await stage.parked('stuck');
+    await open(page, '');
+    await page.getByRole('link', { name: 'stuck' }).waitFor();
+    expect(await view.textContent()).toContain('Need attention');
+    await stage.post(`/v1/transactions/${gid}/actions/retry`, { reason: 'tests' });
+    await until('it is committed', async () => (await stage.shown(gid)).status === 'committed');
+    await context.close();
+  });
+
   it('are retried together: all of one cause', async () => {
     const gids = [await stage.parked('order-1'), await stage.parked('order-2')];
     const { page, context, complaints } = await stage.signedIn(stage.keys.ada);

@@ -16,6 +16,8 @@ const PAGE_SIZE = 100;
 export interface List {
   readonly loaded: Loaded | undefined;
   readonly changes: Changes;
+  /** True if no row is shown, and an up-to-date response has none either. */
+  readonly isEmpty: boolean;
   /** Why the first page could not be read. */
   readonly error: Error | null;
   /** Loads the next page. */
@@ -39,6 +41,7 @@ export function useList(query: URLSearchParams): List {
   return {
     loaded,
     changes: loaded === undefined || present === undefined ? NONE : changesSince(loaded, present),
+    isEmpty: !first.isFetching && [loaded, present].every((page) => page?.items.length === 0 && page.next === null),
     error: present === undefined ? first.error : null,
     more: async () => {
       if (loaded === undefined || loaded.next === null) return;

@@ -28,6 +28,7 @@ export function TransactionsScreen() {
   const matching = useMatching(query)?.matching;
   const chosen = chosenCause(causes, address);
   useSingleResult(address, list);
+  useLatestIfEmpty(address, list);
   return (
     <>
       <header className="head">
@@ -60,6 +61,15 @@ function useSingleResult(address: URLSearchParams, { loaded }: List): void {
   useEffect(() => {
     if (gid !== null) go(`/transactions/${gid}`, { replace: true });
   }, [gid, go]);
+}
+
+/** Opens the latest transactions if no view was chosen and nothing needs attention. */
+function useLatestIfEmpty(address: URLSearchParams, { isEmpty }: List): void {
+  const [, go] = useLocation();
+  const showsNothing = address.size === 0 && isEmpty;
+  useEffect(() => {
+    if (showsNothing) go('/transactions?view=all', { replace: true });
+  }, [showsNothing, go]);
 }
 
 function Views({ view, waiting }: { readonly view: ViewName | null; readonly waiting: Waiting | undefined }) {
