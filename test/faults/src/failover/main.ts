@@ -33,6 +33,8 @@ const env = z
 
 interface Order {
   readonly isDeclined: boolean;
+  /** Its try fails for as long as the table has a row for a stocktaking. */
+  readonly waitsForStocktaking?: true;
 }
 
 class CreateEffects1767000000000 implements MigrationInterface {
@@ -54,10 +56,16 @@ function writeUnlessDeclined({ isDeclined }: Order, branch: BranchContext): Prom
   return write(branch);
 }
 
+async function failDuringStocktaking({ manager }: BranchContext): Promise<void> {
+  const rows = await manager.query<unknown[]>("SELECT 1 FROM effect WHERE gid = 'stocktaking'");
+  if (rows.length > 0) throw new Error('The stock is being counted');
+}
+
 @TccBranch(`${env.NAME}.reserve`)
 class Reserve {
   @Try()
-  reserve(order: Order, branch: BranchContext) {
+  async reserve(order: Order, branch: BranchContext) {
+    if (order.waitsForStocktaking) await failDuringStocktaking(branch);
     return writeUnlessDeclined(order, branch);
   }
 

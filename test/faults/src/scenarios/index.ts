@@ -12,6 +12,7 @@ import { editedBooks } from './edited-books.js';
 import { embeddedScenarios } from './embedded.js';
 import { galeraServiceScenarios } from './galera-services.js';
 import { greedyCallers } from './greedy-callers.js';
+import { headStartScenarios } from './head-start.js';
 import { hotRows } from './hot-rows.js';
 import { isolatedNode } from './isolated-node.js';
 import { lastMoment } from './last-moment.js';
@@ -69,6 +70,7 @@ export const scenarios: readonly Scenario[] = [
   lastMoment,
   restoredDatabases,
   ...lostCommitScenarios,
+  ...headStartScenarios,
   editedBooks,
   lostAcknowledgementsScenario,
   coordinatorKilledAtFailpoints,

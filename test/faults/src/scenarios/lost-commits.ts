@@ -30,7 +30,7 @@ interface Case {
 /** A request that fails during a failover only means that the condition does not hold yet. */
 const despiteErrors = (condition: () => Promise<boolean>) => () => condition().catch(() => false);
 
-function untilAlarm(shop: FailoverShop, kind: string): Promise<void> {
+export function untilAlarm(shop: FailoverShop, kind: string): Promise<void> {
   return until(
     `Now shows ${kind}`,
     despiteErrors(async () => (await shop.request('coordinator', '/v1/now'))?.includes(`"kind":"${kind}"`) === true),
@@ -53,7 +53,7 @@ async function expectSuccess(shop: FailoverShop, wanted: RegExp, ...args: readon
 }
 
 /** The command may fail only because it lists orders. */
-async function recoverAndList(shop: FailoverShop): Promise<string> {
+export async function recoverAndList(shop: FailoverShop): Promise<string> {
   const { code, output } = await shop.assent('recover', '--reason', 'the database failed over');
   if (code !== 0 && !output.includes('assent: Check the')) throw new Error(`assent recover has not finished: ${output}`);
   return output;
@@ -178,12 +178,12 @@ const cases: readonly Case[] = [
   { name: 'all', who: 'the coordinator and all services', losers: ['coordinator', ...failoverServices], runbook: repairNothing },
 ];
 
-const servers = [
+export const pairServers = [
   { server: 'mysql', title: 'MySQL', isInstalled: mysqlIsInstalled },
   { server: 'postgres', title: 'PostgreSQL', isInstalled: postgresIsInstalled },
 ] as const;
 
-export const lostCommitScenarios: readonly Scenario[] = servers.flatMap(({ server, title, isInstalled }) =>
+export const lostCommitScenarios: readonly Scenario[] = pairServers.flatMap(({ server, title, isInstalled }) =>
   cases.map((lossCase) => ({
     name: `lost-${lossCase.name}-${server}`,
     title: `The ${title} server of ${lossCase.who} loses five seconds in a failover, and an operator follows the runbook`,

@@ -105,7 +105,7 @@ export class FailoverShop {
     };
   }
 
-  private urlOf(name: FailoverMember): string {
+  urlOf(name: FailoverMember): string {
     return `http://127.0.0.1:${this.ports.get(name)}`;
   }
 
@@ -114,7 +114,7 @@ export class FailoverShop {
     return losers.includes(name) ? pair.url : steady.url;
   }
 
-  private databaseOf(name: FailoverMember, serverUrl = this.serverOf(name)): string {
+  databaseOf(name: FailoverMember, serverUrl = this.serverOf(name)): string {
     return new URL(`/shop_${name}`, serverUrl).href;
   }
 }
