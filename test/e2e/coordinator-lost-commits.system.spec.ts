@@ -52,6 +52,36 @@ it('raises the alarm at the start, and all commands go back to its time although
   await theatre.untilUnrecovered('lost_commits', 0);
 });
 
+it('raises the alarm again for a second loss after a recovered one', async () => {
+  for (let loss = 1; loss <= 2; loss += 1) {
+    const setBack = await theatre.backUp();
+    const before = theatre.alarms('lost_commits').length;
+    await theatre.order('saga', 'print');
+    await setBack();
+    await theatre.start();
+    expect(theatre.alarms('lost_commits')).toHaveLength(before + 1);
+    await theatre.recover();
+    await theatre.untilUnrecovered('lost_commits', 0);
+  }
+});
+
+it('names another coordinator as a cause of the alarm, and is quiet once its advice is followed', async () => {
+  await theatre.assent.stop();
+  await theatre.start({ ASSENT_DATABASE_URL: 'sqlite::memory:' });
+  await theatre.order('saga', 'print');
+  await theatre.assent.stop();
+  await theatre.start();
+  const advice = /a coordinator with another database.*ASSENT_RECONCILE_EXCEPT, which turns off/;
+  expect(theatre.alarms('lost_commits')).toEqual([expect.stringMatching(advice)]);
+  expect(await theatre.problem('lost_commits')).toMatch(advice);
+
+  await theatre.assent.stop();
+  await theatre.start({ ASSENT_RECONCILE_EXCEPT: 'theatre' });
+  expect(await theatre.recover()).toMatchObject({ code: 0 });
+  await theatre.untilUnrecovered('lost_commits', 0);
+  expect(theatre.alarms('lost_commits')).toHaveLength(1);
+});
+
 it('does not refund a listed saga that has shipped, although its deadline has passed', async () => {
   await theatre.post('/v1/participants/theatre/pause');
   const branches = [

@@ -165,6 +165,7 @@ export class ForgetfulTheatre {
   /** Copies the coordinator's database. The returned function stops the coordinator, and sets its database back to the copy. */
   async backUp(): Promise<() => Promise<void>> {
     await this.assent.stop();
+    rmSync(`${this.file}.copy`, { force: true });
     await this.query(`VACUUM INTO '${this.file}.copy'`);
     await this.start();
     return async () => {

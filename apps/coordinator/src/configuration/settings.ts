@@ -99,7 +99,9 @@ export const reconciliationVariables = {
     .meta({ description: '`ends` resends lost confirmations and rollbacks after a nightly reconciliation. `none` repairs nothing.' }),
   ASSENT_RECONCILE_EXCEPT: participantNames.default([]).meta({
     description: 'Participants that reconciliation leaves out, comma separated.',
-    details: 'Exclude participants that do not use the participant library.',
+    details:
+      'Exclude participants that do not use the participant library, or that a coordinator with another database also calls. This also ' +
+      'turns off their invariants, checks for lost commits, recovery and count of dead letters.',
     shownDefault: 'none',
   }),
 };

@@ -3,7 +3,7 @@ import { isoTime } from '../../rest/api/responses.js';
 import type { StoreHandle } from '../../rest/handles.js';
 import { type Finding, Findings, type OpenFindings } from '../reconciliation/findings.js';
 import { type Loss, LossMarks, OWN_DATABASE } from '../reconciliation/losses/loss-marks.js';
-import { OWN_LOSS_REMEDY } from '../reconciliation/losses/own-loss-watch.js';
+import { OWN_LOSS_REMEDY, SHARED_SERVICE_ADVICE } from '../reconciliation/losses/own-loss-watch.js';
 import { PARTICIPANT_LOSS_REMEDY } from '../reconciliation/losses/participant-watch.js';
 import type { Problem } from './situation.js';
 
@@ -26,7 +26,7 @@ function lossProblem({ participant, sinceMs }: Loss): Problem {
       sinceMs,
       count: 0,
       title: "The coordinator's database has lost commits",
-      message: OWN_LOSS_REMEDY,
+      message: `${OWN_LOSS_REMEDY} ${SHARED_SERVICE_ADVICE}`,
       withoutAction: 'Forgotten transactions stay half done, and deadlines can undo transactions that had committed.',
     };
   }

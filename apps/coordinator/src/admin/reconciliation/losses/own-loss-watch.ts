@@ -19,8 +19,14 @@ import { ReconciledParticipants } from '../runs.js';
 import { LossMarks, lastHeartbeatMs, OWN_DATABASE } from './loss-marks.js';
 
 export const OWN_LOSS_REMEDY =
-  'If all databases are on one server, they agree, and "assent recover --reason TEXT" confirms that. ' +
+  'If all databases are on one server, run "assent recover --reason TEXT", which lists the calls that have outlived their transactions. ' +
   'Otherwise stop the coordinators, run "assent restored --keep", and follow its output.';
+
+/** Another coordinator's transactions leave the same records as lost ones, so the check at the start cannot tell them apart. */
+export const SHARED_SERVICE_ADVICE =
+  'If there was no failover or restore, a coordinator with another database, such as one embedded in another application, probably calls ' +
+  'the same service, and nothing is lost. Then list that service in ASSENT_RECONCILE_EXCEPT, which turns off its reconciliation, ' +
+  'invariants, checks for lost commits, recovery and count of dead letters, and end this alarm with "assent recover --reason TEXT".';
 
 const RETRY_EVERY_MS = 1_000;
 /** How long a starting node waits for the participants. */
@@ -81,8 +87,8 @@ export class OwnLossWatch extends PeriodicService {
     const unknown = await findUnknown({ dataSource, invoker, sinceMs }, asked);
     if (unknown === undefined) return;
     const { participant, gid } = unknown;
-    const finding = `${participant} knows the transaction ${gid}, which the database lacks: it has lost commits since ${isoTime(sinceMs)}.`;
-    this.observers.monitor.alarm('lost_commits', `${finding} ${OWN_LOSS_REMEDY}`, { gid });
+    const finding = `${participant} knows the transaction ${gid}, which the database lacks: it may have lost commits since ${isoTime(sinceMs)}.`;
+    this.observers.monitor.alarm('lost_commits', `${finding} ${OWN_LOSS_REMEDY} ${SHARED_SERVICE_ADVICE}`, { gid });
     await marks.add({ participant: OWN_DATABASE, sinceMs });
   }
 }
