@@ -245,6 +245,24 @@ tests:
         alertname: AssentParticipantLostCommits
         exp_alerts: []
 
+  - name: a certificate with ten days left, which is then renewed
+    interval: 1m
+    input_series:
+      - series: 'assent_certificate_expiry_timestamp_seconds{instance="coordinator:4100",job="assent-coordinator",use="server"}'
+        values: '864000x10 7776000x10'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: AssentCertificateExpiring
+        exp_alerts:
+          - exp_labels: { instance: 'coordinator:4100', job: 'assent-coordinator', use: 'server', severity: 'warning' }
+            exp_annotations:
+              summary: 'The server certificate of coordinator:4100 expires within 14 days, or has expired'
+              runbook: docs/alerts.md#assentcertificateexpiring
+              console: /
+      - eval_time: 15m
+        alertname: AssentCertificateExpiring
+        exp_alerts: []
+
   - name: an overloaded event loop
     interval: 15s
     input_series:

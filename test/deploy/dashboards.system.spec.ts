@@ -100,8 +100,11 @@ describeOnPrometheus('the dashboards, on a running demo', () => {
     expect(participants).toEqual(expect.arrayContaining(['order', 'inventory', 'payment', 'shipping']));
   });
 
+  // The demo has no certificate, so `test/e2e/tls.system.spec.ts` checks that gauge.
+  const demoRules = rules.filter(({ alert }) => alert !== 'AssentCertificateExpiring');
+
   // A name or the value of a label that is misspelt never fires, and nobody hears of it.
-  it.each(rules.flatMap(({ alert, expr }) => selectorsIn(expr).map((selector) => [alert, selector] as const)))(
+  it.each(demoRules.flatMap(({ alert, expr }) => selectorsIn(expr).map((selector) => [alert, selector] as const)))(
     'use metrics that alert rules use too: %s, %s',
     async (_alert, selector) => {
       const answer = await queryRange(prometheus.url, selector, { start: startedAt, end: Date.now() / 1_000, step: 1 });

@@ -1,7 +1,7 @@
 /** Secrets in files, and the names of nodes, as the configuration and the commands read them. */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { certificateIn, passwordIn, readConfiguration } from '../../apps/coordinator/src/configuration/index.js';
+import { certificateIn, ignoredVariablesIn, passwordIn, readConfiguration } from '../../apps/coordinator/src/configuration/index.js';
 import { certificate, keyOfNobody, renewedCertificate, renewedKey } from '../support/certificate.js';
 import { runCommand } from '../support/coordinator/run-command.js';
 import { testFolder } from './support/coordinators.js';
@@ -91,6 +91,34 @@ it.each(['2000-01-01', '2200-01-01'])('does not renew to a certificate that is n
 
 it('still starts with a variable that only resembles a newer one', () => {
   expect(() => readConfiguration({ ASSENT_TLS_CERT: 'x', ASSENT_TLS_CA_FILE: 'x' })).not.toThrow();
+});
+
+it.each([
+  ['ASSENT_TLS_CERT', /ASSENT_TLS_CERT_FILE.* TLS is off/],
+  ['ASSENT_TLS_KEY', /ASSENT_TLS_KEY_FILE.* TLS is off/],
+  ['ASSENT_SSL_CERT_PATH', /ASSENT_TLS_CERT_FILE.* TLS is off/],
+  ['ASSENT_CALL_TLS_CERT', /ASSENT_CALL_TLS_CERT_FILE.* no client certificate/],
+  ['ASSENT_NATS_CREDS', /ASSENT_NATS_CREDS_FILE/],
+  ['ASSENT_TEAM', /ASSENT_TEAM is unknown, and is ignored$/m],
+])('explains %s in the warning and in the report of the doctor', async (name, explanation) => {
+  const environment = { [name]: 'x', ASSENT_DATABASE_URL: `sqlite:${folder.path}/doctor.sqlite` };
+  expect(ignoredVariablesIn(environment)).toEqual([expect.stringMatching(explanation)]);
+  const { lines } = await runCommand(environment, 'doctor');
+  expect(lines.join('\n')).toMatch(explanation);
+});
+
+it('does not say that TLS is off if the right variable is set too', () => {
+  const warnings = ignoredVariablesIn({ ...writeFiles(folder, pems), ASSENT_TLS_CERT: 'x' });
+  expect(warnings).toEqual(['ASSENT_TLS_CERT is unknown, and is ignored']);
+});
+
+it.each(['\n\n', '\r\n\r\n'])('drops the final line breaks %j of a password, and of other secrets', async (end) => {
+  const { ASSENT_DATABASE_URL: url, ASSENT_API_KEYS: keys } = secrets;
+  const texts = { ASSENT_DATABASE_PASSWORD_FILE: `pw ${end}`, ASSENT_DATABASE_URL_FILE: url + end, ASSENT_API_KEYS_FILE: keys + end };
+  const files = writeFiles(folder, texts);
+  const password = passwordIn(files, jest.fn())!;
+  expect(await password()).toBe('pw ');
+  expect(readConfiguration({ ...settings, ...files }).databaseUrl).toBe(url);
 });
 
 it('tells nodes on hosts named localhost apart, unless they use SQLite or were given that name', () => {

@@ -1,11 +1,11 @@
 /** A coordinator that serves HTTPS, and presents a client certificate to its participants. */
 import { execFile } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
+import { randomUUID, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import type { PeerCertificate, TLSSocket } from 'node:tls';
+import { connect, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import { Agent, request } from 'undici';
 import { parse } from 'yaml';
@@ -126,4 +126,16 @@ it('keeps its certificates during an invalid renewal, and then uses the renewed 
     return callers.get('/assent/shop.pay/action') === 'renewed';
   });
   expect(readFileSync(logFile, 'utf8')).not.toContain('PRIVATE KEY');
+});
+
+it.each(['server', 'client'])('shows when the renewed %s certificate expires', async (use) => {
+  const seconds = Date.parse(new X509Certificate(renewedCertificate).validTo) / 1_000;
+  expect(await send('/metrics')).toContain(`assent_certificate_expiry_timestamp_seconds{use="${use}"} ${seconds}`);
+});
+
+it('ends at SIGTERM although connections are open on which nothing was sent', async () => {
+  const sockets = [port, dtmPort].map((one) => connect({ host: '127.0.0.1', port: one, ca }).resume());
+  await Promise.all(sockets.map((socket) => once(socket, 'secureConnect')));
+  const exitCode = await coordinator.stop();
+  expect(exitCode).toBe(0);
 });

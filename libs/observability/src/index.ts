@@ -12,7 +12,14 @@ export {
   RetentionMetrics,
 } from './metrics/background-metrics.js';
 export { type Activity, type ActivityTotals, activityBetween, type CallActivity, EngineMetrics } from './metrics/engine-metrics.js';
-export { type GaugeSources, type ParticipantLoads, registerClock, registerGauges, registerProtection } from './metrics/gauges.js';
+export {
+  type GaugeSources,
+  type ParticipantLoads,
+  registerCertificates,
+  registerClock,
+  registerGauges,
+  registerProtection,
+} from './metrics/gauges.js';
 export { type Reading, ServiceMetrics } from './metrics/instruments.js';
 export { type IncomingHeaders, openTracing, readTrace, type SamplerName, samplerNames, type TracingOptions } from './tracing/tracing.js';
 // Exported only as a type, because the class loads the OpenTelemetry SDK, which a process without tracing does not need.

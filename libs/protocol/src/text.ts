@@ -41,11 +41,21 @@ export function lineOf(text: string): string {
 /** Longer error messages, such as those of the TLS library, are replaced by their error code, which is more informative. */
 const MAX_PROBLEM_LENGTH = 160;
 
+/** A TLS server closes the connection without a word if it receives plain HTTP, or refuses the client's certificate. */
+const TLS_ADVICE = 'if the server uses TLS, check that the URL begins with https://, and whether it requires a client certificate';
+
+interface NetworkError extends AggregateError {
+  readonly code: string;
+  /** undici describes the socket that was closed. */
+  readonly socket: { readonly bytesRead?: number } | null;
+}
+
 /** Extracts the underlying network error, such as `connect ECONNREFUSED 127.0.0.1:4100`, which `fetch` and pools hide in `cause`. */
 export function networkProblem(error: unknown): string {
-  const { cause, errors, message = '', code } = (error ?? {}) as Partial<AggregateError & { readonly code: string }>;
+  const { cause, errors, message = '', code, socket } = (error ?? {}) as Partial<NetworkError>;
   // An `AggregateError` holds one error for each address of the host.
   const inner: unknown = errors?.[0] ?? cause;
   if (typeof inner === 'object' && inner !== null) return networkProblem(inner);
+  if (socket?.bytesRead === 0) return `${message}; ${TLS_ADVICE}`;
   return message.length > MAX_PROBLEM_LENGTH || message.includes('\n') ? (code ?? '') : message;
 }

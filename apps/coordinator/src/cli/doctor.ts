@@ -6,7 +6,15 @@ import { readDatabaseUrl, supportsXa } from '@assent/database/mysql';
 import { ConfigurationError } from '@assent/runtime/configuration';
 import { type Diagnosis, inspectDatabase, passed, sqliteFile } from '@assent/store';
 import mysql, { type Connection, type RowDataPacket } from 'mysql2/promise';
-import { CERTIFICATES, type Configuration, certificateIn, passwordIn, readConfiguration, readSecrets } from '../configuration/index.js';
+import {
+  CERTIFICATES,
+  type Configuration,
+  certificateIn,
+  ignoredVariablesIn,
+  passwordIn,
+  readConfiguration,
+  readSecrets,
+} from '../configuration/index.js';
 import { heading, type Terminal } from './command.js';
 import { inspectNats } from './doctor-nats.js';
 
@@ -44,6 +52,7 @@ async function inspectConfigured({ environment, complain }: Terminal): Promise<r
   const written = sqliteFile(databaseUrl) ?? keysFile;
   return [
     ...readSecrets(environment).warnings.map(givenTwice),
+    ...ignoredVariablesIn(environment).map(ignored),
     await inspectDisk(written),
     ...inspectCertificates(configuration),
     ...(await inspectDatabase(databaseUrl, leaseMs, { password: passwordIn(credentialPaths, complain) })),
@@ -53,6 +62,10 @@ async function inspectConfigured({ environment, complain }: Terminal): Promise<r
 
 function givenTwice(detail: string): Diagnosis {
   return { subject: 'configuration', state: 'notice', detail, remedy: 'Remove one of the two variables.' };
+}
+
+function ignored(detail: string): Diagnosis {
+  return { subject: 'configuration', state: 'notice', detail, remedy: 'Correct or remove the variable.' };
 }
 
 const LABELS: Readonly<Record<Diagnosis['state'], string>> = { ok: 'ok', notice: 'notice', problem: 'PROBLEM' };

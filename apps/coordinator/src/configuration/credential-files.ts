@@ -75,7 +75,7 @@ export function passwordIn({ ASSENT_DATABASE_PASSWORD_FILE: path }: CredentialPa
   if (path === undefined) return undefined;
   const variable = 'ASSENT_DATABASE_PASSWORD_FILE';
   const credential = new Credential([{ variable, path }], ([text = '']) => {
-    const password = text.replace(/\r?\n$/, '');
+    const password = text.replace(/[\r\n]+$/, '');
     if (password === '') throw new Error(`${variable} names an empty file`);
     return password;
   });

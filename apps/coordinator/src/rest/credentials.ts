@@ -2,10 +2,11 @@
 import type { Server } from 'node:net';
 import { type SecureContext, Server as TlsServer } from 'node:tls';
 import type { NatsAddress } from '@assent/nats';
+import { registerCertificates } from '@assent/observability';
 import type { Authenticator } from '@nats-io/transport-node';
 import { Injectable } from '@nestjs/common';
 import { type Certificate, Configuration, type Credential, certificateIn, natsLoginIn, passwordIn } from '../configuration/index.js';
-import { Log } from './handles.js';
+import { Log, Observers } from './handles.js';
 import { PeriodicService } from './periodic-task.js';
 
 const EVERY_MS = 2_000;
@@ -23,11 +24,13 @@ export class Credentials extends PeriodicService {
   constructor(
     { credentialPaths: paths, nats }: Configuration,
     private readonly log: Log,
+    { metrics }: Observers,
   ) {
     super({ everyMs: EVERY_MS, log, failureMessage: 'Renewing the credentials failed' });
     this.databasePassword = passwordIn(paths, this.warn);
     this.ofServer = certificateIn(paths, 'server');
     this.ofClient = certificateIn(paths, 'client');
+    registerCertificates(metrics.registry, () => ({ server: this.ofServer?.current.expiresAt, client: this.ofClient?.current.expiresAt }));
     const login = natsLoginIn(paths);
     this.natsLogin = login;
     this.nats = nats && login ? { ...nats, authenticator: (nonce) => login.current(nonce) } : nats;

@@ -8,6 +8,7 @@ import {
   type GaugeSources,
   ReconciliationMetrics,
   RetentionMetrics,
+  registerCertificates,
   registerClock,
   registerGauges,
   registerProtection,
@@ -164,6 +165,7 @@ describe('the page about metrics', () => {
       pool: () => ({ open: 1, idle: 1, waiting: 0 }),
       storeStats: async () => storeStats,
     });
+    registerCertificates(metrics.registry, () => ({ server: new Date() }));
     registerClock(metrics.registry, () => 0);
     registerProtection(metrics.registry, () => [protectedPayment]);
     new EventMetrics(metrics.registry).published(5);

@@ -80,6 +80,13 @@ export function registerClock(registry: Registry, aheadMs: () => number): void {
   gauge(registry, nodeMetrics.clockAhead, (write) => write({}, aheadMs() / 1_000));
 }
 
+/** Registers the gauge for the expiry of the certificates that are in use at each scrape. */
+export function registerCertificates(registry: Registry, expiries: () => Readonly<Record<string, Date | undefined>>): void {
+  gauge(registry, nodeMetrics.certificateExpiry, (write) => {
+    for (const [use, expiresAt] of Object.entries(expiries())) if (expiresAt !== undefined) write({ use }, expiresAt.getTime() / 1_000);
+  });
+}
+
 function registerParticipants(registry: Registry, loadsNow: () => ParticipantLoads): void {
   const loadGauge = (of: MetricEntry, key: 'inFlight' | 'queued') =>
     gauge(registry, of, (write) => {

@@ -66,6 +66,8 @@ interface OwnNames {
   readonly read: readonly string[];
   /** Whether another program reads this variable, so that it may be set here too. */
   readonly isOfOthers?: (name: string) => boolean;
+  /** Returns a further sentence for the warning about an ignored variable. */
+  readonly adviceOn?: (name: string) => string | undefined;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -78,7 +80,7 @@ export interface UnknownVariables {
   readonly unrelated: readonly string[];
 }
 
-export function unknownVariables(env: Environment, { prefix, read, isOfOthers = () => false }: OwnNames): UnknownVariables {
+export function unknownVariables(env: Environment, { prefix, read, isOfOthers = () => false, adviceOn }: OwnNames): UnknownVariables {
   // This also matches `assent_mode`, `ASSENT-MODE`, and a name that is preceded by the byte order mark of an env file.
   const isOwn = new RegExp(`^\\W*${prefix}[^a-z0-9]`, 'i');
   const isKnown = (name: string) => read.includes(name) || isOfOthers(name);
@@ -89,10 +91,10 @@ export function unknownVariables(env: Environment, { prefix, read, isOfOthers = 
     const upper = name.toUpperCase();
     // Windows ignores the case of names.
     if (isKnown(upper) && env[upper] === value) continue;
-    const found = nearest(upper, read);
+    const intended = intendedName(name, read);
     if (INVISIBLE.test(name) && read.includes(name.split(INVISIBLE).join(''))) misspelled.push(withInvisible(name));
-    else if (found !== null && found.similarity >= MISSPELLED) misspelled.push(`${name} is unknown. The nearest name is ${found.name}`);
-    else unrelated.push(`${name} is unknown, and is ignored`);
+    else if (intended !== undefined) misspelled.push(`${name} is unknown. The nearest name is ${intended}`);
+    else unrelated.push([`${name} is unknown, and is ignored`, adviceOn?.(name) ?? []].flat().join('. '));
   }
   return { misspelled, unrelated };
 }
@@ -107,6 +109,12 @@ function withInvisible(name: string): string {
 
 /** An unknown name that is at least this similar to a known one counts as misspelled. Unrelated names are less similar. */
 const MISSPELLED = 0.75;
+
+/** The known name of which this one is probably a misspelling. */
+export function intendedName(name: string, known: readonly string[]): string | undefined {
+  const found = nearest(name.toUpperCase(), known);
+  return found !== null && found.similarity >= MISSPELLED ? found.name : undefined;
+}
 
 /** Finds the unknown variables of a service that also reads some `ASSENT_` variables. For that prefix, it reports only misspelled names. */
 export function unknownToService(env: Environment, prefix: string, read: readonly string[]): UnknownVariables {

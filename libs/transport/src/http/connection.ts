@@ -6,6 +6,7 @@
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import { Client, type Dispatcher } from 'undici';
+import { withTlsAdvice } from './tls-advice.js';
 
 /** How long an idle connection stays open. Common servers close theirs after 5 s, and a call must not race with that close. */
 const IDLE_MS = 4_000;
@@ -26,6 +27,8 @@ export class PooledConnection {
   #endsAtMs = 0;
   /** True from when a request is sent until the first bytes of its response arrive. */
   #awaitsAnswer = false;
+  /** True once the server has responded on the latest socket. */
+  #hasResponded = false;
 
   constructor(target: Target, lookup: LookupFunction) {
     this.#target = target;
@@ -53,6 +56,7 @@ export class PooledConnection {
       else this.#fresh = null;
       done(error);
     });
+    this.#hasResponded = false;
     this.#skipContinue(socket);
     this.#fresh = socket;
   }
@@ -61,6 +65,11 @@ export class PooledConnection {
   dispatch(request: Dispatcher.DispatchOptions, exchange: Dispatcher.DispatchHandler): void {
     this.#awaitsAnswer = true;
     this.#client.dispatch(request, exchange);
+  }
+
+  /** Describes an error of this connection if a mistake with TLS may have caused it. */
+  explain(error: Error): string | undefined {
+    return this.#hasResponded ? undefined : withTlsAdvice(error, this.#target);
   }
 
   /** Makes the next call open a new connection, because the participant will close this one. */
@@ -95,6 +104,7 @@ export class PooledConnection {
         if (this.#awaitsAnswer) chunk = withoutContinue(chunk);
         if (chunk.length === 0) continue;
         this.#awaitsAnswer = false;
+        this.#hasResponded = true;
         return chunk;
       }
       return null;

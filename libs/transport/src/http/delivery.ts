@@ -99,7 +99,7 @@ export class HttpDelivery<Terms extends DeliveryTerms = DeliveryTerms> extends T
     }
     this.connection.destroy();
     if (end.sent || this.#repeated) {
-      this.finish(this.endWith(failureOf(end.error)));
+      this.finish(this.endWith(failureOf(end.error, this.connection.explain(end.error))));
       return;
     }
     // No byte was written, because the server had closed the idle connection. Tries once more on a new one.
@@ -110,7 +110,7 @@ export class HttpDelivery<Terms extends DeliveryTerms = DeliveryTerms> extends T
 
   #notConnected(error: Error): void {
     const denied = 'code' in error && error.code === 'EGRESS_DENIED';
-    super.abandon(denied ? 'egress_denied' : 'connect_failed', messageOf(error));
+    super.abandon(denied ? 'egress_denied' : 'connect_failed', this.connection.explain(error) ?? messageOf(error));
   }
 
   protected timedOut(): void {
@@ -121,7 +121,7 @@ export class HttpDelivery<Terms extends DeliveryTerms = DeliveryTerms> extends T
 }
 
 /** The outcome of a call that failed after it was sent. `reset`: the connection broke, and the participant may have got the request. */
-export function failureOf(error: Error): Outcome & { readonly kind: 'unknown' } {
+export function failureOf(error: Error, explanation?: string): Outcome & { readonly kind: 'unknown' } {
   const isBadAnswer =
     error instanceof errors.HTTPParserError ||
     error instanceof errors.HeadersOverflowError ||
@@ -129,7 +129,7 @@ export function failureOf(error: Error): Outcome & { readonly kind: 'unknown' } 
     error instanceof errors.NotSupportedError;
   if (isBadAnswer) return unknown('bad_answer', `invalid HTTP response: ${messageOf(error)}`);
   if (error instanceof errors.InvalidArgumentError) return unknown('bad_call', messageOf(error));
-  return unknown('reset', messageOf(error));
+  return unknown('reset', explanation ?? messageOf(error));
 }
 
 /** Returns an error's message. If several connection attempts (IPv4, IPv6) failed, it uses the first, because the aggregate has none. */
