@@ -67,7 +67,7 @@ it('raises the alarm again for a second loss after a recovered one', async () =>
 
 it('names another coordinator as a cause of the alarm, and is quiet once its advice is followed', async () => {
   await theatre.assent.stop();
-  await theatre.start({ ASSENT_DATABASE_URL: 'sqlite::memory:' });
+  await theatre.start({ ASSENT_DATABASE_URL: `sqlite:${theatre.file}.other` });
   await theatre.order('saga', 'print');
   await theatre.assent.stop();
   await theatre.start();

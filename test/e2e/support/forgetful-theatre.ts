@@ -80,7 +80,7 @@ export class ForgetfulTheatre {
   /** The log of all runs of the coordinator. */
   readonly log: { readonly msg: string; readonly code?: string; readonly detail?: string }[] = [];
   private readonly folder = testFolder();
-  private readonly file = join(this.folder.path, 'coordinator.sqlite');
+  readonly file = join(this.folder.path, 'coordinator.sqlite');
 
   private constructor(readonly service: RunningService) {}
 
