@@ -29,12 +29,12 @@ class Reserve {
 const services = new Services();
 afterAll(() => services.stop());
 
-it('sells both items or none', async () => {
+it.each(['0.6', '0.7'] as const)('sells both items or none under the defaults of %s', async (defaults) => {
   const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
   const tcp = { options: { host: '127.0.0.1', port: await freePort() } };
   const importsOf = (name: string, hosts: string[]) => [
     TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
-    ParticipantModule.forRoot({ name, coordinator, defaults: '0.6', propagation: { hosts } }),
+    ParticipantModule.forRoot({ name, coordinator, defaults, propagation: { hosts } }),
   ];
   const stock = await services.start({ assent: null, listens: tcp, imports: importsOf('stock', []), providers: [Reserve] });
   const shop = await services.start({ assent: null, sends: tcp, imports: importsOf('shop', [stock.url]) });

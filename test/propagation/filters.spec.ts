@@ -1,18 +1,20 @@
 /** The replies of a message handler's exception filters, with and without Assent, on each major version of Nest. */
 import type * as FilteredService from './support/filtered-service.js';
-import { loadOnNest } from './support/versions.js';
+import { loadOnNest, useNest } from './support/versions.js';
 
 describe.each([10, 11, 12])('on Nest %i', (major) => {
-  let kit = loadOnNest<typeof FilteredService>(major, './filtered-service.js');
-  // The library imports a part of Nest only when an application starts.
-  beforeAll(() => {
-    kit = loadOnNest(major, './filtered-service.js');
-  });
+  const kit = loadOnNest<typeof FilteredService>(major, './filtered-service.js');
+  useNest(major);
 
   it.each(Object.keys(kit.places) as (keyof typeof kit.places)[])('%s replies as it does without Assent', async (place) => {
-    const expected = await kit.repliesOf(kit.places[place](), false);
+    const expected = await kit.repliesOf(kit.places[place](), null);
     expect(JSON.stringify(expected.replies.asyncError)).toMatch(/"error":"declined"|isText/);
     expect(await kit.repliesOf(kit.places[place](), {})).toEqual(expected);
+  });
+
+  it('keeps the replies beside AssentModule without the option propagation', async () => {
+    const setup = kit.places['a global instance'];
+    expect(await kit.repliesOf(setup(), false)).toEqual(await kit.repliesOf(setup(), null));
   });
 
   it('warns once of a filter that it cannot reach, unless Nest needs no help', async () => {

@@ -20,7 +20,7 @@ let payment: Service;
 let mocked: Service;
 
 beforeEach(async () => {
-  services = new Services();
+  services = new Services('0.7');
   const tcp = { options: { host: '127.0.0.1', port: await freePort() } };
   payment = await services.start({ listens: tcp });
   mocked = await services.start();
@@ -32,6 +32,12 @@ const charge = job((assent) => decorated(assent, () => reserve(assent)));
 const post = async ({ url }: Service) => (await lastValueFrom(shop.http.post<unknown>(url, charge))).data;
 const fetchCharge = () =>
   assentFetch(payment.url, { method: 'POST', body: JSON.stringify(charge), headers: { 'content-type': 'application/json' } });
+
+async function expectPlainFetchRefused(): Promise<void> {
+  const sale = job((assent) => decorated(assent, () => reserve(assent)).catch(String));
+  const { value } = await services.order(shop, async () => (await fetch(`${payment.url}/${sale.job}`)).text());
+  expect(value).toContain('must use assentFetch');
+}
 
 it.each([
   ['no instrumentation', () => []],
@@ -58,6 +64,7 @@ it.each([
     const placed = await context.with(trace.setSpan(context.active(), span), () => services.order(shop, work));
     expect(placed.confirmed).toEqual(['tea', 'tea']);
     expect(traceIds).toEqual(Array(4).fill(span.spanContext().traceId));
+    await expectPlainFetchRefused();
   } finally {
     unsubscribe('http.server.request.start', note);
     for (const part of [...instrumentations, trace, propagation, context]) part.disable();
@@ -90,6 +97,7 @@ it.each([
     expect(await services.order(shop, work)).toMatchObject({ value: 'mocked', confirmed: ['tea', 'tea'] });
     const failed = await services.order(shop, () => work().then(() => Promise.reject(new Error('no address'))));
     expect(failed).toMatchObject({ confirmed: [], cancelled: ['tea', 'tea'] });
+    await expectPlainFetchRefused();
   } finally {
     stop();
   }

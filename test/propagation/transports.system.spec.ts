@@ -1,7 +1,7 @@
 /** Propagation on each major version of Nest, over real brokers, in HTTP, hybrid and microservice-only applications. */
 import { contextHeaders, currentContext } from '@assent/client';
 import { headers as natsHeaders } from '@nats-io/transport-node';
-import { type ClientKafka, type KafkaContext, type NatsContext, type RmqContext, Transport } from '@nestjs/microservices';
+import { type ClientKafka, type KafkaContext, type NatsContext, type RmqContext, type TcpContext, Transport } from '@nestjs/microservices';
 import { catchError, lastValueFrom, NEVER, of, timeout } from 'rxjs';
 import { brokerKinds } from '../support/brokers.js';
 import { describeInMatrix } from '../support/databases.js';
@@ -9,8 +9,9 @@ import { natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { redisIsInstalled, startRedis } from '../support/redis.js';
 import { until } from '../support/until.js';
+import { expectEachEventBoughtOnce, failureRules } from './support/failure-rules.js';
 import { cancelledOnce, messageRules, type Pair } from './support/message-rules.js';
-import { createTopics, type Kit, servicesOnNest } from './support/versions.js';
+import { createTopics, type Kit, servicesOnNest, useNest } from './support/versions.js';
 
 const kits = [10, 11, 12].map((major) => [major, servicesOnNest(major)] as const);
 const [kafka, rabbitMq] = brokerKinds;
@@ -28,8 +29,10 @@ function serverOf(start: () => Promise<{ readonly url: string; stop(): Promise<v
 /** Starts a shop and the service that receives its messages, and declares the tests that apply to every transport. */
 function connected(kit: Kit, receiver: 'hybrid' | 'microservice', optionsOf: () => { listens: object; sends?: object }): () => Pair {
   let pair: Pair;
+  const [major] = kits.find(([, candidate]) => candidate === kit)!;
+  useNest(major);
   beforeAll(async () => {
-    const services = new kit.Services();
+    const services = new kit.Services('0.7');
     const { listens, sends = listens } = optionsOf();
     pair = { services, shop: await services.start({ sends }) };
     await (receiver === 'hybrid' ? services.start({ listens }) : services.startMicroservice(listens));
@@ -51,6 +54,8 @@ function connected(kit: Kit, receiver: 'hybrid' | 'microservice', optionsOf: () 
   });
   afterAll(() => pair.services.stop());
   messageRules(kit, () => pair);
+  failureRules(kit, () => pair);
+  if (major === 12) it('keeps the metadata of a dispatch hook', () => expectHookMetadata(kit, pair));
   return () => pair;
 }
 
@@ -94,6 +99,8 @@ it.each(kits)(
       const pair = connected(kit, 'hybrid', () => ({ listens: nats() }));
 
       it('lets a handler reply with a record', () => expectSameReply(kit, pair(), new NatsRecord('done')));
+
+      it('finds a failure in a record', () => expectFailureIn(kit, pair(), new NatsRecord({ success: false })));
 
       it('leaves a record unchanged, so that another order can send it', async () => {
         const headers = natsHeaders();
@@ -149,6 +156,18 @@ interface Channel {
 
     it('lets a handler reply with a record', () => expectSameReply(kit, pair(), new RmqRecord('done', { priority: 1 })));
 
+    it('finds a failure in a record', () => expectFailureIn(kit, pair(), new RmqRecord({ success: false })));
+
+    it('buys each order of an event once, and gets past a sold-out one', async () => {
+      const { services } = pair();
+      await services.startMicroservice(queue('events', { noAck: false, prefetchCount: 1 }));
+      const shop = await services.start({ sends: queue('events') });
+      await expectEachEventBoughtOnce(kit, { services, shop }, (handled, context: RmqContext) => {
+        const settle = (how: keyof Channel) => () => (context.getChannelRef() as Channel)[how](context.getMessage());
+        return handled.then(settle('ack'), settle('nack'));
+      });
+    });
+
     it('leaves a record unchanged', async () => {
       const echo = job((assent, context: RmqContext) => reserve(assent).then(() => context.getMessage().properties as object));
       const record = new RmqRecord(echo, { headers: { tenant: 'ada' } });
@@ -194,6 +213,11 @@ interface Channel {
       return { listens: { transport: Transport.KAFKA, options } };
     });
 
+    it('finds a failure in a record', () => expectFailureIn(kit, pair(), { key: 'reply', value: { success: false } }));
+
+    it('buys each order of an event once, and gets past a sold-out one', () =>
+      expectEachEventBoughtOnce(kit, pair(), (handled) => handled));
+
     it('leaves a record unchanged', async () => {
       const value = job((assent, context: KafkaContext) =>
         reserve(assent).then(() => ({ key: 'reply', value: context.getMessage().headers })),
@@ -224,6 +248,19 @@ async function expectSameReply({ job, reserve }: Kit, pair: Pair, reply: unknown
   const withBranch = job((assent) => reserve(assent).then(() => reply));
   const { value } = await orderWith(pair, withoutBranch);
   expect(await orderWith(pair, withBranch)).toMatchObject({ value, confirmed: ['tea'] });
+}
+
+async function expectFailureIn({ job, reserve }: Kit, pair: Pair, record: unknown): Promise<void> {
+  const declined = job((assent) => reserve(assent).then(() => record));
+  expect(await orderWith(pair, declined)).toMatchObject({ error: { name: 'PropagationError' }, cancelled: ['tea'] });
+}
+
+async function expectHookMetadata({ job, reserve }: Kit, pair: Pair): Promise<void> {
+  const echo = job((assent, context: TcpContext) => reserve(assent).then(() => ({ tenant: context.getMetadata()?.tenant })));
+  pair.shop.proxy.setOnDispatchHook((packet) => Object.assign(packet, { metadata: { tenant: 'grace' } }));
+  const placed = await orderWith(pair, echo);
+  pair.shop.proxy.setOnDispatchHook(() => undefined);
+  expect(placed).toMatchObject({ value: { tenant: 'grace' }, confirmed: ['tea'] });
 }
 
 async function orderEnding(status: string, { services, shop }: Pair, message: object, meanwhile?: () => Promise<void>) {

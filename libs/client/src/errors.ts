@@ -1,10 +1,9 @@
 /** The errors that failed requests throw. A wait for a transaction that times out is not an error: it returns the current state. */
+
+import { matchOriginalErrors } from '@assent/context';
 import { networkProblem } from '@assent/protocol';
 import { NoFreeConnection } from './request-queue.js';
 import type { TransactionResult } from './transaction-result.js';
-
-/** For each exception of a framework that stands for an error of the client, that error. */
-export const originalErrors = new WeakMap<object, Error>();
 
 /**
  * The base class of the errors that the client throws when a request to the coordinator fails or a branch does not succeed. Incorrect use
@@ -21,12 +20,7 @@ export class AssentError extends Error {
   declare readonly isFinal?: boolean;
 }
 
-// An exception counts as an instance of the error for which it stands, so that `@Catch(BranchRejectedError)` selects it.
-Object.defineProperty(AssentError, Symbol.hasInstance, {
-  value(this: unknown, thrown: object): boolean {
-    return Function.prototype[Symbol.hasInstance].call(this, originalErrors.get(thrown) ?? thrown);
-  },
-});
+matchOriginalErrors(AssentError);
 
 /**
  * The coordinator was unreachable or overloaded, or could not confirm whether the request took effect. It is safe to retry the call with

@@ -6,6 +6,7 @@
 import {
   type ContractMap,
   contextHeaders,
+  currentContext,
   failureRule,
   fetchService,
   type OptionNames,
@@ -22,7 +23,7 @@ import type { IdempotencyKey } from './idempotency.js';
 import type { GlobalTransactionOptions } from './initiator.js';
 import { checkWaiting } from './requests.js';
 import type { Send } from './scope.js';
-import { contentOf, headersForFetch, isPropagating, READ_METHODS } from './units/index.js';
+import { contentOf, headersForFetch, isPropagating, READ_METHODS, refuseIfUncarried, uncarriedHeaders } from './units/index.js';
 
 /**
  * A running TCC transaction, which `client.globalTransaction` passes to its callback. The name `GlobalTransaction` refers to both this type
@@ -104,6 +105,8 @@ export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}):
       const work = () => method.apply(this, parameters);
       const scope = joinableScope();
       if (scope !== undefined) return scope.join(joiner, work);
+      // In a branch's own handler, the local transaction refuses a start that cannot be repeated.
+      if (currentContext()?.role !== 'branch' || idempotencyKey !== undefined) refuseIfUncarried();
       const client = clientOf(this, property);
       refuseUnknownOptions(client, unknownOptions);
       const key = idempotencyKey && { idempotencyKey: idempotencyKey.apply(this, parameters as never[]) };
@@ -177,7 +180,7 @@ export async function assentFetch(input: string | URL, init: RequestInit = {}): 
   if (!READ_METHODS.has(method)) refuseInRepeatableWork('send a request that modifies another service');
   const send: Send = (added) => {
     const headers = new Headers(init.headers);
-    for (const [name, value] of Object.entries(added)) headers.set(name, value);
+    for (const [name, value] of Object.entries({ ...added, ...uncarriedHeaders() })) headers.set(name, value);
     return fetchService(input, { ...init, headers });
   };
   const scope = currentScope();

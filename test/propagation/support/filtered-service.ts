@@ -73,7 +73,7 @@ export const deferred = (): Setup => ({ global: new Filter(), hybrid: { deferIni
 @Module({})
 class Root {}
 
-async function moduleOf({ onMethod = [], onController = [], provider }: Setup, propagation: object | false) {
+async function moduleOf({ onMethod = [], onController = [], provider }: Setup, propagation: object | false | null) {
   @Controller()
   @UseFilters(...onController)
   class Payments {
@@ -83,12 +83,12 @@ async function moduleOf({ onMethod = [], onController = [], provider }: Setup, p
       throw new RpcException('unfiltered');
     }
   }
-  const imports = propagation ? [AssentModule.forRoot({ baseUrl: `http://127.0.0.1:${await freePort()}`, propagation })] : [];
+  const imports = propagation !== null ? [AssentModule.forRoot({ baseUrl: `http://127.0.0.1:${await freePort()}`, propagation })] : [];
   return { module: Root, imports, controllers: [Payments], providers: provider ? [{ provide: APP_FILTER, ...provider } as never] : [] };
 }
 
-/** Returns what a sender receives for each kind of result, and the warnings of the application. */
-export async function repliesOf(setup: Setup, propagation: object | false) {
+/** Returns what a sender receives for each kind of result, and the warnings of the application. With `null`, that has no `AssentModule`. */
+export async function repliesOf(setup: Setup, propagation: object | false | null) {
   const warnings: string[] = [];
   const logger = { log: jest.fn(), error: jest.fn(), warn: (text: string) => warnings.push(text) };
   const options = { options: { host: '127.0.0.1', port: await freePort() }, logger, abortOnError: false };

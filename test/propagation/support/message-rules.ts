@@ -50,7 +50,17 @@ export function messageRules({ job, reserve, decorated }: Kit, pair: () => Pair)
   });
 
   it('gives the same responses with a branch as without one', async () => {
-    for (const response of [() => 7, () => 'text', () => null, () => undefined, () => new Date(0), () => of({ a: 1 }, [2])]) {
+    const price = () => ({ value: 5, currency: 'EUR' });
+    const likeKafkaRecords = [price, () => ({ key: 'tea', name: 'Tea' }), () => of(price(), { value: 6 }, 7)];
+    for (const response of [
+      ...likeKafkaRecords,
+      () => 7,
+      () => 'text',
+      () => null,
+      () => undefined,
+      () => new Date(0),
+      () => of({ a: 1 }, [2]),
+    ]) {
       const expected = await lastValueFrom(send(job(response)).pipe(toArray()));
       const withBranch = job((assent) => reserve(assent).then<unknown>(response));
       const { value, confirmed } = await order(() => lastValueFrom(send(withBranch).pipe(toArray())));

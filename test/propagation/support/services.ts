@@ -10,34 +10,26 @@ import { HttpModule, HttpService } from '@nestjs/axios';
 import {
   Body,
   Controller,
+  Get,
   type INestApplicationContext,
   Module,
   type ModuleMetadata,
   type NestInterceptor,
+  Param,
   Post,
   Req,
+  UseFilters,
   UseInterceptors,
 } from '@nestjs/common';
 import { type AbstractHttpAdapter, NestFactory } from '@nestjs/core';
-import { type ClientProxy, ClientsModule, Ctx, EventPattern, MessagePattern, Payload } from '@nestjs/microservices';
-import type { Observable } from 'rxjs';
+import { type ClientGrpc, type ClientProxy, ClientsModule, Ctx, EventPattern, MessagePattern, Payload } from '@nestjs/microservices';
+import { type GrpcClient, GrpcJobs } from './grpc-jobs.js';
+import { filterOfJob, type Job, jobs } from './jobs.js';
 
+export { propagate } from '@assent/client/nest';
 export { NatsRecord, RmqRecord } from '@nestjs/microservices';
-
-/** Receives the client of the called service, and its HTTP request or the context of its message. */
-export type Handler = (assent: AssentClient, received: never) => unknown;
-type Around = (responses: Observable<unknown>) => Observable<unknown>;
-
-interface Job {
-  readonly job: number;
-}
-
-const jobs: { readonly handler: Handler; readonly around: Around }[] = [];
-
-/** Returns a payload whose receiver runs `handler`, inside an interceptor that applies `around`. */
-export function job(handler: Handler, around: Around = (responses) => responses): Job {
-  return { job: jobs.push({ handler, around }) - 1 };
-}
+export { GRPC_METHODS, type GrpcClient, grpcAddress } from './grpc-jobs.js';
+export { filteredJob, type Handler, job } from './jobs.js';
 
 export function reserve(assent: AssentClient, item = 'tea', id?: string): Promise<unknown> {
   return assent.try('stock.reserve', { item }, { id });
@@ -74,7 +66,13 @@ class Jobs {
     return jobs[body.job]!.handler(this.assent, request);
   }
 
+  @Get(':job')
+  lookup(@Param('job') number: string, @Req() request: never): unknown {
+    return jobs[Number(number)]!.handler(this.assent, request);
+  }
+
   @MessagePattern('run')
+  @UseFilters(filterOfJob)
   @UseInterceptors(aroundJob)
   message(@Payload() payload: Job, @Ctx() context: never): unknown {
     return jobs[payload.job]!.handler(this.assent, context);
@@ -92,9 +90,10 @@ class Root {}
 interface Setup extends ModuleMetadata {
   /** The options of `AssentModule`, or `null` for an application without it. */
   readonly assent?: Partial<AssentModuleOptions> | null;
-  /** The options of a microservice to which it listens, and of its `ClientProxy`. */
-  readonly listens?: object;
+  /** The options of the microservices to which it listens, of its `ClientProxy`, and of its gRPC client. */
+  readonly listens?: object | object[];
   readonly sends?: object;
+  readonly calls?: object;
   readonly adapter?: AbstractHttpAdapter;
   readonly port?: number;
 }
@@ -105,6 +104,7 @@ export interface Service {
   readonly assent: AssentClient;
   readonly http: HttpService;
   readonly proxy: ClientProxy;
+  readonly grpc: GrpcClient;
 }
 
 export interface Order {
@@ -122,17 +122,20 @@ export class Services {
   private readonly started = this.coordinator.start();
   private readonly apps: INestApplicationContext[] = [];
 
+  constructor(private readonly defaults: AssentModuleOptions['defaults'] = '0.6') {}
+
   /** Starts an HTTP application, which is a hybrid one if it `listens`. */
   async start(setup: Setup = {}): Promise<Service> {
     const module = await this.moduleOf(setup);
     const options = { logger: false, abortOnError: false, forceCloseConnections: true } as const;
     const app = await (setup.adapter ? NestFactory.create(module, setup.adapter, options) : NestFactory.create(module, options));
     this.apps.push(app);
-    if (setup.listens) app.connectMicroservice(setup.listens);
+    for (const listens of [setup.listens ?? []].flat()) app.connectMicroservice(listens);
     await app.startAllMicroservices();
     await app.listen(setup.port ?? 0, '127.0.0.1');
     const proxy = app.get<ClientProxy>('proxy');
-    return { app, url: await app.getUrl(), assent: app.get(AssentClient), http: app.get(HttpService), proxy };
+    const grpc = (setup.calls && app.get<ClientGrpc>('grpc').getService('Jobs')) as GrpcClient;
+    return { app, url: await app.getUrl(), assent: app.get(AssentClient), http: app.get(HttpService), proxy, grpc };
   }
 
   async startMicroservice(listens: object): Promise<void> {
@@ -164,10 +167,10 @@ export class Services {
     await this.coordinator.stop();
   }
 
-  private async moduleOf({ assent = {}, sends = {}, imports = [], controllers = [], providers }: Setup) {
+  private async moduleOf({ assent = {}, sends = {}, calls, imports = [], controllers = [], providers }: Setup) {
     const baseUrl = await this.started;
-    const own = assent === null ? [] : [AssentModule.forRoot({ baseUrl, defaults: '0.6', ...assent })];
-    const clients = [HttpModule, ClientsModule.register([{ name: 'proxy', ...sends }])];
-    return { module: Root, imports: [...own, ...clients, ...imports], controllers: [Jobs, ...controllers], providers };
+    const own = assent === null ? [] : [AssentModule.forRoot({ baseUrl, defaults: this.defaults, ...assent })];
+    const clients = [HttpModule, ClientsModule.register([{ name: 'proxy', ...sends }, ...(calls ? [{ name: 'grpc', ...calls }] : [])])];
+    return { module: Root, imports: [...own, ...clients, ...imports], controllers: [...controllers, Jobs, GrpcJobs], providers };
   }
 }

@@ -2,11 +2,12 @@
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { until } from '../../support/until.js';
+import { captureWarnings } from '../../support/warnings.js';
 import type * as Services from './services.js';
 
 export type Kit = typeof Services;
 
-const loaderOf = (major: number) => createRequire(resolve(`test/propagation/nest-${major}/package.json`));
+export const loaderOf = (major: number) => createRequire(resolve(`test/propagation/nest-${major}/package.json`));
 
 export function servicesOnNest(major: number): Kit {
   return loadOnNest(major, './services.js');
@@ -14,11 +15,22 @@ export function servicesOnNest(major: number): Kit {
 
 /** `path` is relative to this folder. */
 export function loadOnNest<Exports extends object>(major: number, path: string): Exports {
+  selectNest(major);
+  return jest.requireActual<Exports>(path);
+}
+
+/** The library imports parts of Nest only when it needs them, so the version must also be selected while the enclosing tests run. */
+export function useNest(major: number): void {
+  beforeAll(() => selectNest(major));
+  // The gRPC server of Nest 10 calls a deprecated method.
+  captureWarnings('Calling start() is no longer necessary');
+}
+
+function selectNest(major: number): void {
   const load = loaderOf(major);
   for (const name of ['common', 'core', 'microservices', 'microservices/context/rpc-proxy.js', 'axios'])
     jest.doMock(`@nestjs/${name}`, () => load(`@nestjs/${name}`) as unknown);
   jest.resetModules();
-  return jest.requireActual<Exports>(path);
 }
 
 type Admin = Record<'connect' | 'createTopics' | 'fetchTopicOffsets' | 'disconnect', (argument?: unknown) => Promise<unknown>>;

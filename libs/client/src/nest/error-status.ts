@@ -1,21 +1,16 @@
-/** Gives the errors of the client an HTTP status when they leave a request's handler. */
-import { BusinessRejection, isErrorOf, type PropagationOptions } from '@assent/context';
+/** Gives the errors of the client a status when they leave the handler of a request or message. */
+import { BusinessRejection, isErrorOf, originalErrors, type ServiceSettings } from '@assent/context';
+import { isEventHandler } from '@assent/runtime/nest-internals';
 import { type CallHandler, type ExecutionContext, HttpException, type NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
-import {
-  AssentError,
-  AssentRequestError,
-  AssentUnavailableError,
-  BranchRejectedError,
-  BranchUndecidedError,
-  originalErrors,
-} from '../errors.js';
+import { AssentError, AssentRequestError, AssentUnavailableError, BranchRejectedError, BranchUndecidedError } from '../errors.js';
+import { serverCallOf } from './grpc-js.js';
 import { markAsMapped } from './refusal-filter.js';
 
 export interface ErrorStatusOptions {
   /**
    * The HTTP status for each rejection code, such as `{ INSUFFICIENT_FUNDS: 402 }`. The application's exception filters take precedence.
-   * The default statuses are:
+   * Under `defaults: '0.7'`, it is also the `statusCode` of a rejection that leaves a message handler. The default statuses are:
    * - 409 for a rejection, which is a `BranchRejectedError` or a `BusinessRejection` from a local transaction.
    * - 503 for `AssentUnavailableError` and `BranchUndecidedError`.
    * - 400 for an invalid gid, and 409 for a gid that belongs to another transaction or to one that has finished.
@@ -29,6 +24,11 @@ export interface ErrorStatusOptions {
   readonly errorMessage?: 'text' | 'code' | undefined;
 }
 
+type Settings = ErrorStatusOptions & Partial<Pick<ServiceSettings, 'propagation' | 'mapsRpcRejections'>>;
+type Rejection = BranchRejectedError | BusinessRejection;
+
+/** The gRPC status of a rejection. */
+const FAILED_PRECONDITION = 9;
 const INVALID = 400;
 const REJECTED = 409;
 const UNAVAILABLE = 503;
@@ -51,10 +51,10 @@ const FIRST_SERVER_ERROR = 500;
  * still recognize them by their class.
  */
 export class ErrorStatusInterceptor implements NestInterceptor {
-  constructor(private readonly options: ErrorStatusOptions & { readonly propagation?: PropagationOptions | false | undefined }) {}
+  constructor(private readonly options: Settings) {}
 
   intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
-    if (execution.getType() !== 'http') return next.handle();
+    if (execution.getType() !== 'http') return withRpcRejections(execution, next.handle(), this.options);
     return next.handle().pipe(catchError((error: unknown) => throwError(() => this.withStatus(error))));
   }
 
@@ -72,18 +72,21 @@ export class ErrorStatusInterceptor implements NestInterceptor {
   }
 
   private statusOf(error: unknown): number | null {
-    if (isErrorOf(BranchRejectedError, error) || isErrorOf(BusinessRejection, error)) return this.statusOfCode(error.code);
+    if (isRejection(error)) return statusOfRejection(error, this.options);
     if (isErrorOf(AssentRequestError, error)) {
       if (error.pointer === '/gid') return INVALID;
       return gidConflicts.has(error.code) ? REJECTED : null;
     }
     return isErrorOf(AssentUnavailableError, error) || isErrorOf(BranchUndecidedError, error) ? UNAVAILABLE : null;
   }
+}
 
-  private statusOfCode(code: string): number {
-    const { rejectionStatus = {} } = this.options;
-    return Object.hasOwn(rejectionStatus, code) ? (rejectionStatus[code] ?? REJECTED) : REJECTED;
-  }
+function isRejection(error: unknown): error is Rejection {
+  return isErrorOf(BranchRejectedError, error) || isErrorOf(BusinessRejection, error);
+}
+
+function statusOfRejection({ code }: Rejection, { rejectionStatus = {} }: Settings): number {
+  return Object.hasOwn(rejectionStatus, code) ? (rejectionStatus[code] ?? REJECTED) : REJECTED;
 }
 
 /** Returns an object that inherits from `error`, with the error code as its message. Only `BranchUndecidedError` has no code. */
@@ -107,4 +110,35 @@ function asHttpException(error: AssentError, statusCode: number): HttpException 
   }
   originalErrors.set(exception, error);
   return exception;
+}
+
+/** Lets the sender of a message read the reason of a rejection, for which Nest would reply with "Internal server error". */
+export function withRpcRejections(execution: ExecutionContext, responses: Observable<unknown>, settings: Settings): Observable<unknown> {
+  // Nest does not log an `RpcException`, and nobody would receive that of an event.
+  if (!settings.mapsRpcRejections || execution.getType() !== 'rpc' || isEventHandler(execution.getHandler())) return responses;
+  const rethrow = async (thrown: Rejection) => {
+    const rejection = settings.errorMessage === 'code' ? (withCodeAsMessage(thrown) as Rejection) : thrown;
+    const { code, message } = rejection;
+    const ofMessage = { status: 'error', statusCode: statusOfRejection(rejection, settings), code, message };
+    const isGrpc = serverCallOf(execution) !== undefined;
+    throw await asRpcException(rejection, isGrpc ? { code: FAILED_PRECONDITION, message } : ofMessage);
+  };
+  const isUnmapped = (error: unknown): error is Rejection => isRejection(error) && !originalErrors.has(error);
+  return responses.pipe(catchError((error: unknown) => (isUnmapped(error) ? rethrow(error) : throwError(() => error))));
+}
+
+/** The result is an instance of both classes, and has the members of the rejection, including those of an application's subclass. */
+async function asRpcException(rejection: Rejection, reply: object): Promise<Error> {
+  try {
+    const { RpcException } = await import('@nestjs/microservices');
+    const own = new RpcException(reply);
+    Object.assign(own, { ...rejection, ...own, name: rejection.name });
+    own.stack = rejection.stack;
+    const exception = new Proxy(own, { get: (_own, name): unknown => Reflect.get(name in own ? own : rejection, name) });
+    originalErrors.set(exception, rejection);
+    return exception;
+  } catch {
+    // A linked copy of this library may not find the application's packages. Nest then logs the rejection.
+    return rejection;
+  }
 }

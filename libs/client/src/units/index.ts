@@ -2,6 +2,7 @@
 export { CarriedRequest, contentOf, headersForFetch, isCarriedByHand, READ_METHODS } from './carried-request.js';
 export { resuming, runOutside } from './leaving.js';
 export { alreadyDecided } from './outcome.js';
+export { refuseIfUncarried, uncarriedHeaders } from './uncarried.js';
 export {
   type Application,
   applicationsByClient,

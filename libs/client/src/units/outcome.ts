@@ -2,7 +2,7 @@
 import { AssentRequestError, BranchRejectedError } from '../errors.js';
 import { hasCommitted } from '../responses.js';
 import type { TransactionResult } from '../transaction-result.js';
-import { PropagationError, type Unit } from './unit.js';
+import { LISTENER_ADVICE, PropagationError, type Unit } from './unit.js';
 
 /** `cause` has ended the outermost unit or its commit, and `state` is the transaction after the request to abort it. */
 export function explained(cause: unknown, state: TransactionResult, unit: Unit): unknown {
@@ -14,9 +14,9 @@ export function explained(cause: unknown, state: TransactionResult, unit: Unit):
   const refusalCode = cause instanceof AssentRequestError && cause.gid === gid ? cause.code : undefined;
   if (cause instanceof AssentRequestError && refusalCode === 'branches_differ')
     return new PropagationError(
-      'A method or request has added a branch without reporting its success, and its caller has continued. Do not catch its error, let ' +
-        `handlers return their responses, and set the option propagation in the called services. ${cause.detail} ` +
-        'A returned failure counts like an error, and the option isFailure tells which results are failures.',
+      'A method or request has added a branch without reporting its success, and its caller has continued. Do not catch its error or ' +
+        'ignore a returned failure (see the option isFailure). A handler may also have responded through @Res(), or added other ' +
+        `branches when its message was delivered again. ${LISTENER_ADVICE} ${cause.detail}`,
       { cause },
     );
   const isRejected = rejection !== undefined && state.cause?.kind === 'rejection';

@@ -28,11 +28,16 @@ export class PropagationError extends Error {
   override readonly name = 'PropagationError';
 }
 
+export const LISTENER_ADVICE = 'An event listener inherits the transaction, unless you call assent.outsideTransaction(() => emit(...)).';
+
 /** The Nest application in which a unit runs. Several can share a process, and even an axios instance. */
 export interface Application {
   /** Makes sure that its clients carry transactions, which may begin before Nest has called any lifecycle hook. */
   prepareClients(): void;
+  /** An application of an older copy of the library lacks this member and the next. */
   readonly settings?: ServiceSettings;
+  /** Reports a gRPC call that does not carry its transaction, because the address is not listed. */
+  warnOfGrpcAddress?(address: string): void;
 }
 
 export const applicationsByClient = shared('applications-by-client.v1', () => new WeakMap<object, Application>());
@@ -141,7 +146,8 @@ export class Unit implements Terms {
   admit(work: Work): () => void {
     if (!this.hasEnded) return this.track(work);
     throw new PropagationError(
-      `The enclosing method had already ended when ${work.name} began. Await it, or give it its own assent.globalTransaction.`,
+      `The enclosing method had already ended when ${work.name} began. Await it, or give it its own assent.globalTransaction. ` +
+        LISTENER_ADVICE,
     );
   }
 
@@ -209,7 +215,7 @@ export class Unit implements Terms {
     if (unfinished !== undefined)
       throw new PropagationError(
         `A method or handler of a global transaction has returned while ${unfinished.name} was running. Await it, or start it with ` +
-          'assent.outsideTransaction if it is no part of the transaction.',
+          `assent.outsideTransaction if it is no part of the transaction. ${LISTENER_ADVICE}`,
       );
   }
 

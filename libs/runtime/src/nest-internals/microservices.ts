@@ -38,12 +38,15 @@ interface RpcProxyModule {
   readonly handleExceptionFilterFailure?: FilterHandling['replyToFailure'];
 }
 
+/** A literal would make bundlers look for this file, even in applications without the package. */
+const RPC_PROXY = '@nestjs/microservices/context/rpc-proxy.js';
+
 const rethrow = (error: unknown) => throwError(() => error);
 
 /** Tries it out, because it differs between minor versions. Without the class `RpcProxy`, the result is that of Nest 10. */
 export async function probeFilterHandling(): Promise<FilterHandling> {
   try {
-    const loaded: RpcProxyModule = await import('@nestjs/microservices/context/rpc-proxy.js');
+    const loaded = (await import(RPC_PROXY)) as RpcProxyModule;
     const handle = new loaded.RpcProxy().create(rethrow, { handle: async () => of('resolved') });
     const reply = await firstValueFrom(await handle());
     return { resolvesResults: reply === 'resolved', replyToFailure: loaded.handleExceptionFilterFailure ?? rethrow };

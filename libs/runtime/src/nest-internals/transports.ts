@@ -99,6 +99,13 @@ export function isClientProxy(provider: unknown): provider is ClientProxy {
   return 'assignPacketId' in prototype && (provider as { readonly routingMap?: unknown }).routingMap instanceof Map;
 }
 
+/** The classes of a gRPC client's services, of which each client loads its own. It is empty for other clients, and without the member. */
+export function grpcServicesOf(client: object): { readonly prototype: unknown }[] {
+  const { grpcClients } = client as { readonly grpcClients?: readonly Readonly<Record<string, unknown>>[] };
+  const members = grpcClients?.flatMap((loaded) => Object.values(loaded)) ?? [];
+  return members.filter((member) => typeof member === 'function');
+}
+
 /** True if any version of Nest takes this for a Kafka record, as opposed to a bare payload. */
 export function isKafkaRecord(data: unknown): data is { readonly value?: unknown } {
   return typeof data === 'object' && data !== null && ('key' in data || 'value' in data);

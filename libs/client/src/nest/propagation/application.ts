@@ -19,12 +19,15 @@ import { axiosOfService, isAxios } from './axios-types.js';
 import { carryThroughProxy } from './client-proxy.js';
 import { joinInControllers } from './controllers.js';
 import { warnOfCustomServers } from './custom-servers.js';
+import { keepFilterReplies } from './filters.js';
 import { prepareProxies } from './find-proxies.js';
+import { runningApplications } from './hosts.js';
+import { markPlainFetch } from './plain-fetch.js';
 
 /**
- * Lets a `ClientProxy` or an axios instance carry global transactions, and returns it. An axios instance carries them only to `hosts`.
- * With the option `propagation`, the module does this for the singleton `HttpService` and `ClientProxy` providers, and for a
- * `ClientProxy` in a property of a singleton provider or controller.
+ * Lets a `ClientProxy` or an axios instance carry global transactions, and returns it. An axios instance carries them only to `hosts`,
+ * and a gRPC client to those and the module's. With the option `propagation`, the module does this for the singleton `HttpService` and
+ * `ClientProxy` providers, and for a `ClientProxy` in a property of a singleton provider or controller.
  *
  * @example
  * ```ts
@@ -34,7 +37,7 @@ import { prepareProxies } from './find-proxies.js';
 export function propagate<Client extends object>(client: Client, options: PropagationOptions = {}): Client {
   checkPropagation(options, 'propagate');
   const axios = axiosOfService(client) ?? client;
-  if (isClientProxy(client)) carryThroughProxy(client);
+  if (isClientProxy(client)) carryThroughProxy(client, options.hosts);
   else if (isAxios(axios) && options.hosts !== undefined) carryThroughAxios(axios, { hosts: options.hosts });
   else throw new OptionError("propagate takes a ClientProxy, or an axios instance and { hosts: ['http://payment:3001'] }.");
   return client;
@@ -44,10 +47,12 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
   private readonly removals: (() => void)[] = [];
   private isPrepared = false;
   private hasWarned = false;
+  private readonly warnedAddresses = new Set<string>();
 
   constructor(
     private readonly modules: ModulesContainer,
     private readonly options: PropagationOptions,
+    readonly settings: ServiceSettings,
   ) {}
 
   prepareClients(): void {
@@ -57,6 +62,8 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
   onModuleInit(): void {
     this.isPrepared = true;
     const listing = { application: this, hosts: this.options.hosts ?? [], onUnlisted: (origin: string) => this.warnOfHosts(origin) };
+    if (listing.hosts.length > 0 && !runningApplications.has(this)) this.removals.push(markPlainFetch(this, listing.hosts));
+    runningApplications.add(this);
     const providers = [...this.modules.values()].flatMap((module) => [...module.providers.values()]);
     for (const { instance } of providers) {
       const axios = axiosOfService(instance);
@@ -72,6 +79,17 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
 
   onApplicationShutdown(): void {
     for (const remove of this.removals.splice(0)) remove();
+    runningApplications.delete(this);
+  }
+
+  /** It also warns if other hosts are listed, because that list may have been written only for HTTP. */
+  warnOfGrpcAddress(address: string): void {
+    if (this.options.hosts?.length === 0 || this.warnedAddresses.has(address)) return;
+    this.warnedAddresses.add(address);
+    new Logger('Assent').warn(
+      `A gRPC client has called ${address} without the current global transaction. If that service must join, list it in the option ` +
+        `propagation: { hosts: ['http://${address}'] }. Otherwise call it inside assent.outsideTransaction.`,
+    );
   }
 
   private warnOfHosts(origin: string): void {
@@ -87,20 +105,23 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
 const PROPAGATION = Symbol.for('assent.propagation');
 
 /** A hybrid application binds its handlers before any lifecycle hook, so they are prepared while the providers are created. */
-async function setUp(
-  { propagation }: ServiceSettings,
-  client: object,
-  config?: ApplicationConfig,
-  modules?: ModulesContainer,
-): Promise<object> {
+async function setUp(settings: ServiceSettings, client: object, config?: ApplicationConfig, modules?: ModulesContainer): Promise<object> {
+  const application = applicationOf(settings, client, config, modules);
+  // `AssentModule` has a global interceptor even without the option.
+  if (config !== undefined && modules !== undefined) await keepFilterReplies(config, modules);
+  return application;
+}
+
+function applicationOf(settings: ServiceSettings, client: object, config?: ApplicationConfig, modules?: ModulesContainer): object {
+  const { propagation } = settings;
   if (!propagation) return {};
   if (modules === undefined)
     throw new OptionError('The option propagation needs the same copy of Nest as the application. Install Assent instead of linking it.');
-  const application = new PropagatingApplication(modules, propagation);
+  const application = new PropagatingApplication(modules, propagation, settings);
   // A test may have replaced the client with any value.
   applicationsByClient.set(Object(client) as object, application);
   // In early versions of Nest 10, an application context has no configuration. It serves no controllers either.
-  if (config !== undefined) await joinInControllers(config, modules, application);
+  if (config !== undefined) joinInControllers(config, modules, application);
   warnOfCustomServers(modules);
   return application;
 }

@@ -15,8 +15,10 @@ import {
   isCarriedByHand,
   READ_METHODS,
   type Unit,
+  uncarriedHeaders,
 } from '../../units/index.js';
 import type { Axios, AxiosConfig, AxiosResponse, Redirect } from './axios-types.js';
+import { originOf } from './hosts.js';
 
 interface Listing {
   readonly hosts: readonly string[];
@@ -69,10 +71,10 @@ class AxiosCarrier {
     };
   }
 
-  /** Notes a request at once, because its method may return while an interceptor still fetches a token. False outside a transaction. */
+  /** Notes a request at once, as its method may return while an interceptor still fetches a token. False if it needs no header. */
   private announce(config: AxiosConfig): boolean {
     const unit = currentUnit();
-    if (unit === undefined) return false;
+    if (unit === undefined) return uncarriedHeaders() !== undefined;
     const { name, method, origin } = this.describe(config);
     if (READ_METHODS.has(method) || !this.isListed(origin, unit)) return true;
     const end = unit.track({ name });
@@ -97,7 +99,8 @@ class AxiosCarrier {
 
   private send(config: AxiosConfig): Promise<AxiosResponse> {
     const unit = currentUnit();
-    if (unit === undefined || isCarriedByHand(unit, (name) => config.headers.get(name))) return this.dispatch(config);
+    if (unit === undefined) return this.sendMarked(config);
+    if (isCarriedByHand(unit, (name) => config.headers.get(name))) return this.dispatch(config);
     const { name, method, url, origin } = this.describe(config);
     if (!this.isListed(origin, unit)) {
       if (!this.listings.has(undefined)) for (const listing of this.listingsOf(unit)) listing.onUnlisted?.(origin);
@@ -105,6 +108,12 @@ class AxiosCarrier {
     }
     const content = contentOf(url, { method, body: config.data });
     return this.carry(config, new CarriedRequest(unit, { name, method, content }));
+  }
+
+  private sendMarked(config: AxiosConfig): Promise<AxiosResponse> {
+    const headers = uncarriedHeaders();
+    if (headers === undefined || !this.isListed(this.describe(config).origin)) return this.dispatch(config);
+    return this.dispatch(config, this.adding(headers, config));
   }
 
   private async carry(config: AxiosConfig, request: CarriedRequest): Promise<AxiosResponse> {
@@ -129,14 +138,17 @@ class AxiosCarrier {
     const [adapter] = [config.adapter].flat();
     const added = { ...(adapter === 'fetch' ? headersForFetch(request.headers) : request.headers) };
     if (config.headers.get(header.traceparent)) delete added[header.traceparent];
+    // The adapter for fetch has no hook for redirects, and would take the token to any origin.
+    return { ...this.adding(added, config, request.unit), fetchOptions: { ...config.fetchOptions, redirect: 'manual' } };
+  }
+
+  private adding(added: Readonly<Record<string, string>>, config: AxiosConfig, unit?: Unit): object {
     const beforeRedirect = (next: Redirect, ...details: unknown[]) => {
-      const isOutsider = !this.isListed(originOf(next.href), request.unit);
+      const isOutsider = !this.isListed(originOf(next.href), unit);
       if (isOutsider) for (const name of Object.keys(added)) delete next.headers[name];
       config.beforeRedirect?.(next, ...details);
     };
-    // The adapter for fetch has no such hook, and would take the headers to any origin.
-    const fetchOptions = { ...config.fetchOptions, redirect: 'manual' };
-    return { headers: { ...config.headers, ...added }, beforeRedirect, fetchOptions };
+    return { headers: { ...config.headers, ...added }, beforeRedirect };
   }
 
   /** Calls the real adapter. The application's instance transforms the bodies, and gets its own configuration back. */
@@ -167,20 +179,17 @@ class AxiosCarrier {
     }
   }
 
-  private isListed(origin: string, unit: Unit): boolean {
+  private isListed(origin: string, unit?: Unit): boolean {
     return this.listingsOf(unit).some(({ hosts }) => hosts.includes(origin));
   }
 
-  /** The transactions of a client that belongs to no application follow all listings. */
-  private listingsOf({ application }: Unit): Listing[] {
+  /** Code that belongs to no application follows all listings. */
+  private listingsOf(unit: Unit | undefined): Listing[] {
+    const application = unit?.application;
     const all = [...this.listings.values()];
     if (application === undefined) return all;
     return all.filter((listing) => listing.application === undefined || listing.application === application);
   }
-}
-
-function originOf(url: string): string {
-  return URL.canParse(url) ? new URL(url).origin : 'an unknown host';
 }
 
 /** Returns the function that removes the listener. */

@@ -5,13 +5,17 @@
 import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { inspect, types } from 'node:util';
-import { currentContext, runInContext, shared, type TransactionContext } from '@assent/context';
-import { header } from '@assent/protocol';
+import { asUncarried, currentContext, runInContext, shared, type TransactionContext, uncarriedReason } from '@assent/context';
+import { header, MAX_TIMER_MS } from '@assent/protocol';
 import { type AddedHeaders, type ClientProxy, isRecord, type Reply, type Transport, transportOf } from '@assent/runtime/nest-internals';
-import { Observable, type Observer, type Subscription } from 'rxjs';
-import { CarriedRequest, currentUnit, isCarriedByHand, PropagationError, resuming } from '../../units/index.js';
+import { Observable, type Observer, Subscription, throwError, timeout } from 'rxjs';
+import { BranchUndecidedError } from '../../errors.js';
+import { CarriedRequest, currentUnit, isCarriedByHand, PropagationError, resuming, uncarriedHeaders } from '../../units/index.js';
 import { envelopeIn, WITH_BRANCHES } from './envelope.js';
-import { isGrpcProxy, resumeGrpcReplies } from './grpc.js';
+import { carryThroughGrpc } from './grpc.js';
+
+/** The shortest wait for a reply, which keeps a `retry` from spinning after the deadline. */
+const MIN_REPLY_WAIT_MS = 5_000;
 
 const REQUEST = Symbol('CarriedRequest');
 
@@ -22,10 +26,11 @@ interface SendingContext extends TransactionContext {
 
 const prepared = shared('prepared-client-proxies.v1', () => new WeakSet<ClientProxy>());
 
-export function carryThroughProxy(client: ClientProxy): void {
+/** `hosts` matters only for a gRPC client. */
+export function carryThroughProxy(client: ClientProxy, hosts: readonly string[] = []): void {
+  carryThroughGrpc(client, hosts);
   if (prepared.has(client)) return;
   prepared.add(client);
-  if (isGrpcProxy(client)) resumeGrpcReplies(client);
   const transport = transportOf(client);
   if (transport !== undefined) wrapPublish(client, transport);
   const clientId = randomUUID();
@@ -36,14 +41,38 @@ export function carryThroughProxy(client: ClientProxy): void {
       // Replies arrive in the context of the connection, which is that of whichever request has opened it.
       const observer = resuming(subscriber);
       const unit = currentUnit();
-      if (unit === undefined) return responses.subscribe(observer);
+      if (unit === undefined) return subscribeWithoutUnit(responses, observer);
       if (transport === undefined) throw refusalOf(client);
       const content = contentOfMessage([clientId, pattern, isRecord(data) ? data.data : data]);
-      return subscribeAs(new CarriedRequest(unit, { name: `the message ${inspect(pattern)}`, content }), responses, observer);
+      const request = new CarriedRequest(unit, { name: `the message ${inspect(pattern)}`, content });
+      return subscribeAs(request, untilDeadline(request, responses), observer);
     });
   };
   // A proxy keeps the members of a test's spy.
   client.send = new Proxy(client.send, { apply });
+}
+
+/** A message keeps the mark of its sender, even if that one ends while the client is still connecting. */
+function subscribeWithoutUnit(responses: Observable<unknown>, observer: Observer<unknown>): Subscription {
+  const reason = uncarriedReason();
+  if (reason === undefined) return responses.subscribe(observer);
+  const subscription = new Subscription();
+  const marked = asUncarried({ ...currentContext() }, () => (subscription.closed ? undefined : reason));
+  subscription.add(runInContext(marked, () => responses.subscribe(observer)));
+  return subscription;
+}
+
+/** Nest would wait forever for a lost reply. Only the initiator knows the deadline. */
+function untilDeadline({ unit, name }: CarriedRequest, responses: Observable<unknown>): Observable<unknown> {
+  if (!unit.settings?.limitsReplyWait || unit.endsAtMs === undefined) return responses;
+  const waitMs = Math.max(unit.endsAtMs - performance.now(), MIN_REPLY_WAIT_MS);
+  const noReply = () => {
+    const error = new BranchUndecidedError(unit.context.gid!, name, 'unknown');
+    error.message = `The transaction's deadline has passed without a reply to ${name}.`;
+    Error.captureStackTrace(error);
+    return error;
+  };
+  return responses.pipe(timeout({ first: Math.min(waitMs, MAX_TIMER_MS), with: () => throwError(noReply) }));
 }
 
 function refusalOf(client: ClientProxy): PropagationError {
@@ -83,7 +112,11 @@ function wrapPublish(client: ClientProxy, transport: Transport): void {
   client.publish = (given, callback) => {
     const context: SendingContext | undefined = currentContext();
     const request = context?.[REQUEST];
-    if (request === undefined) return publish.call(client, given, callback);
+    if (request === undefined) {
+      const mark = uncarriedHeaders();
+      const [view, packet] = mark === undefined ? [client, given] : transport(client, given, () => mark);
+      return publish.call(view, packet, callback);
+    }
     const sender = new AsyncResource('assent.message');
     const [view, packet] = transport(client, given, headersOf(request));
     return publish.call(view, packet, (received) => {

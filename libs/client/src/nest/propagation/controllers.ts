@@ -8,10 +8,12 @@ import { type CallHandler, type ExecutionContext, Inject, type NestInterceptor, 
 import { type ApplicationConfig, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import type { Observable } from 'rxjs';
 import type { Application } from '../../units/index.js';
-import { keepFilterReplies } from './filters.js';
-import { handleJoined } from './handlers.js';
+import { withRpcRejections } from '../error-status.js';
+import { handleInside, handleJoined } from './handlers.js';
 
 const applications = new WeakMap<ModulesContainer, Application>();
+/** Nest passes the same object to all interceptors of a request. */
+const seen = new WeakSet<ExecutionContext>();
 
 /** Applications can share a controller's class. Each has its own instance of this one, which does nothing without the option. */
 class JoiningInterceptor implements NestInterceptor {
@@ -19,26 +21,34 @@ class JoiningInterceptor implements NestInterceptor {
 
   intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
     const application = applications.get(this.modules);
-    return application === undefined ? next.handle() : handleJoined(execution, next, application);
+    if (application === undefined) return next.handle();
+    if (seen.has(execution)) return handleInside(execution, next);
+    seen.add(execution);
+    return withRpcRejections(execution, handleJoined(execution, next, application), application.settings ?? {});
   }
 }
 
-export async function joinInControllers(config: ApplicationConfig, modules: ModulesContainer, application: Application): Promise<void> {
+export function joinInControllers(config: ApplicationConfig, modules: ModulesContainer, application: Application): void {
   applications.set(modules, application);
   const interceptor = new JoiningInterceptor(modules);
   addOutermostInterceptor(config, interceptor);
-  const rpcTargets: object[] = [];
   for (const module of modules.values()) {
     for (const { metatype: controller } of module.controllers.values()) {
       if (!controller) continue;
       provideInterceptor(module, interceptor);
-      const methods = methodsOf(controller);
       editInterceptors(controller, (given) => [JoiningInterceptor, ...withoutOurs(given)]);
-      for (const method of methods) editInterceptors(method, (given) => [...withoutOurs(given), JoiningInterceptor]);
-      if (methods.some(isRpcHandler)) rpcTargets.push(controller, ...methods);
+      for (const method of methodsOf(controller)) editInterceptors(method, (given) => [...withoutOurs(given), JoiningInterceptor]);
     }
   }
-  if (rpcTargets.length > 0) await keepFilterReplies(config, modules, rpcTargets);
+}
+
+/** Returns the handlers of messages, events and gRPC calls, and their controllers. */
+export function rpcTargetsIn(modules: ModulesContainer): object[] {
+  const controllers = [...modules.values()].flatMap((module) => [...module.controllers.values()]);
+  return controllers.flatMap(({ metatype }) => {
+    const handlers = metatype ? methodsOf(metatype).filter(isRpcHandler) : [];
+    return metatype && handlers.length > 0 ? [metatype, ...handlers] : [];
+  });
 }
 
 function methodsOf(controller: { readonly prototype: unknown }): object[] {

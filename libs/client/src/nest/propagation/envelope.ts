@@ -35,6 +35,13 @@ export function envelopeOf(report: string, responses: readonly unknown[], contex
   return isRecord(last) ? copyOf(last, { data }) : data;
 }
 
+/** Returns a response without the record in which its handler may have wrapped it. */
+export function payloadOf(response: unknown, context: unknown): unknown {
+  if (isRecord(response)) return response.data;
+  const isWrapped = isKafkaRecord(response) && !isAmbiguousKafkaRecord(response) && isA('KafkaContext', context);
+  return isWrapped ? response.value : response;
+}
+
 function kafkaEnvelopeOf(report: string, responses: readonly unknown[]): unknown {
   const last = responses.at(-1);
   const record = isKafkaRecord(last) ? last : undefined;

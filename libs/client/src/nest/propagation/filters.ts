@@ -13,6 +13,7 @@ import {
 import { type ArgumentsHost, type ExceptionFilter, Logger } from '@nestjs/common';
 import type { ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { catchError, from, isObservable, mergeMap, of } from 'rxjs';
+import { rpcTargetsIn } from './controllers.js';
 
 /** The `catch` functions that this file has created. */
 const adapted = new WeakSet<object>();
@@ -22,8 +23,9 @@ const seenHosts = new WeakSet<ArgumentsHost>();
 
 const flatten = mergeMap((reply: unknown) => (isObservable(reply) ? reply : of(reply)));
 
-/** `targets` are the message handlers and their controllers. */
-export async function keepFilterReplies(config: ApplicationConfig, modules: ModulesContainer, targets: readonly object[]): Promise<void> {
+export async function keepFilterReplies(config: ApplicationConfig, modules: ModulesContainer): Promise<void> {
+  const targets = rpcTargetsIn(modules);
+  if (targets.length === 0) return;
   const handling = await probeFilterHandling();
   if (handling.resolvesResults) return;
   for (const filter of targets.flatMap(filtersOf)) adapt(filter, handling);
@@ -54,7 +56,7 @@ function warnOf(filter: object): void {
   if (warnedClasses.has(filter.constructor)) return;
   warnedClasses.add(filter.constructor);
   new Logger('Assent').warn(
-    `The option propagation cannot reach the property catch of the exception filter ${filter.constructor.name}. For a message, it must ` +
+    `Assent's interceptor cannot reach the property catch of the exception filter ${filter.constructor.name}. For a message, it must ` +
       'return an Observable and not be async, or Nest may send its error as a successful reply. Otherwise, do not freeze the filter.',
   );
 }

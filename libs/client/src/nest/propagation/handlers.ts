@@ -1,41 +1,78 @@
 /** Runs the handler of a request or message in its caller's transaction, and reports its branches once it has succeeded. */
-import { AsyncResource } from 'node:async_hooks';
-import { currentContext, type HeaderReader, inTraceOf, readContext, runInContext, type TransactionContext } from '@assent/context';
+import {
+  asUncarried,
+  currentContext,
+  type HeaderReader,
+  inTraceOf,
+  readContext,
+  runInContext,
+  type TransactionContext,
+  type UncarriedReason,
+  uncarriedReason,
+} from '@assent/context';
 import { header } from '@assent/protocol';
 import { isEventHandler, type RpcContext, readerOfMessage } from '@assent/runtime/nest-internals';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
-import { finalize, Observable } from 'rxjs';
-import { type Application, currentUnit, PropagationError, runWithoutUnit, Unit } from '../../units/index.js';
+import { finalize, type Observable, tap } from 'rxjs';
+import { type Application, currentUnit, runWithoutUnit, Unit } from '../../units/index.js';
+import { editStatus, serverCallOf } from '../grpc-js.js';
 import { envelopeOf, WITH_BRANCHES } from './envelope.js';
-
-/** An endless stream with a branch would otherwise fill the memory. */
-const MAX_HELD_RESPONSES = 10_000;
+import { endsItsCall, endWithCall, reportInTrailers, resumingRequests } from './grpc-handlers.js';
+import { asUnit, type Finish } from './handler-unit.js';
 
 interface HttpResponse {
   readonly headersSent?: boolean;
   header(name: string, value: string): unknown;
 }
 
-/** Nest passes the same object to all interceptors of a request. */
-const seen = new WeakSet<ExecutionContext>();
-
-/** The first call for a request joins the transaction, and each further one opens an inner unit. */
+/** Joins the transaction of a request, before the application's interceptors. */
 export function handleJoined(execution: ExecutionContext, next: CallHandler, application: Application): Observable<unknown> {
-  if (seen.has(execution)) {
-    const outer = currentUnit();
-    return outer === undefined ? next.handle() : asUnit(() => openHandler(outer), next);
-  }
-  seen.add(execution);
   const read = readerOf(execution);
   const received = readContext(read);
+  const { gid, traceparent } = received ?? {};
+  const reason = read(header.uncarried);
+  // The `assentFetch` of a try also names its transaction, but cannot pass a branch on to the commit.
+  if (reason === 'branch' || (reason === 'fetch' && gid === undefined))
+    return runWithoutUnit(traceparent, () => handleUncarried(execution, next, reason));
   if (received === null) return next.handle();
-  const { gid, traceparent } = received;
   // Nest binds the rest of the chain to the context in which `handle` is called.
   if (gid === undefined) return currentContext()?.gid === undefined ? runWithoutUnit(traceparent, () => next.handle()) : next.handle();
   const open = () => new Unit(received as TransactionContext, application);
   const name = `${execution.getClass().name}.${execution.getHandler().name}`;
   const traced = { handle: () => inTraceOf(traceparent, name, (end) => next.handle().pipe(finalize(() => end?.()))) };
-  return asUnit(open, traced, (responses, unit) => reporting(execution, responses, unit));
+  const call = serverCallOf(execution);
+  if (!endsItsCall(execution, call)) return asUnit(execution, open, traced, reporterOf(execution));
+  const unit = open();
+  endWithCall(execution, call, unit);
+  return unit.enter(() => traced.handle());
+}
+
+/** Opens an inner unit behind the application's interceptors, which may hide the handler's error or stop waiting for it. */
+export function handleInside(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
+  const call = serverCallOf(execution);
+  const rest = call === undefined ? next : resumingRequests(call, next);
+  const reason = uncarriedReason();
+  if (reason !== undefined) return handleUncarried(execution, rest, reason);
+  const outer = currentUnit();
+  if (outer === undefined) return next.handle();
+  return endsItsCall(execution, call) ? rest.handle() : asUnit(execution, () => openHandler(outer), rest);
+}
+
+/** The mark lasts until the handler ends. It outlasts a cancellation, after which the handler keeps running. */
+function handleUncarried(execution: ExecutionContext, next: CallHandler, reason: UncarriedReason): Observable<unknown> {
+  let isRunning = true;
+  const end = () => {
+    isRunning = false;
+  };
+  const marked = asUncarried({ ...currentContext() }, () => (isRunning ? reason : undefined));
+  const responses = runInContext(marked, () => next.handle());
+  const call = serverCallOf(execution);
+  if (!endsItsCall(execution, call)) return responses.pipe(tap({ error: end, complete: end }));
+  editStatus(call, (status) => {
+    end();
+    return status;
+  });
+  return responses;
 }
 
 function openHandler(outer: Unit): Unit {
@@ -51,6 +88,8 @@ function openHandler(outer: Unit): Unit {
 function readerOf(execution: ExecutionContext): HeaderReader {
   if (execution.getType() === 'http') return readerOfRequest(execution);
   if (execution.getType() !== 'rpc') return () => undefined;
+  const call = serverCallOf(execution);
+  if (call !== undefined) return (name) => call.metadata.get(name)[0]?.toString();
   const read = readerOfMessage(execution.switchToRpc().getContext<RpcContext | undefined>());
   // An event may name the transaction that has caused it, but nobody waits for the branches of its handler.
   const isEvent = isEventHandler(execution.getHandler()) && read(header.reply) === undefined;
@@ -65,7 +104,16 @@ export function readerOfRequest(execution: ExecutionContext): HeaderReader {
   };
 }
 
-/** Returns what to send for the responses that have waited for the end of a handler. */
+function reporterOf(execution: ExecutionContext): Finish {
+  const call = serverCallOf(execution);
+  if (call === undefined) return (responses, unit) => reporting(execution, responses, unit);
+  const report = reportInTrailers(call);
+  return (responses, { branches }) => {
+    report(branches);
+    return responses;
+  };
+}
+
 function reporting(execution: ExecutionContext, responses: unknown[], { branches }: Unit): unknown[] {
   if (branches.size === 0) return responses;
   const report = [...branches].join(',');
@@ -76,48 +124,4 @@ function reporting(execution: ExecutionContext, responses: unknown[], { branches
   }
   const isAsked = readerOf(execution)(header.reply) === WITH_BRANCHES;
   return isAsked ? [envelopeOf(report, responses, execution.switchToRpc().getContext())] : responses;
-}
-
-/** Runs the rest of the chain as a unit. While that has or may get a branch, its responses wait for its end. */
-function asUnit(open: () => Unit, next: CallHandler, finish = (held: unknown[], _unit: Unit) => held): Observable<unknown> {
-  // Nest subscribes outside the async context that the application's earlier interceptors have set up for the handler.
-  const intercepted = new AsyncResource('assent.handler');
-  const outerContext = currentContext() ?? {};
-  return new Observable((subscriber) => {
-    const unit = open();
-    const held: unknown[] = [];
-    const fail = (error: unknown) => {
-      unit.end();
-      subscriber.error(error);
-    };
-    const respond = (response: unknown) => {
-      held.push(response);
-      if (unit.isIdle) for (const free of held.splice(0)) subscriber.next(free);
-      else if (held.length > MAX_HELD_RESPONSES) fail(tooManyResponses());
-    };
-    const complete = () => {
-      try {
-        unit.succeed();
-        for (const response of finish(held, unit)) subscriber.next(response);
-        subscriber.complete();
-      } catch (refusal) {
-        fail(refusal);
-      }
-    };
-    // What an earlier interceptor does with the outcome is no part of this unit.
-    const observer = {
-      next: (response: unknown) => runInContext(outerContext, () => respond(response)),
-      error: (error: unknown) => runInContext(outerContext, () => fail(error)),
-      complete: () => runInContext(outerContext, complete),
-    };
-    subscriber.add(() => unit.end());
-    return intercepted.runInAsyncScope(() => unit.enter(() => next.handle().subscribe(observer)));
-  });
-}
-
-function tooManyResponses(): PropagationError {
-  return new PropagationError(
-    `A handler with branches responds only when it has finished, and this one has more than ${MAX_HELD_RESPONSES} responses. Stream ` +
-      'them from a handler without branches.',
-  );
 }

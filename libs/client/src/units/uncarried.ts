@@ -1,0 +1,22 @@
+/** What code sends and is refused if it works for a transaction that has been left behind. */
+import { type UncarriedReason, uncarriedReason } from '@assent/context';
+import { header } from '@assent/protocol';
+import { PropagationError } from './unit.js';
+
+const CAUSES: Readonly<Record<UncarriedReason, string>> = {
+  branch: 'A try or action has called this code, and cannot pass its transaction on. Make the call before or after that branch.',
+  fetch: 'The caller has a global transaction, which plain fetch does not carry. It must use assentFetch.',
+};
+
+/** Throws `PropagationError` in such code. */
+export function refuseIfUncarried(): void {
+  const reason = uncarriedReason();
+  if (reason !== undefined)
+    throw new PropagationError(`${CAUSES[reason]} If this work may commit separately, call it inside assent.outsideTransaction.`);
+}
+
+/** Returns the header for the requests of such code, and `undefined` in any other code. */
+export function uncarriedHeaders(): Readonly<Record<string, string>> | undefined {
+  const reason = uncarriedReason();
+  return reason && { [header.uncarried]: reason };
+}
