@@ -20,6 +20,7 @@ export async function run(args) {
     provideOptional('bench', ['kafka', 'rabbitmq']);
     provideBrokerClients('bench');
   }
+  if (['order', 'order-setups', 'baseline-order'].some((scenario) => runs(scenario, args))) provideOptional('bench', ['node20', 'node24']);
   if (runs('embedded', args)) {
     // That scenario measures the memory and the start time of the packaged coordinator.
     await (await import('../pack/assent.mjs')).buildPackage();

@@ -27,9 +27,9 @@ export function familyCpuUs(pid: number | undefined): number {
   return childrenOf(pid).reduce((sum, child) => sum + (cpuUs(child) || 0), cpuUs(pid) + (Number(user) + Number(system)) * TICK_US);
 }
 
-/** Memory a process holds (resident set), in megabytes; NaN where there is no /proc. */
-export function residentMb(pid: number | undefined): number {
-  const kb = /^VmRSS:\s+(\d+) kB$/m.exec(readProc(pid, 'status') ?? '')?.[1];
+/** Memory a process holds (resident set), or with `VmHWM` the most that it has held, in megabytes; NaN where there is no /proc. */
+export function residentMb(pid: number | undefined, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
+  const kb = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(readProc(pid, 'status') ?? '')?.[1];
   return kb === undefined ? Number.NaN : Number(kb) / 1_024;
 }
 

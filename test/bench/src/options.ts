@@ -24,7 +24,7 @@ export const help = `Usage: npm run bench -- [options]
 
 /** The scenarios of `--page`, by server. The comparisons with dtm are not among them, because they need Go. */
 const pageScenarios: Readonly<Record<string, readonly string[]>> = {
-  mariadb: ['restate', 'restate-long', 'long-sagas', 'embedded', 'checkout', 'overload', 'scaling', 'takeover', 'memory', 'other-code'],
+  mariadb: ['restate', 'restate-long', 'long-sagas', 'embedded', 'overload', 'scaling', 'takeover', 'memory', 'other-code'],
   mysql: ['checkout-by-pattern'],
   postgres: ['growth', 'scaling'],
 };

@@ -117,7 +117,16 @@ export function coordinatorEnvironment(
 }
 
 /** Starts an app from the build and waits until it is ready (at most five minutes). Throws an Error that ends with the end of its log. */
-export async function startApp({ name, env, port, readyPath, home, nodeOptions = [], build = dist, node = OWN_NODE }: App): Promise<Running> {
+export async function startApp({
+  name,
+  env,
+  port,
+  readyPath,
+  home,
+  nodeOptions = [],
+  build = dist,
+  node = OWN_NODE,
+}: App): Promise<Running> {
   const app = new LaunchedProcess(node[0], [...node.slice(1), ...nodeOptions, join(build, `apps/${name}/src/main.js`)], {
     name,
     logFile: join(home, `${name}.log`),

@@ -7,14 +7,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import pg from 'pg';
 import type { Transfer } from '../../../support/bank.js';
+import type { Dbos } from '../dbos-sdk.js';
 import { serveRounds } from './rounds.js';
-
-interface Dbos {
-  setConfig(configuration: { readonly name: string; readonly systemDatabaseUrl: string; readonly logLevel: string }): void;
-  registerWorkflow<Work>(work: Work, options: { readonly name: string }): Work;
-  runStep(step: () => Promise<void>, options: { readonly name: string }): Promise<void>;
-  launch(): Promise<void>;
-}
 
 interface DataSource {
   readonly client: { execute(statement: object): Promise<unknown> };

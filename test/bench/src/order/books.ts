@@ -1,7 +1,7 @@
 /** The orders that a benchmark places, and the check that the three databases show exactly those. */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { until } from '../../../support/until.js';
+import { comesTrue } from '../../../support/until.js';
 import type { Database } from '../ground.js';
 import type { Order, Role } from './business.js';
 
@@ -9,6 +9,11 @@ import type { Order, Role } from './business.js';
 const ROWS = 1_000;
 const OPENING_BALANCE = 1_000_000;
 const PRICE = 100;
+/** The last service declines one order in so many, which the other two must then undo. */
+const DECLINED_EVERY = 10;
+
+/** With `hot`, every order takes the same article. */
+export type Articles = 'spread' | 'hot';
 
 export class Books {
   private started = 0;
@@ -23,32 +28,24 @@ export class Books {
       await connection.query(`INSERT IGNORE INTO balance (id, available, held, spent) VALUES ${rows.join(', ')}`);
   }
 
-  /** Counts the next order as committed if `place` succeeds. */
-  async enter(place: (order: Order) => Promise<void>): Promise<void> {
+  /** Places the next order. `place` tells whether it has committed, and this throws if that is the wrong outcome. */
+  async enter(articles: Articles, place: (order: Order) => Promise<boolean>): Promise<void> {
     this.started += 1;
     const row = String(this.started % ROWS);
-    await place({ id: randomUUID(), sku: row, account: row, cents: PRICE });
-    this.committed += 1;
+    const isAffordable = this.started % DECLINED_EVERY !== 0;
+    const cents = isAffordable ? PRICE : OPENING_BALANCE + 1;
+    const hasCommitted = await place({ id: randomUUID(), sku: articles === 'hot' ? '0' : row, account: row, cents });
+    if (hasCommitted !== isAffordable) throw new Error(`an order of ${cents} cents was ${hasCommitted ? 'placed' : 'declined'}`);
+    if (hasCommitted) this.committed += 1;
   }
 
-  /** An order that the last service declines, so that the other two must undo it. */
-  unaffordableOrder(): Order {
-    return { id: randomUUID(), sku: '0', account: '0', cents: OPENING_BALANCE + 1 };
-  }
-
-  /** Throws unless every committed order has taken effect once in each service, and nothing is still reserved. */
+  /**
+   * Throws unless every committed order has taken effect once in each service, and nothing is still reserved. It waits for that, because
+   * the response to a declined order can precede its cancellations.
+   */
   async check(): Promise<void> {
-    const [found, expected] = [await this.read(), this.expected()];
-    if (!isDeepStrictEqual(found, expected))
-      throw new Error(`the books show ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}`);
-  }
-
-  /** The response to an aborted order does not wait for its cancellations. */
-  untilUndone(): Promise<void> {
-    return until('the aborted orders are undone', async () => isDeepStrictEqual(await this.read(), this.expected()), {
-      everyMs: 50,
-      withinMs: 60_000,
-    });
+    const areExact = await comesTrue(async () => isDeepStrictEqual(await this.read(), this.expected()), { everyMs: 20, withinMs: 60_000 });
+    if (!areExact) throw new Error(`the books show ${JSON.stringify(await this.read())} instead of ${JSON.stringify(this.expected())}`);
   }
 
   private expected(): Record<Role, object> {

@@ -1,4 +1,4 @@
-/** The tables and the business SQL of the order's three services, which are the same under both coordinators. */
+/** The tables and the business SQL of the order's three services, which are the same under every coordinator. */
 import { Column, Entity, type EntityManager, MoreThanOrEqual, PrimaryColumn } from 'typeorm';
 import { z } from 'zod';
 
@@ -14,7 +14,7 @@ type Operation = (manager: EntityManager, order: Order) => Promise<unknown>;
 type Operations = Readonly<Record<Op, Operation>>;
 
 @Entity('purchase')
-class Purchase {
+export class Purchase {
   @PrimaryColumn('varchar') id: string;
   @Column('varchar') sku: string;
   @Column('varchar') account: string;
@@ -24,7 +24,7 @@ class Purchase {
 
 /** The units of an article, or the cents of an account. */
 @Entity('balance')
-class Balance {
+export class Balance {
   @PrimaryColumn('varchar') id: string;
   @Column('int') available: number;
   @Column('int') held: number;
@@ -33,10 +33,15 @@ class Balance {
 
 type Place = 'available' | 'held' | 'spent';
 
-function balanceOperations(shareOf: (order: Order) => { readonly id: string; readonly amount: number }): Operations {
+/** The row and the amount that an order takes in inventory or in payment. */
+export function shareOf(role: Role, { sku, account, cents }: Order): { readonly id: string; readonly amount: number } {
+  return role === 'inventory' ? { id: sku, amount: 1 } : { id: account, amount: cents };
+}
+
+function balanceOperations(role: Role): Operations {
   const moving = (from: Place, to: Place): Operation => {
     return async (manager, order) => {
-      const { id, amount } = shareOf(order);
+      const { id, amount } = shareOf(role, order);
       const changes = { [from]: () => `${from} - ${amount}`, [to]: () => `${to} + ${amount}` };
       const { affected } = await manager.update(Balance, { id, [from]: MoreThanOrEqual(amount) }, changes);
       return affected === 1;
@@ -61,8 +66,8 @@ export const operations: Readonly<Record<Role, Operations>> = {
     action: (manager, order) => manager.insert(Purchase, { ...order, status: 'placed' }),
     compensate: cancel,
   },
-  inventory: balanceOperations(({ sku }) => ({ id: sku, amount: 1 })),
-  payment: balanceOperations(({ account, cents }) => ({ id: account, amount: cents })),
+  inventory: balanceOperations('inventory'),
+  payment: balanceOperations('payment'),
 };
 
 export const entities = { order: [Purchase], inventory: [Balance], payment: [Balance] };

@@ -76,9 +76,10 @@ class Orders {
     await this.dtm.send('prepare', transaction);
     try {
       await this.reserve(order);
-      await reserveAtOthers(this.setup, order, fetch);
+      await reserveAtOthers(this.setup, '/reservations', order, fetch);
     } catch (error) {
-      await this.dtm.send('abort', transaction);
+      // Assent's client does not wait for the cancellations either.
+      await this.dtm.send('abort', { ...transaction, wait_result: false });
       throw error;
     }
     await this.dtm.send('submit', transaction);
@@ -92,7 +93,7 @@ class Orders {
     await this.branch({ ...branch, op: 'try' }, order);
   }
 
-  @Post('saga')
+  @Post('listed')
   async saga(@Body() order: Order) {
     const steps = roles.map((role) => ({ action: this.branchUrlOf(role), compensate: this.branchUrlOf(role) }));
     const payloads = roles.map(() => JSON.stringify(order));

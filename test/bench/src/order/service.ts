@@ -1,8 +1,9 @@
 /**
- * The process of one of the order's services. Its argument is `assent` or `dtm`. Each message closes its Nest application, and starts
- * another if it has a `setup`, so that all layouts of a benchmark run on code that V8 has already optimized.
+ * The process of one of the order's services, whose argument names its library. A message with a `setup` starts a Nest application and one
+ * without closes it, so that all layouts of a benchmark run on code that V8 has already optimized.
  */
-import { type INestApplication, Module } from '@nestjs/common';
+import { subscribe } from 'node:diagnostics_channel';
+import { type INestApplication, Module, type ModuleMetadata } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { TypeOrmModule } from '@nestjs/typeorm';
@@ -13,8 +14,22 @@ import type { Setup } from './setup.js';
 // TypeORM takes stack traces, whose mapping would slow down dtm's side in particular.
 process.setSourceMapsEnabled(false);
 
-// dtm's side must not load Assent's library, and pay for its async context.
-const { moduleOf } = process.argv[2] === 'dtm' ? await import('./dtm-service.js') : await import('./assent-service.js');
+// The other products must not load Assent's library, and pay for its async context.
+const { moduleOf } = (await import(`./${process.argv[2]}-service.js`)) as { readonly moduleOf: (setup: Setup) => ModuleMetadata };
+
+/** Those that this process has received, and those that it has sent to its coordinator, so that each request of an order counts once. */
+let requests = 0;
+let coordinatorUrl: string | undefined;
+
+for (const channel of ['http.server.request.start', 'http2.server.stream.start']) {
+  subscribe(channel, () => {
+    requests += 1;
+  });
+}
+subscribe('undici:request:create', (message) => {
+  const { request } = message as { readonly request: { readonly origin: unknown } };
+  if (String(request.origin).replace(/\/$/, '') === coordinatorUrl) requests += 1;
+});
 
 async function start(setup: Setup): Promise<INestApplication> {
   const type = isMysql ? 'mysql' : 'mariadb';
@@ -33,9 +48,13 @@ let running: INestApplication | undefined;
 
 async function replaceApplication(setup: Setup | undefined): Promise<void> {
   await running?.close();
+  coordinatorUrl = setup?.coordinatorUrl;
   running = setup && (await start(setup));
   process.send?.('replaced');
 }
 
-process.on('message', ({ setup }: { readonly setup?: Setup }) => void replaceApplication(setup));
+process.on('message', ({ setup, count }: { readonly setup?: Setup; readonly count?: 'requests' }) => {
+  if (count === undefined) void replaceApplication(setup);
+  else process.send?.(requests);
+});
 process.send?.('loaded');

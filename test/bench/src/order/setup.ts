@@ -6,20 +6,32 @@ export interface Setup {
   readonly role: Role;
   readonly port: number;
   readonly databaseUrl: string;
+  /** For DBOS, this is its database. */
   readonly coordinatorUrl: string;
   readonly serviceUrls: Readonly<Record<Role, string>>;
   /** Further options of Assent's `ParticipantModule`. */
-  readonly options: { readonly keys: string; readonly defaults?: '0.6' };
+  readonly options: { readonly keys: string; readonly defaults?: '0.6' | '0.7'; readonly batches?: boolean };
+  /** The kinds of handlers that a service with Assent declares. */
+  readonly handlers?: readonly Handlers[];
+  /** The folder in which the library of Restate or DBOS is installed. */
+  readonly packages?: string;
+  /** Where the order service listens for Restate. */
+  readonly endpointPort?: number;
 }
+
+/** With `movements`, stock and money share commits. With `grouped`, the order's own row does so too. */
+export type Handlers = 'handwritten' | 'movements' | 'grouped';
 
 type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** Asks inventory and then payment to add their branches. Throws with the status of the first that does not. */
-export async function reserveAtOthers({ serviceUrls }: Setup, order: Order, send: Fetch): Promise<void> {
-  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(order) };
-  for (const url of [serviceUrls.inventory, serviceUrls.payment]) {
-    const response = await send(`${url}/reservations`, request);
-    const text = await response.text();
-    if (!response.ok) throw new HttpException(text, response.status);
-  }
+/** Throws with the status of the response, unless that is a success. */
+export async function postOrder(url: string, order: Order, send: Fetch = fetch): Promise<void> {
+  const response = await send(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(order) });
+  const text = await response.text();
+  if (!response.ok) throw new HttpException(text, response.status);
+}
+
+/** Asks inventory and then payment to add their branches. */
+export async function reserveAtOthers({ serviceUrls }: Setup, path: string, order: Order, send: Fetch): Promise<void> {
+  for (const url of [serviceUrls.inventory, serviceUrls.payment]) await postOrder(url + path, order, send);
 }

@@ -1,18 +1,19 @@
 /** One side of a comparison: three services, their coordinator nodes and four databases, which can be rearranged between measurements. */
 import type { Pool } from 'undici';
 import { freePort } from '../../../support/ports.js';
-import { cpuUs } from '../gauges.js';
+import { residentMb, serverStatus } from '../gauges.js';
 import type { Database, Ground } from '../ground.js';
-import { post, type Work } from '../load/index.js';
-import { type Asked, type Running, startAsked } from '../processes.js';
+import { type Asked, startAsked } from '../processes.js';
 import { Books } from './books.js';
 import { type Order, type Role, roles } from './business.js';
-import type { Network } from './network.js';
-import { type Product, signingKeyOf } from './products.js';
+import { loopback, type Network } from './network.js';
+import { type CoordinatorNode, nodeOf, type Product, signingKeyOf } from './products.js';
 import type { Setup } from './setup.js';
 
-export const patterns = ['tcc', 'saga'] as const;
-export type Pattern = (typeof patterns)[number];
+/** Unlike `Com_commit`, this counter includes single statements that commit by themselves, as those of dtm do. */
+const WRITING_COMMITS = 'trx_rw_commits';
+
+export type Costs = Readonly<Record<'requests' | 'statements' | 'commits', number>>;
 
 /** The number of nodes, and the one that the inventory service uses. The other two services always use the first. */
 const layouts = {
@@ -37,7 +38,7 @@ async function byRole<Value>(create: (role: Role) => Promise<Value>): Promise<By
 
 export class OrderSystem {
   readonly books: Books;
-  private readonly nodes: Running[] = [];
+  private readonly nodes: CoordinatorNode[] = [];
   private network: Network | undefined;
 
   private constructor(
@@ -49,27 +50,30 @@ export class OrderSystem {
     this.books = new Books(databases);
   }
 
-  /** Call `arrange` before placing orders. */
+  /** Starts with one node on loopback. */
   static async start(ground: Ground, product: Product): Promise<OrderSystem> {
     const store = await ground.mariadbDatabase();
+    await store.connection.query(`SET GLOBAL innodb_monitor_enable = '${WRITING_COMMITS}'`);
     await product.createTables?.(store.url);
     const databases = await byRole(() => ground.mariadbDatabase());
     const services = await byRole(async () => {
-      const program = ground.started(await startAsked('order/service', [product.library], product.build));
+      const program = ground.started(await startAsked('order/service', [product.library], product.build, nodeOf(product)));
       const port = await freePort();
       const url = `http://127.0.0.1:${port}`;
       return { program, port, url, pool: ground.pool(url) };
     });
-    return new OrderSystem(product, services, databases, store.url);
+    const system = new OrderSystem(product, services, databases, store.url);
+    await system.arrange(loopback, 'one_node');
+    return system;
   }
 
-  /** Keeps the nodes that it can, which are warm. Then proves that a declined order is undone. */
+  /** Keeps the nodes that it can, which are warm. */
   async arrange(network: Network, layout: Layout): Promise<void> {
     const { nodes, services, product } = this;
     const wanted = layouts[layout];
     for (const role of roles) await services[role].program.ask({});
     const kept = network === this.network ? wanted.nodes : 0;
-    for (const node of nodes.splice(kept)) await node.stop();
+    for (const node of nodes.splice(kept)) await node.stop?.();
     this.network = network;
 
     const serviceUrls = await byRole((role) => network(services[role].url));
@@ -83,33 +87,39 @@ export class OrderSystem {
         coordinatorUrl: await network(node.baseUrl),
         serviceUrls,
         options: { keys: signingKeyOf(role), ...product.options },
+        ...product.setup,
       };
       await services[role].program.ask({ setup });
     }
 
+    await product.deploy?.();
     await this.books.open();
-    for (const pattern of patterns) await this.place('order', pattern, this.books.unaffordableOrder(), 409);
-    await this.books.untilUndone();
   }
 
-  /** A saga is a single request, so two services take turns in starting it. Otherwise a second node would have nothing to do. */
-  ordering(pattern: Pattern): Work {
-    const initiators: readonly Role[] = pattern === 'saga' ? ['order', 'inventory'] : ['order'];
-    let turn = 0;
-    return () => {
-      turn += 1;
-      const initiator = initiators[turn % initiators.length]!;
-      return this.books.enter((order) => this.place(initiator, pattern, order, 201));
+  /** Sends an order to a route of the order service, and tells whether it has committed. Throws unless it is placed or declined. */
+  async place(path: string, order: Order): Promise<boolean> {
+    const request = { method: 'POST', path, headers: { 'content-type': 'application/json' }, body: JSON.stringify(order) } as const;
+    const { statusCode, body } = await this.services.order.pool.request(request);
+    const text = await body.text();
+    if (statusCode !== 201 && statusCode !== 409) throw new Error(`${path} of ${this.product.library} answered ${statusCode}: ${text}`);
+    return statusCode === 201;
+  }
+
+  /** The totals so far. All but the requests include what the idle installations do meanwhile. */
+  async costs(): Promise<Costs> {
+    const { connection } = this.databases.order;
+    const requests = await byRole(async (role) => Number(await this.services[role].program.ask({ count: 'requests' })));
+    const [[commits]] = await connection.query('SELECT `count` AS n FROM information_schema.innodb_metrics WHERE name = ?', [
+      WRITING_COMMITS,
+    ]);
+    return {
+      requests: requests.order + requests.inventory + requests.payment,
+      statements: await serverStatus(connection, 'Questions'),
+      commits: Number(commits?.n),
     };
   }
 
-  servicesCpuUs(): number {
-    return roles.reduce((sum, role) => sum + cpuUs(this.services[role].program.pid), 0);
-  }
-
-  private place(initiator: Role, pattern: Pattern, order: Order, expectedStatus: number): Promise<void> {
-    return post(this.services[initiator].pool, `/${pattern}`, JSON.stringify(order), (status, text) => {
-      if (status !== expectedStatus) throw new Error(`a ${pattern} order of ${this.product.library} was answered with ${status}: ${text}`);
-    });
+  peakMbOfNode(): number {
+    return residentMb(this.nodes[0]?.process?.pid, 'VmHWM');
   }
 }

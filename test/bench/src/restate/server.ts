@@ -17,8 +17,24 @@ export const INLINE_PATH = '/sagas/inline';
 export const TEN_PATH = '/sagas/ten';
 export const LONG_PATH = '/sagas/long';
 
-/** Installs and starts Restate and its service. Returns the URL of its ingress, once an invocation has succeeded there. */
+export interface RestateServer {
+  /** The URL of its ingress. */
+  readonly baseUrl: string;
+  /** The folder in which it and its SDK are installed. */
+  readonly packages: string;
+  /** Registers the service at `uri`, and waits until an invocation of `path` has succeeded. */
+  deploy(uri: string, path: string): Promise<void>;
+}
+
+/** Starts Restate with a service whose steps do nothing. Returns the URL of its ingress. */
 export async function startRestate(ground: Ground): Promise<string> {
+  const server = await startRestateServer(ground);
+  const service = ground.started(await startProgram('restate/service', (port) => [server.packages, port]));
+  await server.deploy(service.baseUrl, INLINE_PATH);
+  return server.baseUrl;
+}
+
+export async function startRestateServer(ground: Ground): Promise<RestateServer> {
   const cwd = ground.install(PACKAGES);
   const [fabric, admin, ingress] = [await freePort(), await freePort(), await freePort()];
   const listener = (port: number) => `bind-address = "127.0.0.1:${port}"\nadvertised-address = "http://127.0.0.1:${port}/"`;
@@ -45,10 +61,14 @@ export async function startRestate(ground: Ground): Promise<string> {
     },
   );
   ground.started({ stop: () => server.kill() });
-  const { baseUrl: uri } = ground.started(await startProgram('restate/service', (port) => [cwd, port]));
-  await server.until(() => accepts(admin, '/deployments', { uri }), READY_WITHIN_MS);
-  await server.until(() => accepts(ingress, INLINE_PATH, {}), READY_WITHIN_MS);
-  return `http://127.0.0.1:${ingress}`;
+  return {
+    baseUrl: `http://127.0.0.1:${ingress}`,
+    packages: cwd,
+    async deploy(uri, path) {
+      await server.until(() => accepts(admin, '/deployments', { uri }), READY_WITHIN_MS);
+      await server.until(() => accepts(ingress, path, {}), READY_WITHIN_MS);
+    },
+  };
 }
 
 async function accepts(port: number, path: string, body: object): Promise<boolean> {

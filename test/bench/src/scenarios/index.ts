@@ -19,7 +19,7 @@ import { longSagas } from './long-sagas.js';
 import { memory } from './memory.js';
 import { nats } from './nats.js';
 import { open } from './open.js';
-import { baselineOrder, order } from './order.js';
+import { baselineOrder, order, orderSetups } from './order.js';
 import { orderOverload } from './order-overload.js';
 import { otherCode } from './other-code.js';
 import { overload } from './overload.js';
@@ -45,6 +45,7 @@ export type { Bench, Scenario } from './scenario.js';
 
 export const scenarios: readonly Scenario[] = [
   order,
+  orderSetups,
   restate,
   restateLong,
   longSagas,
@@ -90,11 +91,11 @@ export const scenarios: readonly Scenario[] = [
   raw,
 ];
 
-/** The named scenarios, or else all but the slow `cleanup` and `order`, and those that lack their option. Throws for unknown names. */
+/** The named scenarios, or else all but the slowest ones and those that lack their option. Throws for unknown names. */
 export function chosenScenarios(names: readonly string[], given: Pick<Options, 'target' | 'baseline'>): readonly Scenario[] {
   const unknown = names.filter((name) => scenarios.every((scenario) => scenario.name !== name));
   if (unknown.length > 0) throw new Error(`Unknown scenario ${unknown.join(', ')}. Use --list to see all scenarios`);
   if (names.length > 0) return scenarios.filter(({ name }) => names.includes(name));
-  const skipped = [cleanup, order, given.target === null && target, given.baseline === null && baseline];
+  const skipped = [cleanup, order, orderSetups, given.target === null && target, given.baseline === null && baseline];
   return scenarios.filter((scenario) => !skipped.includes(scenario));
 }

@@ -1,87 +1,119 @@
-/** An order across three NestJS and TypeORM services, against dtm and against an earlier checkout. */
-import { addResults, contest, looping, noteCpu, ratiosOf, warmUp } from '../contest.js';
+/** An order across three NestJS and TypeORM services, against other products, in other setups, and against an earlier checkout. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ALONE, BUSY, compare, type Entrants, warmUpAll } from '../order/comparison.js';
 import { loopback, startDelayedNetwork } from '../order/network.js';
-import { assentProduct, dtmProduct, type Product } from '../order/products.js';
-import { OrderSystem, type Pattern, patterns } from '../order/system.js';
+import { assentProduct, dbosProduct, dtmProduct, noCoordinator, restateProduct } from '../order/products.js';
+import { OrderSystem } from '../order/system.js';
 import { buildOfBaseline } from './baseline.js';
-import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
+import type { Bench, Scenario } from './scenario.js';
 
-type Sides = readonly [ours: OrderSystem, theirs: OrderSystem];
-
-/** Multiples of `warmUpMs`. Only the first layout has new service processes. */
-const WARM_UPS = { first: 8, later: 3 };
+const handlers = ['handwritten', 'movements', 'grouped'] as const;
 
 export const order: Scenario = {
   name: 'order',
-  title: 'an order across three NestJS services, by TCC and by saga, against dtm (needs Go)',
+  title: 'an order across three NestJS services, against dtm (needs Go), Restate, DBOS and no coordinator',
+  async run(bench) {
+    await compareTcc(bench);
+    // Idle installations use some CPU time too, so only those of one pattern run at a time.
+    await bench.ground.clear();
+    await compareSagas(bench);
+  },
+};
+
+/** `twin` is a second installation like `handwritten`, whose distance from it shows the error of the method. */
+async function compareTcc(bench: Bench): Promise<void> {
+  const { ground } = bench;
+  await compareUnderEachLoad(bench, 'tcc', {
+    dtm: [await OrderSystem.start(ground, dtmProduct(ground)), '/tcc'],
+    twin: [await OrderSystem.start(ground, assentProduct(ground)), '/tcc/handwritten'],
+    ...(await startAssent(bench, 'tcc')),
+    none: [await OrderSystem.start(ground, noCoordinator), '/tcc'],
+  });
+}
+
+async function compareSagas(bench: Bench): Promise<void> {
+  const { ground } = bench;
+  await compareUnderEachLoad(bench, 'saga', {
+    restate: [await OrderSystem.start(ground, await restateProduct(ground)), '/saga'],
+    ...(await startAssent(bench, 'saga')),
+    dbos: [await OrderSystem.start(ground, await dbosProduct(ground)), '/saga'],
+    none: [await OrderSystem.start(ground, noCoordinator), '/saga'],
+  });
+}
+
+/** One installation serves all kinds of handlers. */
+async function startAssent({ ground }: Bench, pattern: string): Promise<Entrants> {
+  const system = await OrderSystem.start(ground, assentProduct(ground, { setup: { handlers } }));
+  return Object.fromEntries(handlers.map((kind) => [kind, [system, `/${pattern}/${kind}`] as const]));
+}
+
+async function compareUnderEachLoad(bench: Bench, pattern: string, entrants: Entrants): Promise<void> {
+  const coldShares = await warmUpAll(bench, entrants);
+  for (const [name, share] of Object.entries(coldShares)) bench.figures.add(`order.${pattern}.cold.${name}`, 'ratio', share);
+  for (const { inFlight } of [BUSY, ALONE]) {
+    for (const articles of ['spread', 'hot'] as const)
+      await compare(bench, `order.${pattern}.${articles}`, entrants, { articles, inFlight });
+  }
+}
+
+export const orderSetups: Scenario = {
+  name: 'order-setups',
+  title: 'that order against dtm on two nodes, with 1 ms per hop, on Node 20 and as a listed saga (needs Go)',
   async run(bench) {
     const { ground } = bench;
-    const sides = await startSides(bench, assentProduct(ground, { options: { defaults: '0.6' } }), dtmProduct(ground));
-    const networks = { loopback, delayed: await startDelayedNetwork(ground) };
-    let warmUps = WARM_UPS.first;
-    for (const [name, network] of Object.entries(networks)) {
-      for (const layout of ['one_node', 'two_nodes'] as const) {
-        for (const side of sides) await side.arrange(network, layout);
-        for (const pattern of patterns) {
-          await warmUpBoth(bench, sides, pattern, warmUps);
-          for (const inFlight of [FULL_LOAD, 8, 1]) await compare(bench, `order.${name}.${layout}`, sides, pattern, inFlight);
-        }
-        warmUps = WARM_UPS.later;
-      }
-    }
+    const dtm = dtmProduct(ground);
+    const [theirs, ours] = [await OrderSystem.start(ground, dtm), await OrderSystem.start(ground, assentProduct(ground))];
+    const measure = async (stage: string, entrants: Entrants) => {
+      await warmUpAll(bench, entrants);
+      for (const load of [BUSY, ALONE]) await compare(bench, `order-setups.${stage}`, entrants, load);
+    };
+    const byTcc: Entrants = { dtm: [theirs, '/tcc'], assent: [ours, '/tcc/handwritten'] };
+
+    await measure('listed', { dtm: [theirs, '/listed'], assent: [ours, '/listed/handwritten'] });
+    for (const system of [theirs, ours]) await system.arrange(loopback, 'two_nodes');
+    await measure('two_nodes', byTcc);
+    const delayed = await startDelayedNetwork(ground);
+    for (const system of [theirs, ours]) await system.arrange(delayed, 'one_node');
+    await measure('delayed', byTcc);
+    await measure('node_20', {
+      dtm: [await OrderSystem.start(ground, { ...dtm, nodeVersion: 20 }), '/tcc'],
+      assent: [await OrderSystem.start(ground, assentProduct(ground, { nodeVersion: 20 })), '/tcc/handwritten'],
+    });
   },
 };
 
-/** Neither side sets `defaults`, which the earlier checkout may not know. */
 export const baselineOrder: Scenario = {
   name: 'baseline-order',
-  title: 'the same TCC order on one node and on two, against the coordinator and the library of --baseline',
+  title: 'that order on one node and on two, against the coordinator and the library of --baseline',
   async run(bench) {
-    const { ground, baseline, say } = bench;
+    const { ground, baseline, figures, say } = bench;
     if (baseline === null) return say('skipped: it requires --baseline DIR');
-    const sides = await startSides(bench, assentProduct(ground), assentProduct(ground, { build: buildOfBaseline(bench) }));
-    const stages = [
-      { layout: 'one_node', levels: [FULL_LOAD, 1], warmUps: WARM_UPS.first },
-      { layout: 'one_of_two_nodes', levels: [FULL_LOAD, 1], warmUps: WARM_UPS.later },
-      { layout: 'two_nodes', levels: [1], warmUps: WARM_UPS.later },
-    ] as const;
-    for (const { layout, levels, warmUps } of stages) {
-      for (const side of sides) await side.arrange(loopback, layout);
-      await warmUpBoth(bench, sides, 'tcc', warmUps);
-      for (const inFlight of levels) await compare(bench, `baseline-order.${layout}`, sides, 'tcc', inFlight);
+    const build = buildOfBaseline(bench);
+    const options = { batches: true, ...newestDefaultsOf(baseline) };
+    const theirs = await OrderSystem.start(ground, assentProduct(ground, { build, options }));
+    const unchanged = await OrderSystem.start(ground, assentProduct(ground, { options }));
+    const ours = await OrderSystem.start(ground, assentProduct(ground));
+    const entrantsAt = (path: string): Entrants => ({ theirs: [theirs, path], same_defaults: [unchanged, path], ours: [ours, path] });
+    const measure = async (layout: string, pattern: string, load = ALONE) => {
+      const stage = `baseline-order.${layout}.${pattern}`;
+      figures.add(`${stage}.${load.inFlight}.ratio`, 'ratio', await compare(bench, stage, entrantsAt(`/${pattern}/handwritten`), load));
+    };
+
+    for (const pattern of ['tcc', 'saga']) {
+      await warmUpAll(bench, entrantsAt(`/${pattern}/handwritten`));
+      for (const load of [BUSY, ALONE]) await measure('one_node', pattern, load);
+    }
+    figures.add('baseline-order.peak_memory_ratio', 'ratio', ours.peakMbOfNode() / theirs.peakMbOfNode());
+    for (const layout of ['one_of_two_nodes', 'two_nodes'] as const) {
+      for (const system of [theirs, unchanged, ours]) await system.arrange(loopback, layout);
+      await measure(layout, 'tcc');
     }
   },
 };
 
-async function startSides({ ground }: Bench, ours: Product, theirs: Product): Promise<Sides> {
-  return [await OrderSystem.start(ground, ours), await OrderSystem.start(ground, theirs)];
-}
-
-async function warmUpBoth({ settings }: Bench, [ours, theirs]: Sides, pattern: Pattern, warmUps: number): Promise<void> {
-  const contenders = { ours: looping(ours.ordering(pattern)), theirs: looping(theirs.ordering(pattern)) };
-  // On a slow machine, tries time out if cold processes get the full load at once.
-  await warmUp(contenders, 8, settings.warmUpMs);
-  await warmUp(contenders, FULL_LOAD, (warmUps - 1) * settings.warmUpMs);
-  for (const side of [ours, theirs]) await side.books.untilUndone();
-}
-
-async function compare({ settings, figures, say }: Bench, stage: string, sides: Sides, pattern: Pattern, inFlight: number): Promise<void> {
-  const cpuUs = { ours: [] as number[], theirs: [] as number[] };
-  const contender = (side: OrderSystem, rounds: number[]) => noteCpu(looping(side.ordering(pattern)), () => side.servicesCpuUs(), rounds);
-  const contenders = { ours: contender(sides[0], cpuUs.ours), theirs: contender(sides[1], cpuUs.theirs) };
-  // A round must be several times as long as an order, which takes longest under full load.
-  const roundMs = inFlight === FULL_LOAD ? settings.roundMs : settings.roundMs / 3;
-  const results = await contest(contenders, inFlight, { rounds: settings.rounds, roundMs });
-  for (const side of sides) await side.books.check();
-
-  const prefix = `${stage}.${pattern}.${inFlight}`;
-  addResults(figures, prefix, results);
-  figures.add(`${prefix}.ratio`, 'ratio', ratiosOf(results.ours, results.theirs));
-  for (const [name, rounds] of Object.entries(cpuUs))
-    figures.add(
-      `${prefix}.${name}.services_cpu_ms`,
-      'ms',
-      rounds.map((us) => us / 1_000),
-    );
-  say(`${prefix}.ratio ${figures.value(`${prefix}.ratio`)?.toFixed(2)}`);
+function newestDefaultsOf(checkout: string): { readonly defaults?: '0.6' | '0.7' } {
+  const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as { readonly version: string };
+  const defaults = (['0.7', '0.6'] as const).find((since) => version.localeCompare(since, 'en', { numeric: true }) >= 0);
+  return defaults === undefined ? {} : { defaults };
 }

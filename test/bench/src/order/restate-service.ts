@@ -1,0 +1,45 @@
+/**
+ * A service of the order with Restate. The order's handler calls the services in `ctx.run`, and is served over HTTP/2, so it needs no
+ * replay. As with the other products, the customer calls the order service, which starts the saga under the order's id.
+ */
+import { createServer } from 'node:http2';
+import { Body, Controller, HttpException, type ModuleMetadata, Post } from '@nestjs/common';
+import { Pool } from 'undici';
+import { post } from '../load/index.js';
+import { type Context, loadSdk } from '../restate/sdk.js';
+import type { Order } from './business.js';
+import type { Setup } from './setup.js';
+import { moduleWithSteps, Steps } from './steps.js';
+
+@Controller()
+class Orders {
+  private readonly ingress: Pool;
+
+  constructor(private readonly steps: Steps) {
+    this.ingress = new Pool(steps.setup.coordinatorUrl, { keepAliveTimeout: 60_000 });
+  }
+
+  onModuleInit(): void {
+    const { packages = '', endpointPort } = this.steps.setup;
+    const sdk = loadSdk(packages);
+    const checkout = async (context: Context, order: Order) => {
+      const isPlaced = await this.steps.runAll(order, (name, step) => context.run(name, step));
+      if (!isPlaced) throw new sdk.TerminalError('The order is declined', { errorCode: 409 });
+    };
+    const services = [sdk.service({ name: 'orders', handlers: { checkout, ready: async () => true } })];
+    createServer(sdk.createEndpointHandler({ services })).listen(endpointPort, '127.0.0.1');
+  }
+
+  @Post('saga')
+  saga(@Body() order: Order) {
+    const headers = { 'content-type': 'application/json', 'idempotency-key': order.id };
+    const check = (status: number, text: string) => {
+      if (status !== 200) throw new HttpException(text, status);
+    };
+    return post(this.ingress, '/orders/checkout', JSON.stringify(order), check, headers);
+  }
+}
+
+export function moduleOf(setup: Setup): ModuleMetadata {
+  return moduleWithSteps(setup, Orders);
+}
