@@ -8,7 +8,8 @@ const UNCHECKED_PAGES = ['getting-started.md', 'performance.md', 'reliability.md
 const QUOTING_PAGES = ['database-clients.md', 'two-services.md', 'recipes.md'];
 
 const guides = usersPages.filter((page) => ![...UNCHECKED_PAGES, ...QUOTING_PAGES].includes(basename(page)));
-const inGuides = ['README.md', ...guides.map((page) => `docs/${page}`)].flatMap(blocksOfPage);
+/** The first three blocks of the README are quoted too. */
+const inGuides = [...blocksOfPage('README.md').slice(3), ...guides.flatMap((page) => blocksOfPage(`docs/${page}`))];
 const examples = examplesOfLibraries();
 
 const MISTAKES = [

@@ -100,15 +100,13 @@ describe('the documents', () => {
     expect(documents.flatMap(linksOf).filter((link) => !isPacked(targetOf(link)))).toEqual([]);
   });
 
-  it('show in the README exactly the file, commands and output that test/outside runs', () => {
+  it('show in the README exactly the code of examples/checkout, and the installation that test/outside runs', () => {
     const readme = readFileSync('README.md', 'utf8');
-    const blocks = [...readme.matchAll(/^```js\n([\s\S]*?)^```$/gm)].map(([, block]) => block);
-    const steps = [...readme.matchAll(/^(.*node .*?) +# (.*)$/gm)].map(([, commands, lines]) => ({
-      commands,
-      expected: lines?.split(', '),
-    }));
-    expect(blocks).toEqual([withoutNest.files[0]?.text]);
-    expect(steps).toEqual(withoutNest.steps.filter(({ commands }) => commands.includes('first.mjs')));
+    const unindented = (code = '') => code.replace(/^ +/gm, '');
+    const blocks = [...readme.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block]) => unindented(block));
+    const quoted = ['order/checkout.service', 'inventory/inventory.controller', 'inventory/reserve-stock.branch'];
+    const sources = quoted.map((file) => unindented(readFileSync(`examples/checkout/src/${file}.ts`, 'utf8')));
+    expect(sources).toEqual(blocks.slice(0, quoted.length).map((block) => expect.stringContaining(block)));
     expect(readme).toContain(withoutNest.steps[0]?.commands);
   });
 });
