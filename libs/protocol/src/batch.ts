@@ -10,6 +10,13 @@ export const MAX_BATCH_CALLS = 64;
 /** The size limit of the request's body. It is also the default limit of nginx and Fastify. */
 export const MAX_BATCH_BYTES = 1_048_576;
 
+/** The headers of a response. The last two ask proxies not to compress or buffer the lines. */
+export const BATCH_HEADERS = {
+  'content-type': 'application/x-ndjson',
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
+};
+
 const CONTRACT_SUFFIX = '._batch';
 const BATCH_OP = 'calls';
 const ID_PREFIX = 'batch/';

@@ -1,6 +1,6 @@
 /** What the coordinator does about a proxy that holds back the lines of a batch (docs/internals/calls.md#batched-calls). */
 import type { ServerResponse } from 'node:http';
-import { BatchingServer, lineOf } from '../../test/batching-server.js';
+import { BatchingServer, lineOf, OFFER } from '../../test/batching-server.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -54,4 +54,13 @@ it.each([
   await rig.calls('ab');
   expect(rig.batches.at(-1)).toEqual(['a', 'b']);
   expect(buffered).toEqual([]);
+});
+
+it('lets slow calls share batches only within their contract and op, if the participant offers that', async () => {
+  const other = { endpoint: { contract: 'inventory.other' } };
+  rig.onSingle = (response) => response.writeHead(204, { ...OFFER, 'assent-took-ms': '900', 'assent-slow-batches': '1' }).end();
+  for (const slow of [{}, other, { op: 'confirm' } as const]) await rig.call('x', slow);
+  const quick = [rig.call('g', { op: 'cancel' }), rig.call('h', { ...other, op: 'cancel' })];
+  await Promise.all([rig.calls('ab'), rig.calls('cd', other), rig.calls('ef', { op: 'confirm' }), ...quick]);
+  expect(rig.batches.map((gids) => gids.join('')).sort()).toEqual(['ab', 'cd', 'ef', 'gh']);
 });

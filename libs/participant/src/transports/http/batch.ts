@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { setImmediate } from 'node:timers';
 import { inSpanOf } from '@assent/context';
 import type { LocalCall } from '@assent/embedded';
-import { type BatchedCall, BatchFormatError, type BatchLine, readBatch } from '@assent/protocol';
+import { BATCH_HEADERS, type BatchedCall, BatchFormatError, type BatchLine, readBatch } from '@assent/protocol';
 import { ProblemError } from '../../core/problems.js';
 import type { BranchEndpoint, OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
 import { type HttpAnswer, localResponderOf } from '../../service/endpoint/responses.js';
@@ -28,9 +28,6 @@ export interface StreamedAnswer extends HttpAnswer {
     readonly ended: Promise<void>;
   };
 }
-
-/** The last two ask proxies not to compress or buffer the lines. */
-const HEADERS = { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store, no-transform', 'x-accel-buffering': 'no' };
 
 /** Returns a function that resolves as soon as the first call has ended. It throws `ProblemError` only before any call has started. */
 export function batchResponderOf(endpoint: BranchEndpoint, onUnexpected: OnUnexpected) {
@@ -110,7 +107,7 @@ class Lines {
     if (text === '') return;
     if (begin !== null || sink !== null) this.text = '';
     this.begin = null;
-    if (begin !== null) begin({ status: 200, headers: HEADERS, body: text, ...(this.open > 0 && { rest: this.rest() }) });
+    if (begin !== null) begin({ status: 200, headers: BATCH_HEADERS, body: text, ...(this.open > 0 && { rest: this.rest() }) });
     else if (this.open > 0) sink?.write(text);
     else {
       sink?.end(text);
