@@ -77,7 +77,7 @@ describe('The documentation of the API', () => {
     const sent = all.filter(([, path = '']) => !administered.test(path));
     expect(sent.map(([, path]) => path?.split('/').at(-1))).toEqual([
       ...['transactions', 'transactions', 'transactions', 'branches', 'submit', 'transactions', 'abort'],
-      ...['transactions', 'signals', 'payloads', 'transactions'],
+      ...['transactions', 'signals', 'payloads', 'commands', 'transactions'],
       ...['stop', 'policies', 'versions'],
       ...['pause', 'resume', 'reset', 'wake', 'discard', 'run', 'transactions', 'abort'],
     ]);
@@ -91,7 +91,7 @@ describe('The documentation of the API', () => {
       });
       // The request reached the scripted engine, so everything before it accepted the content.
       expect(api.logged.pop()).toMatchObject({ fields: { err: { message: expect.stringMatching(/^The test scripted no/) } } });
-      expect(answer.statusCode).toBe(500);
+      expect(url === '/v1/commands' ? answer.json().status : answer.statusCode).toBe(500);
     }
   });
 

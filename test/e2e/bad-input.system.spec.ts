@@ -34,6 +34,7 @@ const legal = {
   },
   register: { id: 'a', contract: 'inventory.reserve', payload: { a: 1 }, run: 'coordinator', after: [], timeoutMs: 10 },
   submit: { branches: ['a', 'b'], wait: 'final', timeoutMs: 10 },
+  runCommands: { commands: [{ name: 'submit', gid: GID, headers: { 'assent-join-token': 'a' }, body: '{}' }] },
   abort: { reason: { code: 'WHY', message: 'because' }, wait: 'final', timeoutMs: 10 },
   signal: { name: 'approved', id: 'a1', payload: { by: 'ada' }, wait: 'final', timeoutMs: 10 },
   signalByKey: { target: { saga: 'inventory.takeBack', key: 'order-77', createdBy: 'order' }, name: 'approved', payload: { by: 'ada' } },

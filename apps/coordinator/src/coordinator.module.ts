@@ -11,6 +11,7 @@ import { Credentials } from './rest/credentials.js';
 import { egressPolicy } from './rest/egress-log.js';
 import { EngineHandle, Log, Observers, StoreHandle, WallClock } from './rest/handles.js';
 import { ProblemFilter, RefusedWaits } from './rest/http/problems.js';
+import { HeldBytes, sharePerPrincipal } from './rest/http/quota.js';
 import { ClockWatch } from './runtime/clock-watch.js';
 import { Runtime } from './runtime/runtime.js';
 
@@ -31,6 +32,7 @@ export function coordinatorModule(configuration: Configuration, observers: Obser
       { provide: Metrics, useValue: observers.metrics.registry },
       { provide: EgressPolicy, useValue: egressPolicy(configuration, observers.logger, 'Branch call', branchOrigins) },
       { provide: APP_FILTER, useClass: ProblemFilter },
+      { provide: HeldBytes, useValue: new HeldBytes(configuration.limits.heldBytes, sharePerPrincipal(configuration.access)) },
       RefusedWaits,
       StoreHandle,
       EngineHandle,

@@ -1,7 +1,7 @@
 /** Formats transactions as rows of dtm's tables. Empty fields are omitted, because some clients cannot read `null`. */
 import type { BranchDefinition, BranchView, Definition, Op, OpView, TransactionView } from '@assent/protocol';
 import type { FastifyReply } from 'fastify';
-import { LOCAL_PRINCIPAL, mayReadPayloads, type Ownership, type Principal, principalOf } from '../rest/access/index.js';
+import { LOCAL_PRINCIPAL, mayReadPayloads, type Ownership, type Principal, principalOf, senderOf } from '../rest/access/index.js';
 import { isoTime } from '../rest/api/responses.js';
 import type { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { DtmError, hasCode } from './answers.js';
@@ -43,7 +43,7 @@ export class DtmQueries {
   private async find(gid: string, reply: FastifyReply) {
     const engine = this.engine.get();
     try {
-      await this.ownership.check(reply, gid, engine);
+      await this.ownership.check(senderOf(reply), gid, engine);
       const [view, [row]] = await Promise.all([engine.get(gid, []), this.store.get().store.readMany([gid])]);
       return row === undefined ? null : { view, definition: JSON.parse(row.definition) as Definition, creator: row.createdBy };
     } catch (error) {

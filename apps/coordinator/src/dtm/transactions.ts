@@ -3,7 +3,7 @@ import type { AbortRequest, BeginRequest, BeginResult } from '@assent/engine';
 import { readTrace } from '@assent/observability';
 import { type Definition, hasReached, type OpView, type TransactionView } from '@assent/protocol';
 import type { FastifyReply } from 'fastify';
-import { type Ownership, principalOf } from '../rest/access/index.js';
+import { type Ownership, principalOf, senderOf } from '../rest/access/index.js';
 import type { EngineHandle, StoreHandle } from '../rest/handles.js';
 import { contentHash, newGid } from '../rest/ids.js';
 import { requesterOf, type Waiting } from '../transactions/waiting.js';
@@ -57,7 +57,7 @@ export class DtmTransactions {
     const { gid, givenGid } = readGid(textOf(fields.gid));
     const engine = this.engine.get();
     try {
-      await this.ownership.checkInitiator(reply, gid, engine);
+      await this.ownership.checkInitiator(senderOf(reply), gid, engine);
       await engine.register(gid, { branch, waitMs: 0, maxBranches: this.definitions.maxBranches });
     } catch (error) {
       const isUnexpected = !hasCode(error, 'not_found', 'already_decided', 'coordinator_driven');
@@ -154,7 +154,7 @@ export class DtmTransactions {
   async find({ gid, givenGid }: DtmGid, reply: FastifyReply): Promise<TransactionView> {
     const engine = this.engine.get();
     try {
-      await this.ownership.checkInitiator(reply, gid, engine);
+      await this.ownership.checkInitiator(senderOf(reply), gid, engine);
       return await engine.get(gid, []);
     } catch (error) {
       throw hasCode(error, 'not_found') ? failure(`no trans with gid: ${givenGid} found`) : error;

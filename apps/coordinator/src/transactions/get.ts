@@ -6,7 +6,7 @@ import { readMilestone, readTimeout } from '@assent/transport/api';
 import { Body, Controller, Param, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration, type LinkTemplate } from '../configuration/index.js';
-import { Caller, Ownership, openTo, type Principal, principalOf } from '../rest/access/index.js';
+import { Caller, Ownership, openTo, type Principal, principalOf, senderOf } from '../rest/access/index.js';
 import { callsFor, viewFor } from '../rest/api/masking.js';
 import { checked, type QueryText, readGid } from '../rest/api/requests.js';
 import { detailSchema } from '../rest/api/response-schemas.js';
@@ -104,7 +104,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
     const parts = include === undefined ? [] : readParts(include);
     const engine = this.engine.get();
     // Callers with the role `service` may read only transactions that they began or joined.
-    await this.ownership.check(reply, gid, engine);
+    await this.ownership.check(senderOf(reply), gid, engine);
     const view = viewFor(principalOf(reply).role, await engine.get(gid, resultsOf?.split(',')), this.configuration.plainFields);
     if (parts.length === 0 && this.configuration.links.length === 0) {
       sendTransaction(reply, 200, view);
@@ -144,7 +144,7 @@ curl -s 'localhost:4100/v1/transactions/order-77?include=attempts,audit'`,
     const until = readMilestone(requested.until);
     const timeoutMs = this.waiting.timeoutOf(readTimeout(requested.timeoutMs));
     const engine = this.engine.get();
-    await this.ownership.check(reply, gid, engine);
+    await this.ownership.check(senderOf(reply), gid, engine);
     const view = await this.waiting.waitFor(gid, until, timeoutMs, requesterOf(reply));
     sendWaited(reply, viewFor(principalOf(reply).role, view, this.configuration.plainFields), until);
   }

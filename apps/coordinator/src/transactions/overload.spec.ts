@@ -47,6 +47,14 @@ describe('An overloaded node', () => {
     expect(begun).toEqual([]);
   });
 
+  it('judges each start of a shared request by itself', async () => {
+    const commands = ['new', 'known'].map((gid) => ({ name: 'begin', body: order({ gid }) }));
+    const { body } = await api.app.inject({ method: 'POST', url: '/v1/commands', payload: { commands } });
+    const lines = body.trim().split('\n').sort();
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([{ status: 429, retryAfter: '3' }, { status: 200 }]);
+    expect(begun).toMatchObject([{ gid: 'known' }]);
+  });
+
   it('answers a repeated begin, with its whole body', async () => {
     const { status, body } = await post(order({ gid: 'known', key: 'x'.repeat(100) }));
     expect([status, body.gid, begun[0]?.businessKey]).toEqual([200, 'known', 'x'.repeat(100)]);

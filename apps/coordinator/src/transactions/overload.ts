@@ -20,7 +20,7 @@ export function refuseOverload(server: FastifyInstance, handle: EngineHandle): v
     const isBegin = request.method === 'POST' && request.routeOptions.url === '/v1/transactions';
     if (!isBegin || engine?.admission?.isOverloaded !== true) return done();
     const refuse = async () => {
-      const refusal = await refusalOf(() => bodyOf(request.raw, payload), engine).catch(() => null);
+      const refusal = await overloadResponseTo(() => bodyOf(request.raw, payload), engine).catch(() => null);
       if (refusal === null) return done();
       void reply.hijack();
       const headers = Object.assign(reply.getHeaders(), refusal.headers);
@@ -54,7 +54,7 @@ interface Response {
  * Returns the overload response, or `null` if the transaction is admitted or already exists. Throws for an invalid body, which the route
  * then reports.
  */
-async function refusalOf(read: () => string, engine: Engine): Promise<Response | null> {
+export async function overloadResponseTo(read: () => string, engine: Engine): Promise<Response | null> {
   const { gid, policy, pattern, code, branches, deadlineMs } = JSON.parse(read()) as BeginBody;
   const name = policy ?? DEFAULT_POLICIES[pattern];
   const known = typeof name === 'string' && pattern !== 'message' ? await engine.latestPolicy(name) : null;

@@ -4,9 +4,9 @@ import { endOfWait } from '@assent/transport/api';
 import { Injectable } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../configuration/index.js';
-import { type Principal, principalOf } from '../rest/access/index.js';
+import { type Sender, senderOf } from '../rest/access/index.js';
 import { transactionSchema } from '../rest/api/response-schemas.js';
-import { sendTransaction } from '../rest/api/responses.js';
+import { type CommandAnswer, sendTransaction, transactionAnswer } from '../rest/api/responses.js';
 import type { RouteAnswer } from '../rest/api/route.js';
 import { DEFAULT_WAIT_MS, type Milestone } from '../rest/api/schemas.js';
 import { ApiError } from '../rest/errors.js';
@@ -17,7 +17,7 @@ import { Quota, sharePerPrincipal } from '../rest/http/quota.js';
 /** Describes a response with a transaction. */
 export const answer = (status: number, meaning: string): RouteAnswer => ({ status, meaning, schema: transactionSchema });
 
-/** The responses of `sendDecided`. */
+/** The responses of `decided`. */
 export const decisionAnswers = [
   answer(200, 'The decision to commit or abort is stored. If the request set `wait`, the transaction has reached the requested state.'),
   answer(202, 'The decision is stored, but the transaction has not yet reached the state requested in `wait`.'),
@@ -29,15 +29,17 @@ export function sendWaited(reply: FastifyReply, view: WaitedView, until: Milesto
   sendTransaction(reply, status, view, status === 200 ? undefined : extra);
 }
 
-/** The sender of a request. */
-export interface Requester {
-  readonly principal: Principal;
+/** A sender that may wait for an outcome. */
+export interface Requester extends Sender {
   /** Calls `giveUp` when the sender no longer waits for the response. */
   readonly onDisconnect: (giveUp: () => void) => void;
+  /** Shortens the wait that the sender has asked for. */
+  readonly maxWaitMs?: number;
 }
 
 export function requesterOf(reply: FastifyReply): Requester {
-  return { principal: principalOf(reply), onDisconnect: (giveUp) => onceClosed(reply, giveUp) };
+  const { principal, headers, refusal } = senderOf(reply);
+  return { principal, headers, refusal, onDisconnect: (giveUp) => onceClosed(reply, giveUp) };
 }
 
 interface RequestedWait {
@@ -58,18 +60,16 @@ export class Waiting {
   }
 
   /** The timeout in milliseconds, within the configured limit. */
-  timeoutOf(requested: number | undefined): number {
-    return Math.min(requested ?? DEFAULT_WAIT_MS, this.configuration.limits.waitMs);
+  timeoutOf(requested: number | undefined, requester?: Requester): number {
+    return Math.min(requested ?? DEFAULT_WAIT_MS, this.configuration.limits.waitMs, requester?.maxWaitMs ?? Infinity);
   }
 
   /** Responds to a submit or an abort: at once, or after the requested wait. */
-  async sendDecided(reply: FastifyReply, view: TransactionView, requested: RequestedWait): Promise<void> {
-    if (requested.wait === undefined) {
-      sendTransaction(reply, 200, view);
-      return;
-    }
-    const waited = await this.waitFrom(view, requested.wait, this.timeoutOf(requested.timeoutMs), requesterOf(reply));
-    sendWaited(reply, waited, requested.wait);
+  async decided(view: TransactionView, { wait, timeoutMs }: RequestedWait, requester: Requester): Promise<CommandAnswer> {
+    if (wait === undefined) return transactionAnswer(200, view);
+    const waited = await this.waitFrom(view, wait, this.timeoutOf(timeoutMs, requester), requester);
+    const { status, extra } = endOfWait(waited, wait);
+    return transactionAnswer(status, waited, status === 200 ? undefined : extra);
   }
 
   /** Like `waitFor`, for a caller that already has a view of the transaction. */

@@ -18,7 +18,7 @@ import {
 import { Controller, Param, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
-import { Ownership, openTo, principalOf } from '../../rest/access/index.js';
+import { Ownership, openTo, principalOf, senderOf } from '../../rest/access/index.js';
 import { callsFor, viewFor } from '../../rest/api/masking.js';
 import { readGid } from '../../rest/api/requests.js';
 import { participantErrorSchema, refusalSchema } from '../../rest/api/response-schemas.js';
@@ -176,7 +176,7 @@ class TimelineController {
   async timeline(@Param('gid') gidText: string, @Res({ passthrough: true }) reply: FastifyReply): Promise<object> {
     const gid = readGid(gidText);
     const engine = this.engine.get();
-    await this.ownership.check(reply, gid, engine);
+    await this.ownership.check(senderOf(reply), gid, engine);
     const { role } = principalOf(reply);
     const { search } = this.store.get();
     const read = async (one: string) => viewFor(role, await engine.get(one), this.configuration.plainFields);

@@ -21,7 +21,7 @@ export {
   refusalOf,
   registeredPath,
 } from './guard.js';
-export { creatorFilterOf, JoinTokens, Ownership } from './ownership.js';
+export { creatorFilterOf, JoinTokens, Ownership, type Sender, senderOf } from './ownership.js';
 export {
   Caller,
   type Credential,

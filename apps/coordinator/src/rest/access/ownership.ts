@@ -3,11 +3,12 @@
  * answered with the same 404 as an unknown one, so that a service cannot find out which gids exist.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
 import { EngineError, type SignalSenders } from '@assent/engine';
 import { header } from '@assent/protocol';
 import type { FastifyReply } from 'fastify';
 import { ApiError } from '../errors.js';
-import { type Refusals, refusalOf } from './guard.js';
+import { type Refusal, type Refusals, refusalOf } from './guard.js';
 import { LOCAL_PRINCIPAL, type Principal, principalOf } from './principal.js';
 import { Cipher } from './sessions.js';
 
@@ -25,6 +26,20 @@ interface Senders {
   sendersOf(gid: string, name: string, expected: string): Promise<SignalSenders | null>;
 }
 
+/** The sender of a request, or of one command in a shared request. */
+export interface Sender {
+  readonly principal: Principal;
+  readonly headers: IncomingHttpHeaders;
+  /** Describes the request for the audit log. */
+  readonly refusal: (code: string) => Refusal;
+}
+
+export function senderOf(reply: FastifyReply): Sender {
+  const { request } = reply;
+  const principal = principalOf(reply);
+  return { principal, headers: request.headers, refusal: (code) => refusalOf(request, code, principal) };
+}
+
 export class Ownership {
   /** `tokens` is a function, because the secret comes from the database, which opens later. It returns `null` if access control is off. */
   constructor(
@@ -33,15 +48,15 @@ export class Ownership {
   ) {}
 
   /** Throws `EngineError` `not_found` if a service may not access the transaction. Other roles may access all. */
-  async check(reply: FastifyReply, gid: string, creators: Creators): Promise<void> {
-    const { name, role } = principalOf(reply);
-    if (role !== 'service' || this.hasJoined(reply, gid)) return;
+  async check(sender: Sender, gid: string, creators: Creators): Promise<void> {
+    const { name, role } = sender.principal;
+    if (role !== 'service' || this.hasJoined(sender, gid)) return;
     const creator = await creators.creatorOf(gid, name);
     // A customer could otherwise send the gid of a paid order to the service that began it, and reuse its branches.
-    const isGidReceived = reply.request.headers[header.joined] !== undefined;
+    const isGidReceived = sender.headers[header.joined] !== undefined;
     if (creator === name && !isGidReceived) return;
     // An unknown gid is not audited as a refusal: services ask for one after a lost response.
-    if (creator !== null) this.refusals.refused(refusalOf(reply.request, 'not_found', { name, role }));
+    if (creator !== null) this.refusals.refused(sender.refusal('not_found'));
     throw new EngineError('not_found', `There is no transaction ${gid}.`, { gid });
   }
 
@@ -49,11 +64,10 @@ export class Ownership {
    * Like `check`, but for register and submit, which only a transaction's initiator sends. Also throws `ApiError` `forbidden` for an admin
    * who did not start it and has no join token: people must use operator actions, which need a reason and possibly an approval.
    */
-  async checkInitiator(reply: FastifyReply, gid: string, creators: Creators): Promise<void> {
-    await this.check(reply, gid, creators);
-    const principal = principalOf(reply);
-    if (!(await this.isOfAnother(principal, gid, creators)) || this.hasJoined(reply, gid)) return;
-    this.refusals.refused(refusalOf(reply.request, 'forbidden', principal));
+  async checkInitiator(sender: Sender, gid: string, creators: Creators): Promise<void> {
+    await this.check(sender, gid, creators);
+    if (!(await this.isOfAnother(sender.principal, gid, creators)) || this.hasJoined(sender, gid)) return;
+    this.refusals.refused(sender.refusal('forbidden'));
     const detail = `Another principal began transaction ${gid}. GET /v1/transactions/${gid}/actions lists what you can do.`;
     throw new ApiError('forbidden', detail, { gid });
   }
@@ -96,8 +110,8 @@ export class Ownership {
     return role === 'service' ? this.tokens()?.make(gid) : undefined;
   }
 
-  private hasJoined(reply: FastifyReply, gid: string): boolean {
-    const token = reply.request.headers[header.joinToken];
+  private hasJoined(sender: Sender, gid: string): boolean {
+    const token = sender.headers[header.joinToken];
     return typeof token === 'string' && this.tokens()?.isTokenOf(gid, token) === true;
   }
 }

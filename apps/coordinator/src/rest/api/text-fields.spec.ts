@@ -19,8 +19,8 @@ function textsOf(schema: Schema, place: string): readonly (readonly [string, Sch
   return [...own, ...inside, ...(schema.items === undefined ? [] : textsOf(schema.items, `${place}/*`))];
 }
 
-/** The code of `GET /v1/transactions` checks queries, and signing keys are never shown. */
-const CHECKED_ELSEWHERE = /^createJob\/query\/|\/signingKey$/;
+/** The code of `GET /v1/transactions` checks queries, each command of a shared request is checked by its route, and signing keys are never shown. */
+const CHECKED_ELSEWHERE = /^createJob\/query\/|^runCommands\/|\/signingKey$/;
 
 const texts = routes
   .flatMap(({ name, body }) => (body === undefined ? [] : textsOf(body, name)))

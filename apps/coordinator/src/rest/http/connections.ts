@@ -115,7 +115,7 @@ export class LargeBodies {
 }
 
 /** A connection is closed, to free its memory, if the client reads none of its response for this many milliseconds. */
-const UNREAD_ANSWER_MS = 10_000;
+export const UNREAD_ANSWER_MS = 10_000;
 
 /** Closes connections whose client stops reading its response. The timeout starts again whenever the client reads. */
 export function closeUnreadConnections(server: FastifyInstance, afterMs = UNREAD_ANSWER_MS): void {

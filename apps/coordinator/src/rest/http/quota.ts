@@ -43,6 +43,9 @@ export class Quota {
   }
 }
 
+/** Limits the size of all request and response bodies in memory. */
+export class HeldBytes extends Quota {}
+
 /** Returns the `share` for `Quota`. If `access` is `null` (access control is off), all callers are one principal, which may use it all. */
 export function sharePerPrincipal(access: object | null): number {
   return access === null ? 1 : 0.75;
