@@ -2,7 +2,7 @@
 import { aTransaction } from '@assent/testing';
 import { JumpingClock } from '../test/jumping-clock.js';
 import { AssentClient } from './assent-client.js';
-import { type Channel, type HttpAnswer, type HttpRequest, NoAnswer } from './http-channel.js';
+import { type Channel, type HttpAnswer, type HttpRequest, NoAnswer } from './channel.js';
 
 const committed = { status: 200, retryAfterMs: null, body: aTransaction('committed') };
 const active = { status: 202, retryAfterMs: null, body: aTransaction('active') };

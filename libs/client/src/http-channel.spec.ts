@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { AssentClient } from './assent-client.js';
-import { type HttpAnswer, HttpChannel } from './http-channel.js';
+import { type HttpAnswer } from './channel.js';
+import { HttpChannel } from './http-channel.js';
 
 it.each([
   [300_000, 1],

@@ -11,14 +11,17 @@ export interface WholeResponse {
   readonly body: Buffer;
 }
 
-interface Limits {
+export interface Reading {
   /** For connecting, sending and reading together. */
   readonly timeoutMs: number;
   readonly maxBytes: number;
+  /** Takes the body of a response with the status 200 as it arrives. An error that it throws ends the exchange. */
+  readonly onChunk?: (chunk: Buffer) => void;
 }
 
 /** Rejects with undici's errors, which are `RequestAbortedError` and `ResponseExceededMaxSizeError` for the two limits. */
-export function exchange(pool: Dispatcher, request: Dispatcher.DispatchOptions, { timeoutMs, maxBytes }: Limits): Promise<WholeResponse> {
+export function exchange(pool: Dispatcher, request: Dispatcher.DispatchOptions, reading: Reading): Promise<WholeResponse> {
+  const { timeoutMs, maxBytes, onChunk } = reading;
   return new Promise((resolve, reject) => {
     let started: Dispatcher.DispatchController | undefined;
     let timeout: Error | undefined;
@@ -45,6 +48,7 @@ export function exchange(pool: Dispatcher, request: Dispatcher.DispatchOptions, 
       onResponseData(controller, chunk) {
         bytes += chunk.length;
         if (bytes > maxBytes) controller.abort(new errors.ResponseExceededMaxSizeError());
+        else if (status === 200 && onChunk !== undefined) onChunk(chunk);
         else chunks.push(chunk);
       },
       onResponseEnd() {

@@ -1,10 +1,9 @@
 /** Registers a branch with the coordinator, waits for its `try`, and reads the outcome. */
-import type { BranchView } from '@assent/protocol';
+import type { BranchView, Status } from '@assent/protocol';
 import { AssentRequestError, BranchRejectedError, BranchUndecidedError } from './errors.js';
-import type { Requester } from './requester.js';
+import { defaultWaitMs, type Requester } from './requester.js';
 import { pathOf, type RegisterRequest } from './requests.js';
 import { branchIn, hasEnded } from './responses.js';
-import type { Retrier } from './retrier.js';
 import { currentUnit } from './units/index.js';
 
 export interface TryOptions {
@@ -14,35 +13,62 @@ export interface TryOptions {
    * unknown: it reuses the branch of that earlier call. Pass an id if a loop of your own may repeat the call.
    */
   readonly id?: string;
-  /** How long to wait for the outcome of the `try`. Defaults to 5,000 ms. */
+  /**
+   * How long to wait for the outcome of the `try`. Defaults to 5,000 ms. With `defaults: '0.7'`, the default is extended while the `try` is
+   * merely slow, or the other tries of its contract are making progress.
+   */
   readonly timeoutMs?: number;
 }
 
-interface Sending {
-  readonly requester: Requester;
-  readonly retrier: Retrier;
+/** The longest wait for a try that is slow by itself. */
+const SLOW_TRY_MS = 30_000;
+/** The longest wait for a try in a moving queue, if no deadline ends its transaction sooner. */
+const QUEUED_TRY_MS = 600_000;
+/** How a call ends at a service that has too much to do. */
+const signsOfLoad: ReadonlySet<string> = new Set(['timeout', 'http_429', 'http_503']);
+
+/** The members of the response besides the branch. */
+interface Registered {
+  readonly status: Status;
+  readonly contractIdleMs?: number;
 }
 
 /** Repeats the registration, which is idempotent, until the `try` has ended or the time is up. */
 export async function registerAndWait(
-  { requester, retrier }: Sending,
+  requester: Requester,
   gid: string,
   request: RegisterRequest,
-  timeoutMs: number,
+  timeoutMs?: number,
 ): Promise<BranchView> {
-  const deadlineMs = requester.deadlineOf({ timeoutMs });
+  const mayExtend = timeoutMs === undefined && requester.settings.extendsSlowTries;
+  let deadlineMs = requester.deadlineOf({ timeoutMs });
+  let waitedMs = 0;
   const headers = currentUnit()?.registrationHeaders(gid);
-  for (;;) {
-    const send = () => {
-      const waitMs = request.run === 'self' ? 0 : requester.nextWaitMs(deadlineMs);
-      const wait = request.run === 'self' ? {} : { timeoutMs: waitMs };
-      return requester.send({ method: 'POST', path: `${pathOf(gid)}/branches`, headers, body: { ...request, ...wait } }, waitMs);
-    };
-    const answer = await retrier.untilAnswered(gid, send, request.run === 'self' ? 0 : deadlineMs);
+  const subject = 'contract' in request ? request.contract : undefined;
+  const command = { name: 'register', gid, path: `${pathOf(gid)}/branches`, body: request, headers, subject } as const;
+  for (let turn: 'new' | 'continued' = 'new'; ; turn = 'continued') {
+    const { answer } = await requester.post(command, request.run === 'self' ? undefined : 'try', deadlineMs, turn);
     const branch = branchIn(gid, answer);
-    const undecided = request.run === 'coordinator' && !hasEnded(branch);
-    if (!undecided || !(await requester.canWaitLonger(deadlineMs))) return branch;
+    const ownIdleMs = requester.tryProgress.observe(branch, requester.environment.nowMs()) ?? Infinity;
+    const { status, contractIdleMs = Infinity } = answer.body as Registered;
+    if (request.run !== 'coordinator' || hasEnded(branch)) return branch;
+    if (waitedMs > 0 && status !== 'active') return branch;
+    if (await requester.canWaitLonger(deadlineMs)) continue;
+    waitedMs += defaultWaitMs;
+    if (!mayExtend || waitedMs >= patienceFor(branch, Math.min(ownIdleMs, contractIdleMs))) return branch;
+    deadlineMs = requester.deadlineOf({});
   }
+}
+
+/** How long an unfinished try is worth waiting for in all. `idleMs` is the time since another try of its contract has ended. */
+function patienceFor({ forward }: BranchView, idleMs: number): number {
+  const problem = forward?.problem?.code;
+  const isFailing = problem !== undefined && !signsOfLoad.has(problem);
+  if (!isFailing && idleMs < defaultWaitMs) return QUEUED_TRY_MS;
+  const isRunning = forward?.outcome === 'pending' || (forward?.outcome === 'in_flight' && forward.attempts <= 1);
+  if (isRunning) return SLOW_TRY_MS;
+  // The handler may have finished after its call timed out, which only the next call can tell.
+  return problem === 'timeout' ? 2 * defaultWaitMs : 0;
 }
 
 /** Throws unless the `try` of the branch has succeeded. */

@@ -89,3 +89,20 @@ it('ends every request within its timeout, and neither exceeds nor loses connect
   });
   await fc.assert(property, { seed: 1, numRuns: 40 });
 });
+
+it('has a connection for a commit whatever the lanes hold, and serves every lane in the end', async () => {
+  const lanes = fc.array(fc.constantFrom('a', 'b', 'c', 'd'), { maxLength: 150, size: 'max' });
+  const property = fc.asyncProperty(fc.integer({ min: 2, max: 70 }), lanes, async (connections, all) => {
+    const limited = new RequestQueue(connections, () => Date.now());
+    const served = all.map(async (lane) => {
+      const leftMs = await limited.take('other', TIMEOUT_MS, lane);
+      const isFree = limited.isFree(undefined);
+      await after(1);
+      limited.release('in time', lane);
+      return leftMs !== null && isFree;
+    });
+    await jest.advanceTimersByTimeAsync(TIMEOUT_MS);
+    expect(await Promise.all(served)).not.toContain(false);
+  });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
+});

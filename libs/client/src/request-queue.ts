@@ -4,14 +4,23 @@
  * Requests are normally served in arrival order. Once requests start to time out and the oldest one has little time left, that order would
  * send every request just before its timeout, so none would succeed. The queue then serves the newest requests first, and prefers requests
  * for existing transactions to those that start new ones. The other requests time out without being sent.
+ *
+ * Commits and aborts go before everything else, because they release what other orders wait for. A request that the coordinator holds for
+ * long, such as a registration, belongs to a lane. All lanes together leave some connections free, and each leaves some to the other lanes.
  */
 
 /** A queued request counts as late once it has waited for this fraction of its timeout. */
 const LATE = 0.8;
 
-type Kind = 'begin' | 'other';
+/** The share of the connections that no lane may use. */
+const RESERVED = 1 / 16;
+/** A lane may have this many connections for each one that is still free for lanes. Of 64 connections, a single lane gets 54. */
+const TAKEN_PER_FREE = 8;
+
+export type Kind = 'decision' | 'begin' | 'other';
 
 interface Entry {
+  readonly lane: string | undefined;
   readonly sinceMs: number;
   readonly timeoutMs: number;
   readonly go: () => void;
@@ -30,46 +39,70 @@ export class NoFreeConnection extends Error {
 
 export class RequestQueue {
   private taken = 0;
+  private freeForLanes: number;
+  private readonly takenByLane = new Map<string, number>();
   private timedOutAtMs = Number.NEGATIVE_INFINITY;
-  private readonly waiting: Readonly<Record<Kind, Entries>> = { begin: new Entries(), other: new Entries() };
+  /** One list for each kind and lane. None is empty. */
+  private readonly waiting = new Map<string, Entries>();
   private readonly whenIdle: (() => void)[] = [];
 
   constructor(
     readonly connections: number,
     private readonly nowMs = () => performance.now(),
-  ) {}
+  ) {
+    this.freeForLanes = Math.max(1, connections - Math.ceil(connections * RESERVED));
+  }
 
   /** Acquires a connection, which is held until `release`. Returns the remaining timeout in ms, or `null` if the wait timed out. */
-  async take(kind: Kind, timeoutMs: number): Promise<number | null> {
-    if (this.taken < this.connections) {
-      this.taken += 1;
+  async take(kind: Kind, timeoutMs: number, lane?: string): Promise<number | null> {
+    const leftMs = await this.takeWithin(kind, timeoutMs, lane);
+    if (leftMs === null) this.timedOutAtMs = this.nowMs();
+    return leftMs;
+  }
+
+  /** Like `take`, for a request that goes on in another way after the timeout, which is therefore no sign of an overload. */
+  takeWithin(kind: Kind, timeoutMs: number, lane?: string): number | Promise<number | null> {
+    if (this.isFree(lane)) {
+      this.count(lane, 1);
       return timeoutMs;
     }
-    const entries = this.waiting[kind];
+    const key = `${kind} ${lane ?? ''}`;
+    const entries = this.waiting.get(key) ?? new Entries(kind, lane);
+    this.waiting.set(key, entries);
     const sinceMs = this.nowMs();
     return new Promise((resolve) => {
-      const go = () => {
+      const leave = (leftMs: number | null) => {
         clearTimeout(timer);
         entries.remove(entry);
-        resolve(Math.max(1, Math.ceil(sinceMs + timeoutMs - this.nowMs())));
+        if (entries.oldest === null) this.waiting.delete(key);
+        resolve(leftMs);
       };
-      const entry: Entry = { sinceMs, timeoutMs, go, older: null, newer: null };
-      const timer = setTimeout(() => {
-        entries.remove(entry);
-        this.timedOutAtMs = this.nowMs();
-        resolve(null);
-      }, timeoutMs);
+      const go = () => leave(Math.max(1, Math.ceil(sinceMs + timeoutMs - this.nowMs())));
+      const entry: Entry = { lane, sinceMs, timeoutMs, go, older: null, newer: null };
+      const timer = setTimeout(() => leave(null), timeoutMs);
       entries.add(entry);
     });
   }
 
   /** Passes the connection on to the next queued request. `end` says whether the request that held it timed out. */
-  release(end: 'in time' | 'timed out'): void {
+  release(end: 'in time' | 'timed out', lane?: string): void {
     if (end === 'timed out') this.timedOutAtMs = this.nowMs();
-    const next = this.next();
-    if (next === null) this.taken -= 1;
-    else next.go();
+    this.count(lane, -1);
+    for (let next = this.next(); next !== null; next = this.next()) {
+      this.count(next.lane, 1);
+      next.go();
+    }
     if (this.taken === 0) for (const resolve of this.whenIdle.splice(0)) resolve();
+  }
+
+  /** True if a request would get a connection at once. */
+  isFree(lane: string | undefined): boolean {
+    return this.taken < this.connections && this.hasRoom(lane);
+  }
+
+  /** True unless the lane has used up its share of the connections. */
+  hasRoom(lane: string | undefined): boolean {
+    return lane === undefined || this.takenBy(lane) < this.freeForLanes * TAKEN_PER_FREE;
   }
 
   /** Resolves when no request is in flight or queued. */
@@ -77,10 +110,28 @@ export class RequestQueue {
     if (this.taken > 0) await new Promise<void>((resolve) => this.whenIdle.push(resolve));
   }
 
+  private takenBy(lane: string): number {
+    return this.takenByLane.get(lane) ?? 0;
+  }
+
+  private count(lane: string | undefined, change: 1 | -1): void {
+    this.taken += change;
+    if (lane === undefined) return;
+    this.freeForLanes -= change;
+    const taken = this.takenBy(lane) + change;
+    if (taken === 0) this.takenByLane.delete(lane);
+    else this.takenByLane.set(lane, taken);
+  }
+
   private next(): Entry | null {
-    const { begin, other } = this.waiting;
-    if (this.isLate(begin.oldest) || this.isLate(other.oldest)) return other.newest ?? begin.newest;
-    return arrivalOf(other.oldest) <= arrivalOf(begin.oldest) ? other.oldest : begin.oldest;
+    if (this.waiting.size === 0 || this.taken === this.connections) return null;
+    const allowed = [...this.waiting.values()].filter(({ lane }) => this.hasRoom(lane));
+    const urgent = preferred(allowed, ({ kind }) => kind === 'decision');
+    const fewest = Math.min(...urgent.map(({ lane }) => (lane === undefined ? Infinity : this.takenBy(lane))));
+    const lists = urgent.filter(({ lane }) => lane === undefined || this.takenBy(lane) === fewest);
+    if (!lists.some(({ oldest }) => this.isLate(oldest))) return byArrival(lists.map(({ oldest }) => oldest))[0] ?? null;
+    const running = preferred(lists, ({ kind }) => kind !== 'begin');
+    return byArrival(running.map(({ newest }) => newest)).at(-1) ?? null;
   }
 
   private isLate(entry: Entry | null): boolean {
@@ -90,14 +141,24 @@ export class RequestQueue {
   }
 }
 
-function arrivalOf(entry: Entry | null): number {
-  return entry?.sinceMs ?? Number.POSITIVE_INFINITY;
+/** Returns the lists that match, or all of them if none does. */
+function preferred(lists: readonly Entries[], matches: (list: Entries) => boolean): readonly Entries[] {
+  return lists.some(matches) ? lists.filter(matches) : lists;
+}
+
+function byArrival(entries: readonly (Entry | null)[]): readonly Entry[] {
+  return entries.filter((entry) => entry !== null).sort((a, b) => a.sinceMs - b.sinceMs);
 }
 
 /** A doubly linked list of entries in arrival order. With an array, each `shift` would copy tens of thousands of entries. */
 class Entries {
   oldest: Entry | null = null;
   newest: Entry | null = null;
+
+  constructor(
+    readonly kind: Kind,
+    readonly lane: string | undefined,
+  ) {}
 
   add(entry: Entry): void {
     entry.older = this.newest;

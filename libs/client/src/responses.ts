@@ -1,7 +1,7 @@
 /** Interprets the coordinator's responses. A 2xx body with an unexpected shape is assumed to come from another server, such as a proxy. */
 import type { BranchView, Status } from '@assent/protocol';
+import type { HttpAnswer } from './channel.js';
 import { AssentUnavailableError } from './errors.js';
-import type { HttpAnswer } from './http-channel.js';
 import type { Milestone } from './requests.js';
 import { isWireTransaction, readBranch, readTransaction, type TransactionResult, type WireBranch } from './transaction-result.js';
 
@@ -35,6 +35,12 @@ export function hasCommitted({ status }: { readonly status: Status }): boolean {
   return status === 'committing' || status === 'committed';
 }
 
-export function hasEnded(branch: BranchView): boolean {
+export function hasEnded(branch: BranchView | WireBranch): boolean {
   return branch.forward?.outcome === 'succeeded' || branch.forward?.outcome === 'rejected';
+}
+
+/** True if the coordinator has answered a command only because its wait has run out. */
+export function isStillWaiting({ body }: HttpAnswer): boolean {
+  const { timedOut, status, branch } = (body ?? {}) as { readonly timedOut?: true; readonly status?: Status; readonly branch?: WireBranch };
+  return branch === undefined ? timedOut === true : status === 'active' && !hasEnded(branch);
 }

@@ -2,8 +2,9 @@
  * Retries requests to the coordinator that get no response, or a response that reports an unknown outcome or a temporary problem. Retrying
  * is safe, because the gid makes every command idempotent.
  */
+import { isRefusalStatus } from '@assent/protocol';
+import { type HttpAnswer, isNodeFailure, NoAnswer } from './channel.js';
 import { AssentRequestError, AssentUnavailableError, type ProblemDetails } from './errors.js';
-import { type HttpAnswer, isNodeFailure, NoAnswer } from './http-channel.js';
 import { NoFreeConnection } from './request-queue.js';
 import { isWireTransaction, readTransaction, type TransactionResult } from './transaction-result.js';
 
@@ -47,6 +48,12 @@ export const realEnvironment: RetryEnvironment = {
   sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
 };
 
+/** What is known about a request that changes something. */
+export interface Change {
+  /** True once an attempt may have taken effect. */
+  mayHaveHappened: boolean;
+}
+
 export class Retrier {
   constructor(
     private readonly bounds: RetryBounds,
@@ -63,7 +70,7 @@ export class Retrier {
    * reset, because such an interruption says nothing about the transaction. They are also reset for each further node, because a node that
    * hangs would use them up.
    */
-  async untilAnswered(gid: string, send: () => Promise<HttpAnswer>, waitsUntilMs = 0): Promise<HttpAnswer> {
+  async untilAnswered(gid: string, send: () => Promise<HttpAnswer>, waitsUntilMs = 0, change?: Change): Promise<HttpAnswer> {
     let lastStartMs = this.environment.nowMs() + this.bounds.forMs;
     let mayBeStored = false;
     let untriedNodes = this.nodes - 1;
@@ -73,11 +80,12 @@ export class Retrier {
       const failsOver = untriedNodes > 0 && isNodeFailure(outcome);
       if (failsOver) untriedNodes -= 1;
       // A refusal would tell the caller that nothing has happened.
-      const hidesOutcome: boolean = mayBeStored && isMissingRoute(outcome);
+      const hidesOutcome: boolean = change?.mayHaveHappened === true ? isTurnedAway(outcome) : mayBeStored && isMissingRoute(outcome);
       const result: HttpAnswer | AssentUnavailableError = failsOver || hidesOutcome ? unavailable(gid, outcome) : classify(gid, outcome);
       if (!(result instanceof AssentUnavailableError)) return result;
       if (result.code === 'closed') throw result;
       mayBeStored ||= !isUnstored(result);
+      if (change !== undefined) change.mayHaveHappened ||= mayHaveRun(outcome, result);
       const nowMs = this.environment.nowMs();
       const wasCutOff = sentAtMs < waitsUntilMs && nowMs - sentAtMs >= heldMs && cutOff.test(result.code);
       if (failsOver || wasCutOff) {
@@ -87,7 +95,7 @@ export class Retrier {
       }
       const pauseMs = Math.max(this.backoffMs(attempt), result.retryAfterMs ?? 0);
       if (attempt >= this.bounds.attempts || this.environment.nowMs() + pauseMs > lastStartMs)
-        throw mayBeStored ? withoutPromise(result) : result;
+        throw mayBeStored || change?.mayHaveHappened === true ? withoutPromise(result) : result;
       await this.environment.sleep(pauseMs);
     }
   }
@@ -106,6 +114,27 @@ function keepNoAnswer(error: unknown): NoAnswer {
 /** True for the 404 of a gateway such as Traefik, which removes the route of a coordinator that is down. */
 function isMissingRoute(outcome: HttpAnswer | NoAnswer): boolean {
   return !(outcome instanceof NoAnswer) && readProblem(outcome).code === 'http_404';
+}
+
+/** True for a refusal by access control or by a gateway, which has not looked at the transaction, and may have let an earlier attempt pass. */
+function isTurnedAway(outcome: HttpAnswer | NoAnswer): boolean {
+  if (outcome instanceof NoAnswer) return false;
+  const { status } = outcome;
+  // A body that is too large was so the first time, when the early refusal may have arrived as a reset.
+  if (!isRefusalStatus(status) || status === 413) return false;
+  const { code } = readProblem(outcome);
+  if (code === `http_${status}`) return true;
+  return code !== 'not_found' && !verdicts.has(status);
+}
+
+/** The statuses with which the coordinator judges the command itself. */
+const verdicts: ReadonlySet<number> = new Set([400, 409, 412, 422, 429]);
+
+/** The temporary errors with which a node answers before it reads the command. */
+const unreadCodes: ReadonlySet<string> = new Set(['not_ready', 'issuer_unavailable']);
+
+function mayHaveRun(outcome: HttpAnswer | NoAnswer, error: AssentUnavailableError): boolean {
+  return !isUnstored(error) && !unreadCodes.has(error.code) && !isTurnedAway(outcome);
 }
 
 /** Returns a successful response or a retryable error, and throws any other error. */

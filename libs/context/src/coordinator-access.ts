@@ -36,12 +36,17 @@ export class Failover<Node> {
 
   constructor(readonly nodes: readonly Node[]) {}
 
+  /** The node in use. */
+  get current(): Node {
+    return this.nodes[this.failures % this.nodes.length] as Node;
+  }
+
   /** Runs `request` on the node in use. That node has failed if `request` throws, or if `isFailure` says so of its result. */
   async send<Result>(request: (node: Node) => Promise<Result>, isFailure?: (result: Result) => boolean): Promise<Result> {
-    const { failures, nodes } = this;
+    const { failures } = this;
     let hasFailed = true;
     try {
-      const result = await request(nodes[failures % nodes.length] as Node);
+      const result = await request(this.current);
       hasFailed = isFailure?.(result) ?? false;
       return result;
     } finally {

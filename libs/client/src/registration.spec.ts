@@ -1,0 +1,54 @@
+/** How long the client waits for a try, on a clock that jumps over each wait. */
+import { aBranch } from '@assent/testing';
+import { JumpingClock } from '../test/jumping-clock.js';
+import { AssentClient, type AssentClientOptions, type HttpRequest } from './index.js';
+
+const CONTRACT = 'stock.reserve';
+const DEADLINE_MS = 60_000;
+const failed = (code: string) => aBranch(CONTRACT, 'waiting', { problem: { code, message: '' } });
+const unsent = aBranch(CONTRACT, 'none', { attempts: 0 });
+const running = aBranch(CONTRACT, 'in_flight');
+
+interface Case extends Pick<AssentClientOptions, 'defaults'> {
+  readonly timeoutMs?: number;
+  /** What the node says about the other tries of the contract. */
+  readonly contractIdleMs?: number;
+  /** Until then, other tries of this client succeed. */
+  readonly othersUntilMs?: number;
+}
+
+/** Returns the seconds after which the client gives up a try that stays in this state. */
+async function secondsFor(branch: object, { defaults = '0.7', timeoutMs, contractIdleMs, othersUntilMs = 0 }: Case): Promise<number> {
+  const clock = new JumpingClock();
+  const answer = (body: object) => ({ status: 200, retryAfterMs: null, body });
+  const send = async ({ path, body }: HttpRequest) => {
+    if (path.includes('other')) return answer({ status: 'active', branch: aBranch(CONTRACT, 'succeeded') });
+    await clock.sleep((body as { readonly timeoutMs: number }).timeoutMs);
+    if (clock.nowMs() <= othersUntilMs) await register('other');
+    return answer({ status: clock.nowMs() < DEADLINE_MS ? 'active' : 'aborting', branch, contractIdleMs });
+  };
+  const channel = { send, close: async () => undefined };
+  const assent: AssentClient = new AssentClient({ baseUrl: 'http://127.0.0.1:1', defaults, environment: clock, channel });
+  const register = (gid: string) => assent.register(gid, { id: 'a', contract: CONTRACT, run: 'coordinator' }, timeoutMs);
+  await register('g1');
+  return clock.nowMs() / 1_000;
+}
+
+it.each<[number, string, object, Case]>([
+  [5, 'whose handler always throws', failed('http_500'), {}],
+  [5, 'whose handler throws while others succeed', failed('http_500'), { contractIdleMs: 10 }],
+  [5, 'whose connection is refused', failed('connect_failed'), { contractIdleMs: 10 }],
+  [5, 'behind a gateway whose service is down', failed('http_503'), {}],
+  [5, 'that is unsent while nothing moves', unsent, { contractIdleMs: 5_001 }],
+  [10, 'whose host is silent', failed('timeout'), {}],
+  [30, 'whose first call is in flight', running, {}],
+  [30, 'that is pending', aBranch(CONTRACT, 'pending'), {}],
+  [60, 'that is unsent while the tries of other clients end', unsent, { contractIdleMs: 80 }],
+  [60, 'that times out while others end', failed('timeout'), { contractIdleMs: 80 }],
+  [60, 'that its busy service puts off', failed('http_503'), { contractIdleMs: 80 }],
+  [20, 'whose neighbours end for 15 seconds at an older node', unsent, { othersUntilMs: 15_000 }],
+  [7, 'with that timeout', running, { timeoutMs: 7_000, contractIdleMs: 80 }],
+  [5, 'under earlier defaults', running, { defaults: '0.6', contractIdleMs: 80 }],
+])('waits %i seconds for a try %s', async (seconds, _, branch, options) => {
+  expect(await secondsFor(branch, options)).toBe(seconds);
+});
