@@ -2,6 +2,7 @@
 import { absentStandbyScenarios } from './absent-standby.js';
 import { branchesInDoubt } from './branches-in-doubt.js';
 import { brokerScenarios } from './brokers.js';
+import { burstScenarios } from './bursts.js';
 import { coordinatorKilledAtFailpoints, coordinatorKilledAtRandom, takeoverKilled } from './coordinator-killed.js';
 import { coordinatorPaused, coordinatorPausedInFlush } from './coordinator-paused.js';
 import { databaseCluster } from './database-cluster.js';
@@ -64,6 +65,7 @@ export const scenarios: readonly Scenario[] = [
   ...galeraServiceScenarios,
   subscription,
   reservations,
+  ...burstScenarios,
   ...brokerScenarios,
   databaseCluster,
   managedPlatform,

@@ -3,6 +3,7 @@ export { answerOf } from './answer-of.js';
 export { Backups } from './backups.js';
 export { Balancer } from './balancer.js';
 export type { BranchProxy, BranchTraffic } from './branch-proxy.js';
+export { type BurstShop, burstServices, inBurstShop } from './burst-shop.js';
 export { type BankServer, EmbeddedBanks } from './embedded-banks.js';
 export { type FailoverMember, FailoverShop, failoverServices } from './failover-shop.js';
 export { HostedShop } from './hosted-shop.js';
