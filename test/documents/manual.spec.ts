@@ -1,4 +1,4 @@
-/** The table of contents, which is also the sidebar of the site, is complete, and former addresses of pages keep working. */
+/** The table of contents, which is also the sidebar of the site, is complete, quotes are exact, and former addresses keep working. */
 import { readFileSync } from 'node:fs';
 import { pages } from './pages.js';
 
@@ -7,6 +7,13 @@ describe('the manual', () => {
     const contents = readFileSync('docs/README.md', 'utf8');
     const listed = [...contents.matchAll(/^- \[.+?\]\((\w[\w./-]+\.md)\)/gm)].map(([, page]) => page);
     expect(['README.md', ...listed].sort()).toEqual([...pages].sort());
+  });
+
+  it('quotes the files of the checkout example in its tutorial', () => {
+    const tutorial = readFileSync('docs/start/two-services.md', 'utf8');
+    const quotes = [...tutorial.matchAll(/^```ts\n(?:\/\/ (\S+)\n)?(.*?)^```/gms)];
+    expect(quotes).not.toEqual([]);
+    for (const [, path, code] of quotes) expect(readFileSync(`examples/checkout/${path}`, 'utf8')).toContain(code);
   });
 
   it('redirects only to pages that exist', () => {

@@ -1,5 +1,6 @@
 /**
- * Follows docs/start/two-services.md: compiles its files, and runs its commands in order, from this repository instead of an installed package.
+ * Follows the tutorial of version 0.6.0, which users have copied: TCC over HTTP with API keys, a repair and Prometheus.
+ * It compiles its files, and runs its commands in order, from this repository instead of an installed package.
  * Only the full matrix uses MySQL itself and starts Prometheus.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
@@ -25,7 +26,7 @@ const NODE = `'${process.execPath}' --import '${resolve('test/e2e/support/typesc
 const prometheus = runsAllDatabases ? findProgram('prometheus') : null;
 
 /** A slow machine may need more than the default five seconds. The order that gets stuck need not wait that long. */
-const page = readFileSync('docs/start/two-services.md', 'utf8')
+const page = readFileSync('test/e2e/support/two-services.md', 'utf8')
   .replace(/(assent\.try\(\w+, \w+)\)/g, '$1, { timeoutMs: 45_000 })')
   .replace("wait: 'final'", "wait: 'final', timeoutMs: order.id === 'a3' ? 500 : 45_000");
 
@@ -157,6 +158,11 @@ it('The files of the tutorial compile', () => {
   } finally {
     folder.remove();
   }
+});
+
+it('The page on monitoring shows the configuration of Prometheus that this suite uses', () => {
+  const [configuration] = /^# prometheus\.yml[^`]+/m.exec(page) ?? [];
+  expect(readFileSync('docs/operations/monitoring.md', 'utf8')).toContain(configuration);
 });
 
 describeOnFurtherServersInMatrix('The tutorial', (server: TestServer) => {

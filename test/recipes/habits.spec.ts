@@ -138,13 +138,15 @@ it('deletes the folder of a saga that aborts', async () => {
   expect(storage.deleteFolder.mock.calls).toEqual([['played']]);
 });
 
-interface Step<Context> {
+type Context = { orderId: string; paymentId?: string };
+
+interface Step {
   readonly name: string;
   execute(context: Context): Promise<void>;
   compensate(context: Context): Promise<void>;
 }
 
-async function runSteps<Context extends object>(saga: SagaContext, steps: Step<Context>[], payload: Context) {
+async function runSteps(saga: SagaContext, steps: Step[], payload: Context) {
   let context = payload;
   for (const step of steps) {
     const execute = async () => {
@@ -159,20 +161,19 @@ async function runSteps<Context extends object>(saga: SagaContext, steps: Step<C
 
 it("passes an orchestrator's context to later steps, and to the compensations in reverse order", async () => {
   const compensated: string[] = [];
-  const steps = ['reserve', 'charge', 'ship'].map(
-    (name): Step<{ done: string[] }> => ({
-      name,
-      async execute(context) {
-        if (name === 'ship') throw new BusinessRejection('TOO_FAR', 'We do not ship there');
-        context.done.push(name);
-      },
-      compensate: async ({ done }) => void compensated.push(`${name} after ${done.join(' and ')}`),
-    }),
-  );
-  const checkout = (context: { done: string[] }, saga: SagaContext) => runSteps(saga, steps, context);
-  const { status } = await playSaga(checkout, { done: [] }, {}, { strict: true });
+  const stepNamed = (name: string): Step => ({
+    name,
+    async execute(context) {
+      if (name === 'charge') context.paymentId = 'p1';
+      if (name === 'ship') throw new BusinessRejection('TOO_FAR', 'We do not ship there');
+    },
+    compensate: async ({ paymentId = 'no payment' }) => void compensated.push(`${name} with ${paymentId}`),
+  });
+  const steps = ['reserve', 'charge', 'pack', 'ship'].map(stepNamed);
+  const checkout = (context: Context, saga: SagaContext) => runSteps(saga, steps, context);
+  const { status } = await playSaga(checkout, { orderId: 'o1' }, {}, { strict: true });
   expect(status).toBe('aborted');
-  expect(compensated).toEqual(['charge after reserve and charge', 'reserve after reserve']);
+  expect(compensated).toEqual(['pack with p1', 'charge with p1', 'reserve with no payment']);
 });
 
 it.each([
