@@ -13,6 +13,7 @@ import { editedBooks } from './edited-books.js';
 import { embeddedScenarios } from './embedded.js';
 import { galeraServiceScenarios } from './galera-services.js';
 import { greedyCallers } from './greedy-callers.js';
+import { groupedOrders } from './grouped-orders.js';
 import { headStartScenarios } from './head-start.js';
 import { hotRows } from './hot-rows.js';
 import { isolatedNode } from './isolated-node.js';
@@ -66,6 +67,7 @@ export const scenarios: readonly Scenario[] = [
   subscription,
   reservations,
   ...burstScenarios,
+  groupedOrders,
   ...brokerScenarios,
   databaseCluster,
   managedPlatform,
