@@ -96,7 +96,16 @@ export const modules = {
     ],
   },
   'apps/shop-kit': {
-    libraries: ['client', 'database/sqlite', 'database/mysql', 'runtime/configuration', 'runtime/metrics', 'runtime/shutdown'],
+    libraries: [
+      'client',
+      'participant',
+      'observability',
+      'database/sqlite',
+      'database/mysql',
+      'runtime/configuration',
+      'runtime/metrics',
+      'runtime/shutdown',
+    ],
   },
   'apps/order': { libraries: services },
   'apps/inventory': { libraries: services },

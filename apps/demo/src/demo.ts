@@ -47,7 +47,7 @@ export class Demo {
     const { orders, finishedNow } = await this.driveAll(startedAtMs);
     if (finishedNow < ORDERS) this.terminal.printLabelled('', `${ORDERS - finishedNow} orders were completed by an earlier run`);
     const stories = await this.life.finish();
-    const verdict = await reachVerdict(orders, { baseUrl: this.stack.urls.coordinator, key: this.stack.keys.viewer }, this.shop);
+    const verdict = await reachVerdict(orders, { urls: [this.stack.urls.coordinator], key: this.stack.keys.viewer }, this.shop);
     this.terminal.print('', ...outcomeTable(verdict.outcomes), '');
     const reconciliation = await reconcile(this.stack.urls.coordinator, this.stack.keys.operator);
     await this.showExample(verdict);

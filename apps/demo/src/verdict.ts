@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { TransactionView } from '@assent/protocol';
-import { AssentClient, type AssentClientOptions } from 'assent/client';
+import { AssentClient } from 'assent/client';
 import type { RequestedOrder } from './drive/place-orders.js';
 import { type CheckedTotal, checkedTotal, checkMoney, checkStock, formatCount, type Outcome, type StockTotals } from './report/totals.js';
 import { callJson, type Shop, seededUnits } from './shop.js';
@@ -27,10 +27,10 @@ const POLL_INTERVAL_MS = 200;
 /** Waits until the transactions are final, at most a minute each, and checks them. */
 export async function reachVerdict(
   orders: readonly RequestedOrder[],
-  coordinator: Pick<AssentClientOptions, 'baseUrl' | 'key'>,
+  coordinator: { readonly urls: readonly string[]; readonly key?: string },
   shop: Shop,
 ): Promise<Verdict> {
-  const client = new AssentClient(coordinator);
+  const client = new AssentClient({ defaults: '0.7', coordinator });
   try {
     const transactions = await Promise.all(orders.map(({ order }) => client.wait(order.gid, 'final', FINAL_WITHIN_MS)));
     const { opened, ...money } = await shop.moneyTotals();

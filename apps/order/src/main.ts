@@ -1,6 +1,5 @@
 /** Entry point of the order service. */
-import { createLogger, NestLogger } from '@assent/observability';
-import { boot, rpcOptionsOf, serve, sharedOptions } from '@assent/service';
+import { boot, rpcOptionsOf, serve, setUpProcess, sharedOptions } from '@assent/service';
 import { readOrderConfiguration, unknownVariablesIn } from './configuration.js';
 import { orderWith } from './order.module.js';
 
@@ -8,9 +7,8 @@ const DEFAULT_READ_OUTCOMES_MS = 5_000;
 
 void boot('order', async () => {
   const env = readOrderConfiguration(process.env);
-  const logger = new NestLogger(createLogger({ level: 'warn', name: 'order' }));
-  if (env.ORDER_RECONCILE_MS !== undefined) logger.warn('ORDER_RECONCILE_MS is now called ORDER_READ_OUTCOMES_MS');
-  for (const warning of unknownVariablesIn(process.env).unrelated) logger.warn(warning);
+  const setup = setUpProcess('order', env, unknownVariablesIn(process.env).unrelated);
+  if (env.ORDER_RECONCILE_MS !== undefined) setup.logger.warn('ORDER_RECONCILE_MS is now called ORDER_READ_OUTCOMES_MS');
   const module = orderWith({
     ...(await sharedOptions('order', env, env.ORDER_KEY)),
     databaseUrl: env.ORDER_DATABASE_URL,
@@ -23,14 +21,8 @@ void boot('order', async () => {
     shipping: env.ORDER_SHIPPING,
     acceptsMessages: env.ASSENT_MODE === 'development',
     nats: env.ASSENT_NATS_URL,
-    rpc: rpcOptionsOf(env, logger),
+    rpc: rpcOptionsOf(env, setup.logger),
     operatorKey: env.ORDER_OPERATOR_KEY,
   });
-  return serve(module, {
-    host: env.ORDER_HTTP_HOST,
-    port: env.ORDER_HTTP_PORT,
-    shutdownDelayMs: env.ASSENT_SHUTDOWN_DELAY_MS,
-    faults: null,
-    logger,
-  });
+  return serve(module, { ...setup, host: env.ORDER_HTTP_HOST, port: env.ORDER_HTTP_PORT });
 });

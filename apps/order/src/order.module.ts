@@ -1,33 +1,19 @@
 /** The Nest module of the order service: its database, branches and HTTP API, and the client with which it begins transactions. */
-import { ServiceMetrics } from '@assent/observability';
 import {
   addLockedRowsGauge,
   clientTransport,
-  HealthController,
   isXaDatabase,
   LockedRows,
-  Metrics,
-  MetricsController,
   PARTICIPANT_CONNECTIONS,
-  preparedDatabase,
-  preparePool,
-  RpcOptions,
-  SERVICE_CONNECTIONS,
+  type RpcOptions,
+  ServiceMetrics,
+  shopService,
 } from '@assent/service';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { ClientsModule } from '@nestjs/microservices';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { AssentModule } from 'assent/client/nest';
-import {
-  OperatorKey,
-  OutboxMetrics,
-  OutboxModule,
-  openDataSource,
-  outboxMigrations,
-  ParticipantModule,
-  participantMigrations,
-  resumable,
-} from 'assent/participant';
+import { OutboxMetrics, OutboxModule, outboxMigrations, ParticipantModule, participantMigrations, resumable } from 'assent/participant';
 import { OutcomeMetrics, OutcomesModule, outcomeMigrations } from 'assent/participant/outcomes';
 import { Catalogue, CatalogueController, Product } from './catalogue.js';
 import { OrderOptions } from './configuration.js';
@@ -46,14 +32,15 @@ import { Checkout } from './orders/checkout.js';
 import { CheckoutSaga } from './orders/checkout-saga.js';
 import { OrderController } from './orders/order.controller.js';
 import { Order, OrderModes } from './orders/order.js';
-import { OrderService, OutcomeReader } from './orders/order.service.js';
+import { OrderService } from './orders/order.service.js';
+import { OrderIntake } from './orders/order-intake.js';
 import { ExpiredOrders, Orders } from './orders/orders.js';
-import { SoldOut } from './orders/sold-out.js';
+import { OutcomeReader } from './orders/outcome-reader.js';
 import { Cancels, Payments, Returns } from './requests/customer-requests.js';
 import { OrderRequest, OrderRequests } from './requests/order-requests.js';
 import { RequestController } from './requests/request.controller.js';
 import { CreateOrder } from './rpc/create-order.js';
-import { INVENTORY_SERVICE, PAYMENT_SERVICE, RpcCheckout } from './rpc/rpc-checkout.js';
+import { INVENTORY_SERVICE, PAYMENT_SERVICE, RPC_KEY, RpcCheckout } from './rpc/rpc-checkout.js';
 import { RpcOrders } from './rpc/rpc-orders.js';
 import { Sale, Sales, SalesController, UnitsSold } from './sales.js';
 import { orderSteps } from './steps.js';
@@ -77,16 +64,7 @@ const migrations = [
 ];
 
 @Module({
-  controllers: [
-    OrderController,
-    RequestController,
-    ProgressController,
-    SalesController,
-    CatalogueController,
-    TransferController,
-    HealthController,
-    MetricsController,
-  ],
+  controllers: [OrderController, RequestController, ProgressController, SalesController, CatalogueController, TransferController],
   providers: [
     Orders,
     Catalogue,
@@ -94,6 +72,7 @@ const migrations = [
     CheckoutSaga,
     CreateOrder,
     OrderService,
+    OrderIntake,
     OrderProgress,
     Sales,
     OutcomeReader,
@@ -108,10 +87,21 @@ const migrations = [
     Transfers,
     ...orderSteps,
     LockedRows.of('customer_order', 'id'),
-    { provide: Metrics, inject: [OutcomeMetrics, OutboxMetrics, LockedRows, SoldOut, OrderService], useFactory: orderMetrics },
   ],
 })
-export class OrderModule {}
+export class OrderModule {
+  constructor(metrics: ServiceMetrics, intake: OrderIntake, locked: LockedRows, outcomes: OutcomeMetrics, outbox: OutboxMetrics) {
+    metrics.counter(
+      'shop_orders_refused_early',
+      'Orders of sold-out SKUs that were refused without a transaction',
+      () => intake.refusedEarly,
+    );
+    metrics.counter('shop_orders_shed_total', 'Orders that were turned away with 503 because of an overload', () => intake.shed);
+    addLockedRowsGauge(metrics, locked);
+    metrics.include(outcomes);
+    metrics.include(outbox);
+  }
+}
 
 /** Builds the module from its options. */
 export function orderWith(options: OrderOptions): DynamicModule {
@@ -120,43 +110,33 @@ export function orderWith(options: OrderOptions): DynamicModule {
   return {
     module: OrderModule,
     imports: [
-      TypeOrmModule.forRootAsync({
-        dataSourceFactory: (database) => openDataSource(database).then(preparePool),
-        useFactory: () =>
-          preparedDatabase(databaseUrl, {
-            poolSize: SERVICE_CONNECTIONS,
-            entities: [Order, OrderRequest, Sale, Product],
-            migrations,
-          }),
-      }),
+      shopService('order', options, { entities: [Order, OrderRequest, Sale, Product], migrations }),
       TypeOrmModule.forFeature([Product]),
       ParticipantModule.forRoot({
         batches: true,
         ...serving,
         name: 'order',
         keys: key,
-        defaults: '0.6',
+        defaults: '0.7',
         ownConnections: PARTICIPANT_CONNECTIONS,
         coordinator: { urls: [coordinatorUrl], key: coordinatorKey },
         failpoints,
       }),
       OutboxModule.forRoot({ operatorKey, mode }),
       OutcomesModule.forRoot({ name: 'order', nats, operatorKey, mode }),
-      AssentModule.forRoot({ baseUrl: coordinatorUrl, connections, ...(coordinatorKey !== undefined && { key: coordinatorKey }) }),
+      AssentModule.forRoot({ connections }),
       ...(rpc === undefined ? [] : [serviceClients(rpc)]),
     ],
     providers: [
       // Without events there are no sales to compare.
       ...(nats === null ? [] : [UnitsSold]),
-      ...(rpc === undefined ? [] : [RpcCheckout, RpcOrders, { provide: RpcOptions, useValue: rpc }]),
+      ...(rpc === undefined ? [] : [RpcCheckout, RpcOrders, { provide: RPC_KEY, useValue: rpc.key }]),
       // XA needs MySQL at the inventory and payment services, which use the same kind of database as this one.
       {
         provide: OrderModes,
         useFactory: async () => new OrderModes({ xa: await isXaDatabase(databaseUrl), rpc: rpc !== undefined, message: acceptsMessages }),
       },
       { provide: OrderOptions, useValue: options },
-      { provide: SoldOut, useValue: new SoldOut(options.soldOutMs ?? 1_000) },
-      { provide: OperatorKey, useValue: new OperatorKey(operatorKey, mode) },
     ],
   };
 }
@@ -166,20 +146,4 @@ function serviceClients(rpc: RpcOptions): DynamicModule {
     { name: INVENTORY_SERVICE, ...clientTransport('inventory', rpc) },
     { name: PAYMENT_SERVICE, ...clientTransport('payment', rpc) },
   ]);
-}
-
-function orderMetrics(
-  outcomes: OutcomeMetrics,
-  outbox: OutboxMetrics,
-  locked: LockedRows,
-  soldOut: SoldOut,
-  orders: OrderService,
-): ServiceMetrics {
-  const metrics = new ServiceMetrics('order');
-  metrics.counter('shop_orders_refused_early', 'Orders of sold-out SKUs that were refused without a transaction', () => soldOut.refused);
-  metrics.counter('shop_orders_shed_total', 'Orders that were turned away with 503 because of an overload', () => orders.shed);
-  addLockedRowsGauge(metrics, locked);
-  metrics.include(outcomes);
-  metrics.include(outbox);
-  return metrics;
 }

@@ -3,6 +3,7 @@
  * reads its environment, and the rest are helpers for its database, HTTP errors, metrics and injected faults.
  */
 
+export { ServiceMetrics } from '@assent/observability';
 export {
   type BranchServing,
   bindAddress,
@@ -56,3 +57,4 @@ export { ProblemFilter, readIdempotencyKey, readInput, ServiceProblem, ServicePr
 export { RejectionFilter } from './rejection.filter.js';
 export { clientTransport, type RpcHandlerOptions, RpcOptions, rpcOptionsOf, rpcVariables, serverTransport } from './rpc.js';
 export { boot, createService, type Faults, injectFaults, parseFaults, type ServeOptions, serve } from './serve.js';
+export { setUpProcess, shopService } from './shop-service.module.js';

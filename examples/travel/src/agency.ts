@@ -74,8 +74,6 @@ function passOn(error: unknown): never {
 
 export interface AgencyOptions {
   readonly participant: Omit<Parameters<typeof ParticipantModule.forRoot>[0], 'name'>;
-  /** The address of a separate coordinator. An embedded one needs none. */
-  readonly baseUrl?: string;
   readonly payments: PaymentProvider;
   readonly mailer: Mailer;
 }
@@ -83,13 +81,10 @@ export interface AgencyOptions {
 @Module({ controllers: [AgencyController], providers: [TripSaga] })
 class AgencyModule {}
 
-export function agencyModule({ participant, baseUrl, payments, mailer }: AgencyOptions): DynamicModule {
+export function agencyModule({ participant, payments, mailer }: AgencyOptions): DynamicModule {
   return {
     module: AgencyModule,
-    imports: [
-      ParticipantModule.forRoot({ name: 'agency', defaults: '0.6', ...participant }),
-      baseUrl === undefined ? AssentModule.forRoot() : AssentModule.forRoot({ baseUrl }),
-    ],
+    imports: [ParticipantModule.forRoot({ name: 'agency', defaults: '0.7', ...participant }), AssentModule.forRoot()],
     providers: [
       { provide: PaymentProvider, useValue: payments },
       { provide: Mailer, useValue: mailer },

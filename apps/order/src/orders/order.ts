@@ -251,3 +251,11 @@ export function contentHashOf(order: PlaceOrder): string {
     .update(JSON.stringify([order.mode, order.account, lines, ...(order.otherAccount === undefined ? [] : [order.otherAccount])]))
     .digest('hex');
 }
+
+/** Throws a `ServiceProblem` for goods that the mode `rpc` cannot reach. */
+export function requireDefaultInventory({ lines }: Order): void {
+  const elsewhere = lines.find(({ inventory = INVENTORY }) => inventory !== INVENTORY);
+  if (elsewhere === undefined) return;
+  const detail = `The mode "rpc" reaches only the default inventory, which does not stock "${elsewhere.sku}". Use "tcc" or "saga".`;
+  throw new ServiceProblem(422, 'rpc_needs_default_inventory', detail);
+}

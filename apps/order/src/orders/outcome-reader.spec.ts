@@ -1,7 +1,8 @@
 import type { OrderOptions } from '../configuration.js';
 import type { Order } from './order.js';
-import { type OrderService, OutcomeReader } from './order.service.js';
+import type { OrderService } from './order.service.js';
 import type { Orders } from './orders.js';
+import { OutcomeReader } from './outcome-reader.js';
 
 describe('reading outcomes', () => {
   it('continues after an order that fails, for example because another session has locked it', async () => {

@@ -13,7 +13,7 @@ export class CreateOrder {
   async place(order: NewOrder, { manager, gid, begunAt }: BranchContext): Promise<void> {
     const row: Partial<Order> = { ...order, gid, mode: 'rpc', status: 'placed', createdAtMs: begunAt.getTime(), updatedAtMs: Date.now() };
     await manager.createQueryBuilder().insert().into(Order).values(row).orIgnore().execute();
-    const isStored = await manager.existsBy(Order, { id: order.id });
+    const isStored = await manager.existsBy(Order, { id: order.id, gid });
     if (!isStored) throw new BusinessRejection('DUPLICATE_ORDER', 'Another request has placed an order with this Idempotency-Key.');
   }
 

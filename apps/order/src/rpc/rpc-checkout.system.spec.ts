@@ -30,6 +30,8 @@ function theCheckout(openDatabase: () => Promise<TemporaryDatabase>, urlOf: () =
     expect(placed).toMatchObject({ status: 201, body: { status: 'confirmed', mode: 'rpc', amount: 1_200 } });
     expect(await shop.totals()).toMatchObject(twoSold);
     expect(await shop.read('coordinator', `/v1/transactions/${String(placed.body.gid)}`)).toMatchObject({
+      name: 'checkout',
+      key: placed.body.id,
       driver: 'initiator',
       branches: [{ contract: 'order.create' }, { contract: 'inventory.reserve' }, { contract: 'payment.freeze' }],
     });

@@ -2,7 +2,6 @@
  * The checkout of orders with the mode `rpc` (docs/guides/tcc.md). The order, inventory and payment services each add their own
  * branch. The coordinator confirms all three if the method returns, and cancels them if it throws or this process dies.
  */
-import { RpcOptions } from '@assent/service';
 import { Inject, Injectable } from '@nestjs/common';
 import { ClientProxy } from '@nestjs/microservices';
 import { AssentClient, GlobalTransaction } from 'assent/client';
@@ -13,8 +12,10 @@ import { CreateOrder } from './create-order.js';
 
 export const INVENTORY_SERVICE = Symbol('inventory');
 export const PAYMENT_SERVICE = Symbol('payment');
+/** The secret by which those two recognize the order service. */
+export const RPC_KEY = Symbol('key');
 
-/** A little longer than the five seconds for which the receiver waits for its try. */
+/** After this time a message may be lost, and is sent again. If its try is only slow, the next message goes on waiting for that. */
 const REPLY_TIMEOUT_MS = 6_000;
 /** The retries outlast a quick restart of the receiver. */
 const RETRIES = 5;
@@ -26,10 +27,11 @@ export class RpcCheckout {
     private readonly assent: AssentClient,
     @Inject(INVENTORY_SERVICE) private readonly inventory: ClientProxy,
     @Inject(PAYMENT_SERVICE) private readonly payment: ClientProxy,
-    private readonly options: RpcOptions,
+    @Inject(RPC_KEY) private readonly key: string,
   ) {}
 
-  @GlobalTransaction()
+  /** The key also lets the console find the transaction by the id of its order. */
+  @GlobalTransaction({ name: 'checkout', idempotencyKey: (order: NewOrder) => order.id })
   async checkout(order: NewOrder): Promise<void> {
     await this.assent.try(CreateOrder, order);
     await this.send(this.inventory, 'inventory.reserve', { lines: withoutPrices(order.lines) });
@@ -38,7 +40,7 @@ export class RpcCheckout {
 
   /** A repeated message reaches the same branch, so a retry cannot reserve twice. */
   private send(service: ClientProxy, pattern: string, body: object): Promise<unknown> {
-    const reply = service.send<unknown>(pattern, { key: this.options.key, body });
+    const reply = service.send<unknown>(pattern, { key: this.key, body });
     return lastValueFrom(reply.pipe(timeout(REPLY_TIMEOUT_MS), retry({ count: RETRIES, delay: unlessAnswered })));
   }
 }

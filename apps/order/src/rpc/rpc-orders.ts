@@ -1,10 +1,8 @@
 /** Runs `RpcCheckout` for a customer's request, which gets the same responses as in the other modes. */
-import { ServiceProblem } from '@assent/service';
-import { Injectable, Logger } from '@nestjs/common';
+import { Injectable, Logger, ServiceUnavailableException } from '@nestjs/common';
 import { AssentClient, BranchRejectedError } from 'assent/client';
-import { INVENTORY } from '../../../inventory/src/contracts/index.js';
 import { NewOrder } from '../contracts/index.js';
-import type { Order } from '../orders/order.js';
+import { type Order, requireDefaultInventory } from '../orders/order.js';
 import { Orders } from '../orders/orders.js';
 import { within } from '../orders/within.js';
 import { RpcCheckout } from './rpc-checkout.js';
@@ -27,7 +25,8 @@ export class RpcOrders {
     await within(waitMs, ended, () => undefined);
     const order = (await find()) ?? (await ended.then(find));
     if (order !== null) return order;
-    throw new ServiceProblem(503, 'outcome_unknown', 'The checkout could not begin. Repeat the request with the same Idempotency-Key.');
+    const detail = 'The checkout could not begin. Repeat the request with the same Idempotency-Key.';
+    throw new ServiceUnavailableException({ code: 'outcome_unknown', detail });
   }
 
   /** Never throws, because an error does not always mean an abort: the response to the commit may have been lost. */
@@ -41,11 +40,4 @@ export class RpcOrders {
       this.logger.warn(`The checkout of order ${order.id} has failed: ${reason}`);
     }
   }
-}
-
-function requireDefaultInventory({ lines }: Order): void {
-  const elsewhere = lines.find(({ inventory = INVENTORY }) => inventory !== INVENTORY);
-  if (elsewhere === undefined) return;
-  const detail = `The mode "rpc" reaches only the default inventory, which does not stock "${elsewhere.sku}". Use "tcc" or "saga".`;
-  throw new ServiceProblem(422, 'rpc_needs_default_inventory', detail);
 }

@@ -1,11 +1,11 @@
 /** The payment without a coordinator, without the seats service, and without a network. */
 import { AssentClient } from 'assent/client';
-import { FakeCoordinator, refuses } from 'assent/testing';
+import { refuses, TestCoordinator } from 'assent/testing';
 import { type Contracts, PaymentsController } from './payments.controller.js';
 
 async function pay(freeze: () => void) {
-  const coordinator = new FakeCoordinator<Contracts>({ 'seats.sell': () => ({ price: 1_800 }), 'wallet.freeze': freeze });
-  const assent = new AssentClient<Contracts>({ defaults: '0.6', baseUrl: await coordinator.start() });
+  const coordinator = new TestCoordinator<Contracts>({ 'seats.sell': () => ({ price: 1_800 }), 'wallet.freeze': freeze });
+  const assent = new AssentClient<Contracts>({ defaults: '0.7', coordinator });
   try {
     const paid = await new PaymentsController(assent, null as never).pay({ booking: 'b1', account: 'ada' });
     return { paid, calls: coordinator.calls };

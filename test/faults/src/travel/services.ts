@@ -40,7 +40,11 @@ function moduleOf(name: 'agency' | 'flight' | 'hotel', { urls, databases, natsUr
   const participant = { keys: SIGNING_KEY, ...(natsUrl !== undefined && { nats: { servers: natsUrl }, http: 'off' as const }) };
   if (name === 'agency') {
     const mailer = { send: async () => undefined };
-    return agencyModule({ participant, baseUrl: urls.coordinator, payments: providerAt(urls.provider), mailer });
+    return agencyModule({
+      participant: { ...participant, coordinator: { urls: [urls.coordinator] } },
+      payments: providerAt(urls.provider),
+      mailer,
+    });
   }
   const database = databaseOptions(databases[name], { entities: [], migrations: [] });
   return supplierModule({ participant: { name, ...participant }, database, offers: offers[name] });
