@@ -85,6 +85,7 @@ describeOnEachDatabase('grouped handlers in the test kit', (open) => {
     });
     coordinator.inject({ kind: 'provider_timeout', contract: 'theatre.take' });
     await assent().saga('single').step(TakeUnits, line).run();
+    await coordinator.settle();
     expect(requests).toBeGreaterThan(1);
   });
 });
