@@ -16,7 +16,14 @@ const HEAD_START_MS = 3_000;
 /** The lease outlasts the failover even on a slow machine, so it is not what holds the calls back. */
 const LEASE_MS = 30_000;
 /** A node that retried from memory would do so several times during the head start. */
-const POLICY = { name: 'eager', reason: 'a test', deadlineMs: null, forwardTimeoutMs: 60_000, forwardAttempts: 1_000, maxIntervalMs: 500 };
+const POLICY = {
+  name: 'eager',
+  reason: 'a test',
+  deadlineMs: 600_000,
+  forwardTimeoutMs: 60_000,
+  forwardAttempts: 1_000,
+  maxIntervalMs: 500,
+};
 
 const eightOrders = (prefix: string) => Array.from({ length: 8 }, (_, index) => `${prefix}-${index + 1}`);
 const DURING_CUT = eightOrders('cut');
