@@ -1,6 +1,7 @@
 /** Turns the entries that a saga function requests into the steps and notes of its saga's definition (docs/internals/sagas.md#journal). */
 import { type BranchDefinition, type Code, type CodeNote, type EpochMs, momentAfter, type Writable } from '../model/definition.js';
 import { lockOf } from '../model/lock.js';
+import { INLINE_CALL_MS } from '../model/policy.js';
 import type { Transaction } from '../model/transaction.js';
 import { childGidOf } from './children.js';
 import { type FunctionResponse, isStep, type Named } from './response.js';
@@ -41,9 +42,15 @@ export function stepOf({ id, json, content }: Named, { tx, code, atMs, after, na
     if (json.lock !== undefined) step.lock = lockOf(json.lock);
   }
   if (json.callTimeoutMs !== undefined) step.callTimeoutMs = Math.ceil(json.callTimeoutMs);
+  else if (json.inline && json.longCalls === true && allowsLongCalls(tx)) step.callTimeoutMs = INLINE_CALL_MS;
   if (json.timeoutMs !== undefined) step.untilMs = momentAfter(atMs, Math.ceil(json.timeoutMs));
   if (json.attempts !== undefined) step.attempts = json.attempts;
   return step;
+}
+
+/** A node that knows no limits of single calls may drive a saga without `maxEntries`. */
+function allowsLongCalls({ policy, definition }: Naming['tx']): boolean {
+  return policy.name === 'standard' && policy.forwardTimeoutMs < INLINE_CALL_MS && definition.code?.maxEntries !== undefined;
 }
 
 function noteOf({ id, json, content }: Named, { code, atMs, namedAfter }: Naming): CodeNote {
