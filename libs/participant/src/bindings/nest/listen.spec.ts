@@ -165,3 +165,10 @@ describe.each([ExpressAdapter, FastifyAdapter])('an application with %p', (Adapt
     expect(await statusOfCall(await app.getUrl())).toBe(204);
   });
 });
+
+it('names an application of the same process that holds the port, and starts once that one is closed', async () => {
+  const context = await (await theatre().compile()).init();
+  await expect(startMicroservice().finally(() => context.close())).rejects.toThrow('in this same process');
+  await startMicroservice();
+  expect(await statusOfCall(url)).toBe(204);
+});

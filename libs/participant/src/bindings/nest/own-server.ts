@@ -1,7 +1,8 @@
 /** The HTTP server of the option `listen`, which serves the library's routes apart from the application's. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { errorOf } from '@assent/context';
+import type { AddressInfo } from 'node:net';
+import { errorOf, shared } from '@assent/context';
 import { ProblemError } from '../../core/problems.js';
 import { callFields, type OnUnexpected } from '../../service/endpoint/branch-endpoint.js';
 import { errorAnswer } from '../../service/endpoint/responses.js';
@@ -19,6 +20,13 @@ export interface OwnServerParts {
   readonly closeWithinMs: number;
 }
 
+/** The ports that participants have open in this process. */
+const openPorts = shared('own-ports.v1', () => new Set<number>());
+
+const OTHER_PROCESS = 'Each process needs a free port of its own; a script that shares the module can omit the option.';
+const SAME_PROCESS =
+  'Another Nest application in this same process holds it, such as an application context that was opened to read the configuration. Close that one first, or create it from a module without ParticipantModule.';
+
 export class OwnServer {
   readonly server = createServer((request, response) => void this.serve(request, response));
   private readonly requests: OpenRequests;
@@ -32,9 +40,12 @@ export class OwnServer {
     try {
       await once(this.server.listen({ port, host }), 'listening');
     } catch (cause) {
-      const remedy = 'Each process needs a free port of its own; a script that shares the module can omit the option.';
+      const remedy = openPorts.has(port) ? SAME_PROCESS : OTHER_PROCESS;
       throw new Error(`ParticipantModule cannot open the port in its option "listen" (${errorOf(cause).message}). ${remedy}`, { cause });
     }
+    const bound = (this.server.address() as AddressInfo).port;
+    openPorts.add(bound);
+    this.server.once('close', () => openPorts.delete(bound));
   }
 
   /** Lets the running calls finish. Node's own `close` would also wait for connections that have never sent a request. */

@@ -18,7 +18,7 @@ export class StartWarnings implements OnModuleInit, OnModuleDestroy {
   expectCalls(name: string, isReachable: () => boolean): void {
     this.warnUnless(
       isReachable,
-      `The coordinator cannot call the participant "${name}", because no HTTP port serves its contracts. Set the option "listen" or "nats" of ParticipantModule, or call app.listen() in an HTTP application without http: 'off'.`,
+      `The coordinator cannot call the participant "${name}", because no HTTP port serves its contracts. Set the option "listen" or "nats" of ParticipantModule, or call app.listen() in an HTTP application without http: 'off'. This is harmless if another process serves them, for example if this one is a worker that loads the same module.`,
     );
   }
 
