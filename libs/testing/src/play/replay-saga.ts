@@ -1,7 +1,15 @@
 /** Checks before a deployment that a changed saga function still matches sagas that have already run. */
-import type { ContractMap, ContractName, TypedHandle } from '@assent/context';
+import { type ContractMap, type ContractName, readOptions, type TypedHandle } from '@assent/context';
 import { memberTexts } from '@assent/protocol';
-import { checkHistory, type PayloadSchema, readHistory, SagaChangedError, type SagaFunction, type SagaOptions } from '@assent/saga';
+import {
+  checkHistory,
+  type PayloadSchema,
+  readHistory,
+  SagaChangedError,
+  type SagaFunction,
+  type SagaOptions,
+  sagaOptions,
+} from '@assent/saga';
 import { playedFunctionOf, RUN_MS } from './played-services.js';
 
 /** The fields in the output of `assent history`, apart from `history` itself. */
@@ -27,7 +35,7 @@ export async function replaySaga<C extends ContractMap<C>, Payload, Self extends
   exported: string | object,
   given: SagaOptions & { readonly schema?: PayloadSchema | undefined } = {},
 ): Promise<void> {
-  const { code, ...options } = playedFunctionOf(saga, given);
+  const { code, ...options } = playedFunctionOf(saga, readOptions({ ...sagaOptions, schema: {} }, given));
   const text = typeof exported === 'string' ? exported.trim() : JSON.stringify(exported);
   const { gid, begunAt = '', status } = Object(JSON.parse(text)) as Exported;
   const history = typeof gid === 'string' ? memberTexts(text).get('history') : undefined;
