@@ -3,6 +3,7 @@
  * order pays for them once for each branch, and twice more.
  */
 import type { IncomingHttpHeaders } from 'node:http';
+import { withoutScopes } from '@assent/context';
 import { type Dispatcher, errors } from 'undici';
 
 export interface WholeResponse {
@@ -35,7 +36,7 @@ export function exchange(pool: Dispatcher, request: Dispatcher.DispatchOptions, 
       started?.abort(timeout);
     }, timeoutMs);
 
-    pool.dispatch(request, {
+    const handler: Dispatcher.DispatchHandler = {
       onRequestStart(controller) {
         started = controller;
         // A request that has timed out while it was connecting must not be sent.
@@ -59,6 +60,8 @@ export function exchange(pool: Dispatcher, request: Dispatcher.DispatchOptions, 
         clearTimeout(timer);
         reject(timeout ?? error);
       },
-    });
+    };
+    // A branch handler may cause the request, which must not count as one of its own.
+    withoutScopes(() => pool.dispatch(request, handler));
   });
 }

@@ -5,6 +5,7 @@
 import { types } from 'node:util';
 import type { OptionRule } from '@assent/protocol';
 import { BusinessRejection } from './result.js';
+import { errorOf } from './scope.js';
 
 /**
  * Tells whether a result reports a failure. It also receives primitives, but never `undefined` or `null`, and it cannot be async.
@@ -97,4 +98,28 @@ export function rejectionOfResult(result: unknown): BusinessRejection {
   const code = codes.find((one): one is string => typeof one === 'string' && CODE.test(one));
   const message = memberOf(result, 'message');
   return new BusinessRejection(code ?? 'FAILED', typeof message === 'string' ? message : 'A failure was returned');
+}
+
+/** Returns the rejection that a handler's result stands for, or `undefined` for a success. `warn` is told of a doubtful result. */
+export function rejectionIn(result: unknown, settings: FailureSettings, warn: (message: string) => void): BusinessRejection | undefined {
+  const verdict = judgeResult(result, settings);
+  if (verdict !== 'doubtful') return verdict === 'failure' ? rejectionOfResult(result) : undefined;
+  warn(DOUBTFUL_RESULT);
+  return new BusinessRejection('handler_invalid', DOUBTFUL_RESULT);
+}
+
+/** Returns the error with which an operation that cannot be rejected is retried instead. */
+export function retriedFailure({ code, message }: BusinessRejection, options?: ErrorOptions): Error {
+  return new Error(`The result does not count as a success (${code}): ${message}`, options);
+}
+
+/** Describes a result that is no success, for code whose result decides nothing. There, an error of `isFailure` decides nothing either. */
+export function describeFailure(result: unknown, settings: FailureSettings): string | undefined {
+  try {
+    return { success: undefined, failure: 'a failure', doubtful: 'what looks like a failure (see the option isFailure)' }[
+      judgeResult(result, settings)
+    ];
+  } catch (error) {
+    return `a result for which isFailure throws (${errorOf(error).message})`;
+  }
 }

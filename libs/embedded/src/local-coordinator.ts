@@ -1,4 +1,5 @@
 /** The interface between the client or a participant and a coordinator in the same process: an embedded one, or a test coordinator. */
+import type { FailureSettings } from '@assent/context';
 
 /**
  * The injection token for the coordinator that a Nest application uses. Override it in a test to replace that coordinator, whether it is
@@ -77,6 +78,8 @@ export interface LocalParticipant extends LocalBranches {
   readonly key?: string | undefined;
   /** Sends the transactions and signals that are waiting in the outbox, and resolves with the reasons why some were not accepted. */
   readonly flushOutbox?: (() => Promise<readonly string[]>) | undefined;
+  /** Passes each warning about a modifying HTTP request in a `try` or `action` to `watcher`, so that a test can fail on it. */
+  readonly watchOutsideRequests?: ((watcher: (warning: string) => void) => void) | undefined;
 }
 
 /** A coordinator that runs in the same process as its client. */
@@ -93,6 +96,8 @@ export interface LocalCoordinator {
   send(request: LocalRequest): Promise<LocalResponse>;
   /** Waits for calls in flight and stops the coordinator. Unfinished transactions are resumed by another node, or after a restart. */
   stop(): Promise<void>;
+  /** Tells a test coordinator which results the application counts as failures, so that it judges those of its stubs alike. */
+  adoptFailureSettings?(settings: FailureSettings): void;
   /** A replacement clock and source of randomness for the clients of this coordinator. By default, they use the real ones. */
   readonly environment?: { nowMs(): number; random(): number; sleep(ms: number): Promise<void> };
 }

@@ -6,7 +6,7 @@ import { neverRanIn } from './call-log.js';
 import { describe, describeAll } from './failed-runs.js';
 import { aFunction, type Fault, type FaultKind, faultKind, kindsFor, OUTAGE_MS } from './faults.js';
 import { Overlaps } from './overlaps.js';
-import { type Run, Runs, type Stage, targetsIn } from './runs.js';
+import { type Run, Runs, refuseOutsideRequests, type Stage, targetsIn } from './runs.js';
 import type { OverlapScenario, Scenario, ScenarioReport } from './scenario.js';
 
 /** The faults that are also injected as an outage. */
@@ -23,11 +23,13 @@ const CUT_SHORT =
 /** Throws an error that describes the failed runs, if there are any. */
 export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknown> | OverlapScenario<unknown>): Promise<ScenarioReport> {
   checkScenario(scenario);
+  stage.services.outsideRequests.clear();
   const runs = new Runs(stage, scenario);
   const overlaps = hasMeanwhile(scenario) ? new Overlaps(stage, scenario) : undefined;
   const isPartial = hasMeanwhile(scenario) && scenario.only !== undefined;
   if (!isPartial) await playFaults(runs);
   await overlaps?.playAll();
+  refuseOutsideRequests(stage);
 
   const doubted = describeAll(runs.all.filter(({ failure }) => failure !== undefined));
   const ofOverlaps = [...(overlaps?.warnings ?? [])];

@@ -15,7 +15,7 @@ import { counterpartOf, idsIn } from './step-ids.js';
 
 /** The coordinator on which the scenario runs. */
 export interface Stage {
-  readonly services: Pick<Services, 'log' | 'handlers' | 'deliver' | 'gate'>;
+  readonly services: Pick<Services, 'log' | 'handlers' | 'deliver' | 'gate' | 'outsideRequests'>;
   readonly clock: VirtualClock;
   readonly mistakes: Mistakes;
   reset(): Promise<void>;
@@ -157,6 +157,7 @@ export class Runs<Result = unknown> {
     if (first === undefined || (calls.length === 0 && error !== undefined))
       throw new Error(`"run" did not make the coordinator call a branch.${threw}`, { cause: error });
     stage.mistakes.requireValidHandlers(calls);
+    if (run.faults.length === 0) refuseOutsideRequests(stage);
     if (run.faults.length === 0) this.warn(run, stage.mistakes.reviewFirst(calls, [first, ...others]));
     try {
       run.verdict = await scenario.check?.({ result, error, transactions: [first, ...others] });
@@ -187,6 +188,11 @@ export class Runs<Result = unknown> {
     this.hasBindingWarning ||= warnings.length > 0 && !run.hasGeneratedTarget;
     for (const warning of warnings) this.warnings.add(warning);
   }
+}
+
+/** Throws if a handler has sent a modifying HTTP request, whose repetitions a scenario's `check` may not see. */
+export function refuseOutsideRequests({ services }: Stage): void {
+  if (services.outsideRequests.size > 0) throw new Error([...services.outsideRequests].join('\n'));
 }
 
 /** The calls that get faults: all but the polls and retries between the first and the last call of an operation. */

@@ -1,5 +1,5 @@
 /** Delivers `TestCoordinator`'s calls to the test's applications and fakes, and applies the injected faults to them. */
-import { currentAttempt, errorOf, withoutScopes } from '@assent/context';
+import { currentAttempt, errorOf, type FailureSettings, withoutScopes } from '@assent/context';
 import type { LocalCall, LocalParticipant, LocalResponse } from '@assent/embedded';
 import type { BranchInvoker, Clock } from '@assent/engine';
 import { participantOfContract } from '@assent/protocol';
@@ -42,6 +42,8 @@ export class Services {
   readonly faults: InjectedFault[] = [];
   /** The contracts that saga functions have called but that no application or stub serves. */
   readonly missing = new Set<string>();
+  /** The applications' warnings about the HTTP requests of their handlers. They outlast `reset`, because a scenario has many runs. */
+  readonly outsideRequests = new Set<string>();
   /** How many handlers of applications and stubs have been called and have not returned yet. */
   runningHandlers = 0;
   /** Set while an application restarts. Calls wait for it. */
@@ -54,6 +56,7 @@ export class Services {
   private readonly late: LocalCall[] = [];
   /** The number of application starts minus the number of stops. */
   private starts = 0;
+  private failureSettings: FailureSettings = {};
 
   constructor(private readonly parts: ServicesParts) {}
 
@@ -66,12 +69,21 @@ export class Services {
     }
     this.running.add(participant);
     this.starts += 1;
+    participant.watchOutsideRequests?.((warning) => this.outsideRequests.add(warning));
+  }
+
+  /** Stubs have no options, so they follow the last application or client that has made a choice. */
+  adopt({ isFailure, doubtsResults }: FailureSettings): void {
+    const before = this.failureSettings;
+    this.failureSettings = { isFailure: isFailure ?? before.isFailure, doubtsResults: doubtsResults || before.doubtsResults };
   }
 
   /** Records that an application has stopped. `stop` does not say which one, so all keep receiving calls until the last has stopped. */
   remove(): void {
     this.starts = Math.max(0, this.starts - 1);
-    if (this.starts === 0) this.running.clear();
+    if (this.starts > 0) return;
+    this.running.clear();
+    this.failureSettings = {};
   }
 
   /** The handlers of the running applications, except those that a stub replaces. */
@@ -207,7 +219,7 @@ export class Services {
   async deliver(call: LocalCall): Promise<LocalResponse> {
     if (this.restarted !== undefined) await this.restarted;
     const fake = this.parts.fakes.get(call.contract);
-    if (fake !== undefined) return this.counted(() => responseOf(fake, fakeCallOf(call)));
+    if (fake !== undefined) return this.counted(() => responseOf(fake, fakeCallOf(call), this.failureSettings));
     const participant = this.named(participantOfContract(call.contract));
     if (participant === undefined || !this.running.has(participant)) return jsonResponse(503, { message: 'the application is closed' });
     try {

@@ -1,5 +1,5 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/guides/testing.md). */
-import { type ContractRef, errorOf } from '@assent/context';
+import { type ContractRef, errorOf, type FailureSettings } from '@assent/context';
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
 import type { StoredTransaction } from '@assent/engine';
 import { MAX_BRANCHES } from '@assent/protocol';
@@ -242,6 +242,11 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
     this.starts += 1;
     this.requests.keepSuspended();
     return participant.key ?? KEY;
+  }
+
+  /** Makes the stubs follow an application's `isFailure` and `defaults`. Participants and clients call it, so tests do not have to. */
+  adoptFailureSettings(settings: FailureSettings): void {
+    this.services.adopt(settings);
   }
 
   /** Called by an application when it shuts down. The transactions are kept, so a test can restart the application. */

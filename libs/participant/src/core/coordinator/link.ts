@@ -4,7 +4,16 @@
  * the NATS connection over which the participant serves its branches.
  */
 import { randomUUID } from 'node:crypto';
-import { authorizationOf, type CoordinatorAccess, Failover, fetchService, isSigned, readSigningKey, signatureOf } from '@assent/context';
+import {
+  authorizationOf,
+  type CoordinatorAccess,
+  Failover,
+  fetchService,
+  isSigned,
+  readSigningKey,
+  signatureOf,
+  withoutScopes,
+} from '@assent/context';
 import { isLocalCoordinator, type LocalCoordinator } from '@assent/embedded';
 import { header, networkProblem } from '@assent/protocol';
 import { configure } from 'safe-stable-stringify';
@@ -132,7 +141,7 @@ async function request(
   headers: Readonly<Record<string, string>>,
   timeoutMs: number,
 ): Promise<CoordinatorAnswer> {
-  const response = await fetchService(url, {
+  const response = await fetchOwn(url, {
     method: text === null ? 'GET' : 'POST',
     headers: text === null ? headers : { 'content-type': 'application/json', ...headers },
     body: text,
@@ -151,3 +160,6 @@ function readJson(text: string): unknown {
     return null;
   }
 }
+
+/** A handler may cause the request, which must not count as one of its own. */
+const fetchOwn: typeof fetchService = (url, init) => withoutScopes(() => fetchService(url, init));

@@ -37,6 +37,8 @@ export interface OverseenHandler {
   readonly refusesUnsentStatements?: boolean | undefined;
   /** True for an operation whose writes commit when it calls `pending`. */
   readonly commitsIfPending?: boolean;
+  /** True for a `try`, an `action` or the `prepare` of an XA branch. */
+  readonly isRejectable?: boolean;
   /** The log fields of the call. */
   readonly fields?: object;
   /** Defaults to that of the database. */
@@ -66,7 +68,8 @@ export class Oversight {
     return settleLazy(result, handler.observables ?? this.parts.observables, (problem) => this.warn(`it ${problem}.`, handler));
   }
 
-  private warn(text: string, { name, fields = {} }: OverseenHandler, detail = ''): void {
+  /** Logs each text at most once a minute for each handler. */
+  warn(text: string, { name, fields = {} }: OverseenHandler, detail = ''): void {
     const message = `${name}: ${text}`;
     if (!this.throttle.admits(message)) return;
     // The application's logger may write to the database.

@@ -1,5 +1,5 @@
 /** Runs a branch handler in the barrier's local transaction, and turns its result or its mistake into the end of the operation. */
-import { currentAttempt, runInContext } from '@assent/context';
+import { currentAttempt, rejectionIn, retriedFailure, runInContext } from '@assent/context';
 import {
   type BranchWork,
   BusinessRejection,
@@ -60,7 +60,9 @@ export class HandlerCalls {
   ): BranchWork<unknown> {
     return async (tx, forward) => {
       const commitsIfPending = call.op === 'try' || call.op === 'action';
-      nameHandler({ name: `${name} ${call.op}`, isStrict, commitsIfPending, fields: details.fields, oversight: this.parts.oversight });
+      const isRejectable = REJECTABLE_OPS.includes(call.op);
+      const { oversight } = this.parts;
+      nameHandler({ name: `${name} ${call.op}`, isStrict, isRejectable, commitsIfPending, fields: details.fields, oversight });
       if (payload.kind === 'refused') this.refuseUnlessAccepted(call, payload.rejection, details.fields);
       const { context, pendingAfter } = this.contextOf(call, payload.value, tx, forward, details);
       // The client library and the outbox use this context to continue the trace.
@@ -82,6 +84,7 @@ export class HandlerCalls {
       const attempt = currentAttempt();
       if (attempt?.refusal !== undefined) throw this.refusalOf(attempt.refusal, call, details.fields, CAUGHT);
       const pending = pendingAfter();
+      if (pending === null) this.requireSuccess(result, call, details.fields);
       // Most ops roll back when they are pending, and later check on the work that they have started.
       if (attempt !== undefined) attempt.outlivesRollback = pending !== null && !details.isDryRun;
       return pending === null ? { kind: 'done', result: this.textOf(result, call, details.fields) } : { kind: 'pending', ...pending };
@@ -90,8 +93,22 @@ export class HandlerCalls {
 
   /** Runs a grouped handler for calls of several transactions. Its errors need no conversion, because they decide none of the calls. */
   runForGroup({ name, isStrict }: BranchContract, op: string, handle: () => Promise<void>): Promise<void> {
-    nameHandler({ name: `${name} ${op}`, isStrict, oversight: this.parts.oversight });
+    nameHandler({ name: `${name} ${op}`, isStrict, isRejectable: REJECTABLE_OPS.includes(op), oversight: this.parts.oversight });
     return runInContext({ role: 'branch' }, handle);
+  }
+
+  /** Applies the option `isFailure`. The handler may have caught a passing error of its database, which takes precedence. */
+  private requireSuccess(result: unknown, { contract, op }: VerifiedCall, fields: CallFields): void {
+    const { settings, transactions, warn } = this.parts;
+    let rejection: BusinessRejection | undefined;
+    try {
+      rejection = rejectionIn(result, settings, (message) => warn(`${contract} ${op}: ${message}`, fields));
+    } catch (error) {
+      throw this.converted(error, op);
+    }
+    if (rejection === undefined) return;
+    const error = retriedFailure(rejection, result instanceof Error ? { cause: result } : undefined);
+    throw REJECTABLE_OPS.includes(op) ? convertError(error, () => rejection, transactions.dialect) : error;
   }
 
   /** Applies the option `toRejection` to the error of an operation that may be rejected. */

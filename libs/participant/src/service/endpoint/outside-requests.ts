@@ -1,0 +1,58 @@
+/** Notices the modifying HTTP requests of a `try` or `action`. It only warns, because a POST may just read, and has already left. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { currentAttempt, isExportingTelemetry } from '@assent/context';
+import { conductOf, type Oversight } from '../../core/local/index.js';
+
+const CHANNELS = ['undici:request:create', 'http.client.request.start'];
+const MODIFYING = /^(POST|PUT|PATCH|DELETE)$/i;
+const ADVICE =
+  'it has sent an HTTP request, which each retry repeats and no rollback undoes. Send it from an inline step (saga.run) or through the outbox, or wrap it in outsideHandler() if it is harmless.';
+
+/** A request of undici has an `origin`, and one of `node:http` has a `host`. */
+interface SentRequest {
+  readonly method: string;
+  readonly origin?: string | URL;
+  readonly host?: string;
+  getHeader?(name: 'host'): string | undefined;
+}
+
+export class OutsideRequests {
+  /** Lets a test coordinator see each warning, including those that the log leaves out. */
+  watcher: ((warning: string) => void) | undefined;
+
+  constructor(private readonly oversight: Oversight) {}
+
+  start(): void {
+    // A testing module may start its participant twice.
+    this.stop();
+    for (const channel of CHANNELS) subscribe(channel, this.onRequest);
+  }
+
+  stop(): void {
+    for (const channel of CHANNELS) unsubscribe(channel, this.onRequest);
+  }
+
+  private readonly onRequest = (message: unknown): void => {
+    try {
+      this.review((message as { readonly request: SentRequest }).request);
+    } catch {
+      // Node turns a subscriber's error, such as one of the application's logger, into an uncaught exception.
+    }
+  };
+
+  private review(request: SentRequest): void {
+    const attempt = currentAttempt();
+    const handler = attempt?.state === 'running' ? conductOf(attempt)?.handler : undefined;
+    if (handler?.isRejectable !== true || handler.oversight !== this.oversight) return;
+    if (!MODIFYING.test(request.method) || isExportingTelemetry()) return;
+    // The path may contain a secret or a customer's data.
+    const detail = `It was a ${request.method} to ${hostOf(request)}.`;
+    this.watcher?.(`${handler.name}: ${ADVICE} ${detail}`);
+    this.oversight.warn(ADVICE, handler, detail);
+  }
+}
+
+/** The header names the destination even if the request goes through a proxy. */
+function hostOf(request: SentRequest): string | undefined {
+  return request.origin === undefined ? (request.getHeader?.('host') ?? request.host) : new URL(request.origin).host;
+}

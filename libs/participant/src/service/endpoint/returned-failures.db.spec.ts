@@ -1,0 +1,115 @@
+/** A handler that returns a failure commits none of its work, and a rejection always rolls back. */
+import type { IsFailure } from '@assent/context';
+import { describeOnMysql } from '../../../../../test/support/databases.js';
+import { type OpenedDatabase, openOn } from '../../../test/support/data-sources.js';
+import { type Handlers, type Shop, startShop } from '../../../test/support/open-handlers.js';
+import { writeEffect } from '../../../test/support/plain-pools.js';
+import { type BranchContext, BusinessRejection, outsideHandler, type ParticipantSetup } from '../../index.js';
+
+const isFailure: IsFailure = (result) => result.success === false;
+const DECLINED = { success: false, errorCode: 'DECLINED', message: 'The card has expired' };
+const ASKING = { defaults: '0.7' } as const;
+
+let database: OpenedDatabase;
+let shop: Shop;
+
+async function start(options: Partial<ParticipantSetup>, handlers: Handlers): Promise<void> {
+  shop = await startShop(database.options, options, handlers);
+}
+
+describeOnMysql('the result of a handler', (server) => {
+  beforeAll(async () => {
+    database = await openOn(server)();
+  });
+  afterEach(() => shop.close());
+  afterAll(() => database.drop());
+
+  describe.each(['try', 'action', 'prepare'] as const)('for %s', (op) => {
+    it('is rejected with its code and message if it is a failure', async () => {
+      await start({ isFailure }, { [op]: () => DECLINED });
+      expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'DECLINED', message: DECLINED.message } });
+    });
+
+    it('is refused if it is doubtful, and the log names the option', async () => {
+      await start(ASKING, { [op]: () => DECLINED });
+      expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'handler_invalid' } });
+      expect(shop.warnings).toEqual([expect.stringContaining('isFailure')]);
+    });
+  });
+
+  describe.each(['confirm', 'cancel', 'compensate'] as const)('for %s', (op) => {
+    it.each([
+      [{ isFailure }, 0],
+      [ASKING, 1],
+    ])('is rolled back and retried with %p', async (options, warnings) => {
+      const handler = jest.fn().mockReturnValueOnce(DECLINED);
+      await start(options, { [op]: handler });
+      const { effects } = await shop.reach(op);
+      expect(handler).toHaveBeenCalledTimes(2);
+      expect(effects).toHaveLength(2);
+      expect(shop.warnings.filter((line) => line.includes('isFailure'))).toHaveLength(warnings);
+    });
+  });
+
+  it.each([
+    [{}, DECLINED],
+    [{ defaults: '0.6' }, DECLINED],
+    [{ ...ASKING, isFailure: false }, DECLINED],
+    [{ ...ASKING, isFailure }, { ok: false }],
+    [ASKING, { orderId: 7, errorCode: '00' }],
+  ] as const)('commits with %p if it is %j', async (options, result) => {
+    await start(options, { try: () => result });
+    expect(await shop.reach('try')).toMatchObject({ status: 'committed' });
+  });
+
+  it('is retried if isFailure throws for it', async () => {
+    const action = jest.fn().mockReturnValueOnce(7);
+    await start({ isFailure: (result) => 'error' in result }, { action });
+    expect(await shop.reach('action')).toMatchObject({ status: 'committed', effects: ['action'] });
+    expect(action).toHaveBeenCalledTimes(2);
+  });
+
+  it('is retried if the failure hides a lock timeout', async () => {
+    const action = jest.fn(async ({ manager }: BranchContext) => {
+      try {
+        return await manager.query<unknown>('UPDATE shelf SET units = 0');
+      } catch {
+        await rival.rollbackTransaction();
+        return DECLINED;
+      }
+    });
+    await start({ isFailure, lockWaitMs: 1 }, { action });
+    const rival = shop.dataSource.createQueryRunner();
+    await rival.query('CREATE TABLE shelf AS SELECT 1 AS units');
+    await rival.startTransaction();
+    await rival.query('UPDATE shelf SET units = 2');
+    const ended = await shop.reach('action').finally(() => rival.release());
+    expect(ended.status).toBe('committed');
+    expect(action).toHaveBeenCalledTimes(2);
+  });
+
+  describe.each([{}, { repositories: 'transactional', isolationLevel: 'SERIALIZABLE' }] as const)(
+    'for a declined payment with %j',
+    (more) => {
+      it('keeps only the row that was written in outsideHandler before the rejection', async () => {
+        const decline = async ({ gid }: BranchContext) => {
+          await outsideHandler(() => writeEffect(shop.dataSource, { gid, op: 'declined' }));
+          throw new BusinessRejection('DECLINED', 'The card has expired');
+        };
+        await start({ ...ASKING, ...more }, { try: decline });
+        expect(await shop.reach('try')).toMatchObject({ rejection: { code: 'DECLINED' }, effects: ['declined'] });
+      });
+
+      it('commits a wrapped failure, and gives it to the compensation', async () => {
+        const seen: unknown[] = [];
+        const handlers: Handlers = {
+          action: () => ({ payment: DECLINED }),
+          compensate: ({ forwardResult }) => void seen.push(forwardResult),
+        };
+        await start({ ...ASKING, ...more }, handlers);
+        expect(await shop.reach('compensate')).toMatchObject({ status: 'aborted', effects: ['action', 'compensate'] });
+        expect(seen).toEqual([{ payment: DECLINED }]);
+      });
+    },
+  );
+});
