@@ -2,11 +2,8 @@
  * The guarantees of docs/internals/design.md#guarantees as predicates, which the simulator and the model tests apply to transactions and to what took
  * effect at their participants.
  */
-import type { BranchId } from '../../libs/protocol/src/model/definition.js';
-import { endOpOf, forwardOpOf, isFinal, patternOf } from '../../libs/protocol/src/model/facts.js';
-import type { BranchState, Status, Transaction } from '../../libs/protocol/src/model/transaction.js';
-import type { Invoke, Plan } from '../../libs/protocol/src/plan.js';
-import { historyOf } from '../../libs/protocol/src/step/history.js';
+import type { BranchId, BranchState, Invoke, Plan, Status, Transaction } from '@assent/protocol';
+import { endOpOf, forwardOpOf, historyOf, isFinal, patternOf } from '@assent/protocol';
 
 /**
  * A: atomicity. I: idempotence. E: never both commit and rollback. L: nothing accepted is lost. D: no call before its permission is stored.

@@ -1,6 +1,6 @@
 /** `Outbox` over a `MemoryDatabase`. */
 import type { Backlog, EventKey, EventRow, Incarnation, Outbox, RefusedEvent, WaitingEvent } from '@assent/engine';
-import type { MemoryDatabase, StoredEvent } from '../../libs/testing/src/memory/index.js';
+import type { MemoryDatabase, StoredEvent } from '@assent/testing/memory';
 
 export class MemoryOutbox implements Outbox {
   constructor(private readonly database: MemoryDatabase) {}

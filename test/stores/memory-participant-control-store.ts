@@ -1,6 +1,6 @@
 /** `ParticipantControlStore` over a `MemoryDatabase`. */
 import type { ControlOrder, ParticipantControl, ParticipantControlStore } from '@assent/engine';
-import type { MemoryDatabase } from '../../libs/testing/src/memory/index.js';
+import type { MemoryDatabase } from '@assent/testing/memory';
 
 export class MemoryParticipantControlStore implements ParticipantControlStore {
   constructor(private readonly database: Pick<MemoryDatabase, 'controls'>) {}

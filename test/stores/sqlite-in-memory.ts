@@ -8,9 +8,8 @@ import {
   sqliteOptions,
 } from '@assent/database/sqlite';
 import { noFailpoints } from '@assent/protocol';
+import { entities, migrations, migrationsTableName, SqliteTransactionStore } from '@assent/store/sqlite';
 import { DataSource } from 'typeorm';
-import { entities, migrations, migrationsTableName } from '../../libs/store/src/schema/index.js';
-import { SqliteTransactionStore } from '../../libs/store/src/sqlite/sqlite-transaction-store.js';
 
 /** Only this driver can replace a SQL function and copy a database. */
 const DRIVER: SqliteDriverName = 'better-sqlite3';

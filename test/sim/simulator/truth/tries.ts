@@ -2,8 +2,7 @@
  * Checks the tries of sagas (T) by what has taken effect at the participants. Of a saga it reads only what its user can see: the decision,
  * the relatives, and which steps are undone. The ids that the function has chosen say what each step is.
  */
-import { isFinal, type Transaction } from '@assent/protocol';
-import { isByHand } from '../../../../libs/protocol/src/model/op-states.js';
+import { isByHand, isFinal, type Transaction } from '@assent/protocol';
 import type { Marks } from '../kernel/index.js';
 import { ID } from '../participant/reservation.js';
 import type { Durable } from './durable.js';
