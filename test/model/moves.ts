@@ -16,7 +16,7 @@ import {
   rolledBackOutsideHorizon,
   rolledBackTooEarly,
   type Violation,
-} from '../sim/invariants.js';
+} from '../../libs/simulator/src/invariants.js';
 import { besidePivot, compensatedTooEarly, seenIn } from './journal.js';
 import { Reloads } from './reloads.js';
 import { arriveCommit, arriveForward, arriveRollback, observe, type Site, untouched, type Visit, type Work, wouldUndo } from './site.js';

@@ -25,6 +25,7 @@ const folders = [
     'participant',
     'client',
     'transport',
+    'simulator',
   ].map((name) => `libs/${name}/src`),
   ...['memory', 'fake', 'kit', 'node', 'play'].map((name) => `libs/testing/src/${name}`),
 ];
@@ -32,7 +33,7 @@ const folders = [
 const others = ['test/support/page-rows.ts', 'test/support/random.ts'];
 /** All source files at the start of this process, so that later edits do not affect a long run of mutants. */
 export const sources = new Map(
-  [...[...folders, 'libs/engine/test', 'test/sim', 'test/stores'].flatMap(sourcesBelow), ...others].map((file) => [
+  [...[...folders, 'libs/engine/test', 'test/sim'].flatMap(sourcesBelow), ...others].map((file) => [
     file,
     readFileSync(join(root, file), 'utf8'),
   ]),

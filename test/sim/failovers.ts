@@ -2,7 +2,7 @@
 import { FailoverWorld } from '../../libs/engine/test/failover-world.js';
 import { saga, tcc, under, withDeadline } from '../../libs/engine/test/requests.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from './simulator/kernel/index.js';
+import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
 
 const CUT_MS = 2_000;
 const AFTERMATH_MS = 40_000;

@@ -1,10 +1,11 @@
 /** Searches for the first seed that violates an invariant, to test whether the simulator detects a mutant. */
+
+import { type Finding, runSeed } from '../../libs/simulator/src/index.js';
 import { Backends } from './backends.js';
 import { runFailoverWorlds } from './failovers.js';
 import { runGatewayWorld } from './gateways.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
-import { type Finding, runSeed } from './simulator/index.js';
 import { trafficOf, withTrySeed } from './traffic.js';
 
 export interface Kill {

@@ -2,8 +2,9 @@
  * Many short runs of two nodes with random faults: refusals, lost answers, crashes, lost commits, outages, late packets. After the faults
  * every accepted transaction becomes final, and its effects match its status (invariants A, E, L, V).
  */
-import { MemoryDatabase, MemoryTransactionStore } from '../../../test/stores/index.js';
+
 import type { SeededRandom } from '../../../test/support/random.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';
 import type { Answer } from '../test/scripted-branches.js';
 import { type Node, World } from '../test/world.js';

@@ -4,7 +4,7 @@ import {
   MemoryParticipantControlStore,
   MemoryTransactionSearch,
   MemoryTransactionStore,
-} from '../../../test/stores/index.js';
+} from '../../simulator/src/stores/index.js';
 import type { Answer } from './scripted-branches.js';
 import { World } from './world.js';
 

@@ -1,7 +1,7 @@
 /**
  * A transaction ends correctly however large the answers of its participants are; definitions that would not fit are refused at the begin.
  */
-import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
 import { branch, initiatorTcc, saga } from '../../test/requests.js';
 import { World } from '../../test/world.js';
 

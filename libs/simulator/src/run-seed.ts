@@ -1,7 +1,7 @@
 /** Runs one seed: faults, healing, convergence, and the final checks. */
 import { isFinal } from '@assent/protocol';
-import { mixedEffects } from '../invariants.js';
 import type { SimNode } from './coordinator/index.js';
+import { mixedEffects } from './invariants.js';
 import { planRestore } from './restores.js';
 import type { WorldOptions } from './size.js';
 import { stirUp } from './troubles.js';

@@ -1,6 +1,6 @@
 /** The databases of the simulator: real adapters of the store over data in memory. */
 import type { TransactionStore } from '@assent/engine';
-import { MemoryDatabase, MemoryTransactionStore, prepareSqliteInMemory } from '../../../stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore, prepareSqliteInMemory } from '../stores/index.js';
 
 export interface Backend {
   /** Runs every operation in microtasks only, without I/O. */

@@ -1,7 +1,7 @@
 /** The content of the database, flush by flush, and whether each flush was allowed to write it (L, O, S, D). */
 import type { BranchCall, FlushBatch, Incarnation, RowUpdate, StoredTransaction } from '@assent/engine';
 import { type Definition, isFinal, load, type Op, type Policy, planFor, type Transaction } from '@assent/protocol';
-import { calledTooEarly, regressions } from '../../invariants.js';
+import { calledTooEarly, regressions } from '../invariants.js';
 import type { Marks } from '../kernel/index.js';
 import { LOST } from '../participant/batch.js';
 import { type Change, judgeEvents } from './events.js';

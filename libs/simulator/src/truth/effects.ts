@@ -1,6 +1,6 @@
 /** Checks the committed effects of all participants (I, E and S). */
 import { type BranchDefinition, continuedAs, hasReturned, isFinal, patterns, type Transaction } from '@assent/protocol';
-import { type BranchObservation, contradictoryEffects, effectsTwice, rolledBackTooEarly } from '../../invariants.js';
+import { type BranchObservation, contradictoryEffects, effectsTwice, rolledBackTooEarly } from '../invariants.js';
 import type { CheckoutPlan } from '../participant/checkout.js';
 import type { WorkflowPlan } from '../participant/workflow.js';
 import type { Durable } from './durable.js';

@@ -1,8 +1,8 @@
 /** The database server of a run. It runs each operation at once, can be unavailable, lose commits, and its wall clock can jump. */
 import type { CommitStatus, FlushBatch, FlushResult, Incarnation } from '@assent/engine';
 import type { Policy } from '@assent/protocol';
-import { MemoryParticipantControlStore } from '../../../stores/index.js';
 import type { Journal, Marks, Timeline } from '../kernel/index.js';
+import { MemoryParticipantControlStore } from '../stores/index.js';
 import type { ByHand, CallLedger, Durable, Fences } from '../truth/index.js';
 import type { Backend } from './backend.js';
 
