@@ -71,6 +71,7 @@ export const modules = {
       'participant/standalone',
     ],
   },
+  'libs/simulator': { libraries: ['protocol', 'engine', 'database/sqlite', 'store/sqlite', 'participant', 'testing/memory'] },
   'apps/coordinator': {
     libraries: [
       'protocol',

@@ -16,8 +16,9 @@ import {
   shortestRetryMs,
 } from './initiator/index.js';
 import { Faults, Journal, Marks, SimRandom, Timeline } from './kernel/index.js';
-import { type Handlers, Shop, shopServices } from './orders/index.js';
+import { Shop, shopServices } from './orders/index.js';
 import { LocalDatabase } from './participant/local-database.js';
+import type { Handlers } from './participant/order-steps.js';
 import { Service } from './participant/service.js';
 import { Stock } from './participant/shop.js';
 import { Reconciler } from './reconciliation/index.js';

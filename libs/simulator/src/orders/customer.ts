@@ -1,7 +1,7 @@
 /** One order with its customer and its parcel: payments, cancels, returns and the hand-over come at random times, also at once. */
 import type { SimRandom, Timeline } from '../kernel/index.js';
+import type { Purchase } from '../participant/order-steps.js';
 import type { Desk } from './desk.js';
-import type { Purchase } from './transactions.js';
 
 const ACCOUNTS = ['rich', 'poor'] as const;
 export const skus = ['common', 'rare'] as const;

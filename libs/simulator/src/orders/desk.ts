@@ -1,21 +1,12 @@
 /** The shop's requests: each is one local transaction that stores what it has begun, so that a repeat changes nothing. */
 import type { BeginRequest } from '@assent/engine';
 import type { LocalTransaction } from '../participant/local-database.js';
+import type { Purchase } from '../participant/order-steps.js';
 import type { Service } from '../participant/service.js';
 import { parcelIn } from './goods-and-money.js';
 import { cancelUnpaid, changeOrder, newOrder, orderIn } from './order.js';
 import { beginWith, hasBegun } from './outbox.js';
-import {
-  asCode,
-  type GoodsReturn,
-  gidOf,
-  handedOver,
-  type Purchase,
-  pay,
-  reserve,
-  returnAfterHandOver,
-  returnBeforeHandOver,
-} from './transactions.js';
+import { asCode, type GoodsReturn, gidOf, handedOver, pay, reserve, returnAfterHandOver, returnBeforeHandOver } from './transactions.js';
 
 export class Desk {
   constructor(

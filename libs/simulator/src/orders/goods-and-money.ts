@@ -1,8 +1,8 @@
 /** The services behind the order service: stock, accounts and parcels. */
 import { BusinessRejection } from '@assent/participant';
 import type { LocalTransaction } from '../participant/local-database.js';
-import type { Handlers } from './handlers.js';
-import type { GoodsReturn, Purchase } from './transactions.js';
+import type { Handlers, Purchase } from '../participant/order-steps.js';
+import type { GoodsReturn } from './transactions.js';
 
 /** Each unit is in one of these places. */
 export interface StockRow {

@@ -1,9 +1,9 @@
 /** The order service: each change of an order is a step, and one row decides its races. */
 import { BusinessRejection } from '@assent/participant';
 import type { LocalTransaction } from '../participant/local-database.js';
-import type { Handlers } from './handlers.js';
+import type { Handlers, Purchase } from '../participant/order-steps.js';
 import { beginWith } from './outbox.js';
-import { expire, type GoodsReturn, type Purchase, release, ship } from './transactions.js';
+import { expire, type GoodsReturn, release, ship } from './transactions.js';
 
 export interface Order {
   /** `placed`: held by its transaction alone, which may still be refused. */

@@ -1,13 +1,13 @@
 /** A shop whose orders are paid later, shipped and returned, as traffic of a simulated installation. */
 import type { Api } from '../initiator/index.js';
 import type { SimRandom, Timeline } from '../kernel/index.js';
+import type { Handlers } from '../participant/order-steps.js';
 import type { Service } from '../participant/service.js';
 import type { Findings, Promises } from '../truth/index.js';
 import { type Books, judgeBooks, type Opening } from './books.js';
 import { Customer, skus } from './customer.js';
 import { Desk } from './desk.js';
 import { type Account, inventoryHandlers, paymentHandlers, type StockRow, shippingHandlers } from './goods-and-money.js';
-import type { Handlers } from './handlers.js';
 import { orderHandlers } from './order.js';
 import { Relay } from './outbox.js';
 

@@ -1,19 +1,9 @@
 /** The transactions in the life of an order. All steps of one get the same payload, from which they can repeat their change after a restore. */
 import type { BeginRequest } from '@assent/engine';
 import type { BranchDefinition, Definition } from '@assent/protocol';
-import { requestOf } from '../initiator/requests.js';
+import { requestOf } from '../initiator/index.js';
 import type { CheckoutPlan, Steps } from '../participant/checkout.js';
-
-export interface Purchase {
-  readonly order: string;
-  readonly account: string;
-  readonly sku: string;
-  readonly quantity: number;
-  /** Database time. */
-  readonly payUntilMs: number;
-  /** The time to pay, from the request on. */
-  readonly delayMs: number;
-}
+import type { Purchase } from '../participant/order-steps.js';
 
 /** Some units of a purchase that go back. */
 export interface GoodsReturn extends Purchase {

@@ -6,11 +6,10 @@ import type { BranchCall } from '@assent/engine';
 import { Barrier, type BarrierAnswer, BusinessRejection, type ForwardEnd, type WorkEnd, XaBarrier } from '@assent/participant';
 import { type FailpointName, type Failpoints, type Outcome, repeatedOp } from '@assent/protocol';
 import { type Faults, type Journal, type Marks, SimProcess, type SimRandom, type Timeline } from '../kernel/index.js';
-import type { Handlers } from '../orders/handlers.js';
-import type { Purchase } from '../orders/transactions.js';
 import { type EffectKind, type Effects, effectOf, resultOf } from '../truth/index.js';
 import { answerNext, continuationOf, underRules2 } from './checkout.js';
 import { type CommitFate, type LocalDatabase, type LocalTransaction } from './local-database.js';
+import type { Handlers, Purchase } from './order-steps.js';
 import { carryOut, goOn, type Order } from './shop.js';
 
 /** 30 days: no run lasts that long. */
