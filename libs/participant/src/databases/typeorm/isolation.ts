@@ -26,6 +26,12 @@ export function atLevel(runner: QueryRunner, chosen: IsolationLevel | undefined)
   return runner;
 }
 
+/** Makes a local transaction read one snapshot, for reconciliation, whatever the isolation level of the service. */
+export function readSnapshot(runner: QueryRunner): void {
+  const start = runner.startTransaction.bind(runner);
+  runner.startTransaction = () => start('REPEATABLE READ');
+}
+
 /** A savepoint has the level of its transaction, whichever it asks for. */
 function satisfies(outer: string, nested: string): boolean {
   return nested === outer || outer === 'SERIALIZABLE';

@@ -1,10 +1,31 @@
 /**
  * Adds what local transactions need to the query runners of a pooled data source. The application may have hooks of its own in
  * `createQueryRunner`, for example to choose a tenant for row-level security, so the runners are still created by that method.
+ *
+ * Several features wrap a runner's methods, each around those that came before it. A call passes them from the top of this table down.
+ * "Own" runners are those of local transactions.
+ *
+ * | wrapper | runners | methods | added |
+ * |---|---|---|---|
+ * | `savepointsOf` | any | query | at the first savepoint of a movement or the outbox |
+ * | `SharedTransaction` | own | query | before the handler, with transactional repositories |
+ * | `withNestedLevelCheck` | own | startTransaction | after START |
+ * | `RunnerSession` | own | query, connect, stream, release | after START |
+ * | `afterRelease`, for subscribers and then the spare connection | own | release | after START |
+ * | `XaBoundary` or `readSnapshot` | own | query or startTransaction | before START |
+ * | `atLevel` | own | startTransaction | after the creation |
+ * | `exemptHooks`, by which a hook's own calls skip the rows above | own | query, connect, release | after the creation |
+ * | `JoinedRunner`, then reads beside a transaction | a handler's | all | at the creation; `bypassHooks` keeps them above the hooks |
+ * | the application's hooks | any | any | at the creation |
+ * | `refuseWritesOfHandlers` | of other data sources | query | at the creation |
+ * | `watchQueryRunners`, then the dialect's sender | any | query, connect | at the creation |
+ *
+ * Hooks that were on the driver before the library came follow the last row. On SQLite, the subclass `GatedQueryRunner` replaces that row,
+ * below all hooks. Other copies of the library in the process read the markers `assentWatch` and `assentIsJoined`, so their names must stay.
  */
 import { currentAttempt, Scope } from '@assent/context';
 import { hasAskedForConnection } from '@assent/database/typeorm';
-import type { DataSource, EntityManager, QueryRunner, ReplicationMode } from 'typeorm';
+import type { DataSource, Driver, EntityManager, QueryRunner, ReplicationMode } from 'typeorm';
 import { type Dialect, RefusedTransaction, refuseOutsideWrite } from '../../core/local/index.js';
 
 export type TypeOrmDialect = Dialect<EntityManager, QueryRunner>;
@@ -45,12 +66,20 @@ interface Watching {
   readonly sender: (runner: QueryRunner, send: Send, kind: 'plain' | 'hooked') => Send;
 }
 
-/** Patches the driver, so that code inside a local transaction cannot use the connection of a runner outside that transaction. */
-export function watchQueryRunners({ driver }: DataSource, { inside, original, sendOutside, sender }: Watching): void {
+/** Calls `prepare` for each runner that the driver creates from now on. */
+export function onNewRunner(driver: Driver, prepare: (runner: QueryRunner) => void): void {
   const create = driver.createQueryRunner.bind(driver);
   driver.createQueryRunner = (mode) => {
-    const runner: WatchedRunner = create(mode);
-    if (runner.assentWatch !== undefined) return runner;
+    const runner = create(mode);
+    prepare(runner);
+    return runner;
+  };
+}
+
+/** Patches the driver, so that code inside a local transaction cannot use the connection of a runner outside that transaction. */
+export function watchQueryRunners({ driver }: DataSource, { inside, original, sendOutside, sender }: Watching): void {
+  onNewRunner(driver, (runner: WatchedRunner) => {
+    if (runner.assentWatch !== undefined) return;
     const kind = hasMethods(runner, original) ? 'plain' : 'hooked';
     const connect = runner.connect.bind(runner);
     const send = sender(runner, runner.query.bind(runner) as Send, kind);
@@ -70,8 +99,7 @@ export function watchQueryRunners({ driver }: DataSource, { inside, original, se
     }
     const watch: Watch = { isOwn: false, plain: kind === 'plain' ? methodsOf(runner) : null };
     runner.assentWatch = watch;
-    return runner;
-  };
+  });
 }
 
 /** True inside the scope, and for code whose handler has been rolled back. Between the two, `afterOutcome` has to wait. */

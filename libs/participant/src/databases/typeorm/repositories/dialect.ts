@@ -3,7 +3,7 @@ import { shared } from '@assent/context';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { dataSourceOf } from '../../migrations/table-schemas.migration.js';
 import type { TransactionSettings } from '../isolation.js';
-import { afterRelease, type TypeOrmDialect } from '../query-runners.js';
+import { afterRelease, onNewRunner, type TypeOrmDialect } from '../query-runners.js';
 import { joinRunner } from './joined-runner.js';
 import { joinableOn, SharedTransaction } from './shared-transaction.js';
 import { calls } from './turns.js';
@@ -22,7 +22,10 @@ export function withTransactionalRepositories(
   settings: TransactionSettings,
 ): TypeOrmDialect {
   followCalls(Object.getPrototypeOf(dataSource.manager) as Methods);
-  joinNewRunners(dataSource);
+  onNewRunner(dataSource.driver, (runner) => {
+    const transaction = joinableOn(dataSource);
+    if (transaction !== undefined) joinRunner(runner, transaction);
+  });
   const byRunner = new WeakMap<QueryRunner, SharedTransaction>();
   return {
     ...dialect,
@@ -37,17 +40,6 @@ export function withTransactionalRepositories(
       byRunner.set(transaction.runner, transaction);
       return transaction.run(work);
     },
-  };
-}
-
-function joinNewRunners(dataSource: DataSource): void {
-  const { driver } = dataSource;
-  const create = driver.createQueryRunner.bind(driver);
-  driver.createQueryRunner = (mode) => {
-    const runner = create(mode);
-    const transaction = joinableOn(dataSource);
-    if (transaction !== undefined) joinRunner(runner, transaction);
-    return runner;
   };
 }
 

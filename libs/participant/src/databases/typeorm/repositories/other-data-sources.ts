@@ -2,7 +2,7 @@
 import { noteRefusal, shared } from '@assent/context';
 import type { DataSource, QueryRunner } from 'typeorm';
 import { isWrite, nameOfStatement, OutsideTransactionError } from '../../../core/local/index.js';
-import type { Send } from '../query-runners.js';
+import { onNewRunner, type Send } from '../query-runners.js';
 import { currentTransaction } from './shared-transaction.js';
 
 const REFUSAL =
@@ -18,15 +18,11 @@ export function refuseWritesOfHandlers(other: DataSource): void {
   const { driver } = other;
   if (guarded.has(driver)) return;
   guarded.add(driver);
-  const create = driver.createQueryRunner.bind(driver);
-  driver.createQueryRunner = (mode) => {
-    const runner = create(mode);
-    if (!guarded.has(runner)) guardRunner(runner, other);
-    return runner;
-  };
+  onNewRunner(driver, (runner) => guardRunner(runner, other));
 }
 
 function guardRunner(runner: QueryRunner, { driver, options }: DataSource): void {
+  if (guarded.has(runner)) return;
   guarded.add(runner);
   const syntax = options.type === 'mysql' || options.type === 'mariadb' ? 'mysql' : 'postgres';
   const writes = (sql: string) => isWrite(sql, syntax) || OTHER_WRITE.test(nameOfStatement(sql));
