@@ -11,7 +11,7 @@ import { connect } from '@nats-io/transport-node';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
 import { paymentWith } from '../../apps/payment/src/payment.module.js';
-import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
+import { AppProcess, shopVariables } from '../support/app-process.js';
 import { coordinatorServer, createTestDatabase, describeOnMariadb, type TestDatabase } from '../support/databases.js';
 import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
@@ -82,21 +82,17 @@ suite('Orders over NATS', () => {
 
   /** A second instance, as a process of its own. */
   async function spawnSecond(name: 'inventory' | 'payment'): Promise<ChildProcess> {
-    const prefix = name.toUpperCase();
     const port = await freePort();
-    const second = new LaunchedProcess(process.execPath, [fileURLToPath(new URL(`dist/apps/${name}/src/main.js`, root))], {
-      env: {
-        PATH: process.env.PATH ?? '',
-        [`${prefix}_HTTP_PORT`]: String(port),
-        [`${prefix}_DATABASE_URL`]: databases[name === 'inventory' ? 1 : 2]?.url ?? '',
-        [`${prefix}_KEY`]: coordinator.key(name),
-        ASSENT_NATS_URL: nats.url,
-        ASSENT_BRANCHES_OVER: 'nats',
-        ASSENT_SHUTDOWN_DELAY_MS: '0',
-      },
+    const databaseUrl = databases[name === 'inventory' ? 1 : 2]?.url ?? '';
+    const keys = { key: coordinator.key(name) };
+    const second = new AppProcess({
       name: `the second ${name}`,
+      main: fileURLToPath(new URL(`dist/apps/${name}/src/main.js`, root)),
+      url: `http://127.0.0.1:${port}`,
+      readyPath: '/health',
+      env: { PATH: process.env.PATH ?? '', ...shopVariables(name, { port, databaseUrl, keys, natsUrl: nats.url, branchesOver: 'nats' }) },
     });
-    await second.untilOk(`http://127.0.0.1:${port}/health`);
+    await second.ready();
     return second.child;
   }
 

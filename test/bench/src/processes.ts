@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
+import { AppProcess, coordinatorVariables } from '../../support/app-process.js';
 import { freePort } from '../../support/ports.js';
 import type { Behaviour, Traffic } from './scripted-participant.js';
 
@@ -83,9 +84,7 @@ export async function startCoordinator(
   const port = await freePort();
   const home = mkdtempSync(join(tmpdir(), 'assent-bench-'));
   const env = {
-    ...coordinatorEnvironment(port, databaseUrl, participants),
-    ASSENT_NODE_NAME: options.nodeName ?? `bench-${port}`,
-    ASSENT_KEYS_FILE: join(home, 'keys.json'),
+    ...coordinatorVariables({ name: options.nodeName ?? `bench-${port}`, port, databaseUrl, home, participants }),
     ...options.env,
   };
   const { profileFolder = null, build, node } = options;
@@ -100,22 +99,6 @@ export async function startCoordinator(
   };
 }
 
-/** What a coordinator must be told; all else is as shipped. */
-export function coordinatorEnvironment(
-  port: number,
-  databaseUrl: string,
-  participants: Readonly<Record<string, string>>,
-): Readonly<Record<string, string>> {
-  return {
-    ASSENT_MODE: 'development',
-    ASSENT_HTTP_PORT: String(port),
-    ASSENT_DATABASE_URL: databaseUrl,
-    ASSENT_PARTICIPANTS: Object.entries(participants)
-      .map(([name, url]) => `${name}=${url}`)
-      .join(','),
-  };
-}
-
 /** Starts an app from the build and waits until it is ready (at most five minutes). Throws an Error that ends with the end of its log. */
 export async function startApp({
   name,
@@ -127,16 +110,19 @@ export async function startApp({
   build = dist,
   node = OWN_NODE,
 }: App): Promise<Running> {
-  const app = new LaunchedProcess(node[0], [...node.slice(1), ...nodeOptions, join(build, `apps/${name}/src/main.js`)], {
+  const app = new AppProcess({
     name,
+    main: join(build, `apps/${name}/src/main.js`),
+    url: `http://127.0.0.1:${port}`,
+    readyPath,
+    command: [...node, ...nodeOptions],
     logFile: join(home, `${name}.log`),
     stdio: ['ignore', 'log', 'log', 'ipc'],
     cwd: home,
-    env: { ...process.env, ASSENT_SHUTDOWN_DELAY_MS: '0', ...env },
+    env: { ...process.env, ...env },
   });
-  const baseUrl = `http://127.0.0.1:${port}`;
-  await app.untilOk(`${baseUrl}${readyPath}`);
-  return { baseUrl, process: app.child, stop: async () => void (await app.stop()) };
+  await app.ready();
+  return { baseUrl: app.url, process: app.child, stop: async () => void (await app.stop()) };
 }
 
 /** Starts the no-op participant over NATS, which signs its answers with `key`, and waits until it listens; it has no URL of its own. */

@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { BranchCaller, type BranchCallOptions } from '@assent/testing';
 import { type Pool, request } from 'undici';
+import { coordinatorVariables, shopVariables } from '../../support/app-process.js';
 import { freePort } from '../../support/ports.js';
 import type { Database, Ground } from './ground.js';
-import { coordinatorEnvironment, type Running, startApp, startPlainService } from './processes.js';
+import { type Running, startApp, startPlainService } from './processes.js';
 
 /** Spread over so many that customers do not wait for one another's rows. */
 export const GOODS = 50;
@@ -55,28 +56,23 @@ export async function openShop(ground: Ground, others: Readonly<Record<string, s
     payment: await ground.mariadbDatabase(),
   };
   const keysFile = join(home, 'keys.json');
-  const common = { ASSENT_KEYS_FILE: keysFile, ASSENT_MODE: 'development' };
   const participants = { order: url('order'), inventory: url('inventory'), payment: url('payment') };
+  const placeOf = (name: keyof typeof ports) => ({ port: ports[name], databaseUrl: databases[name].url, keys: { home } });
   const environments = {
-    coordinator: {
-      ...coordinatorEnvironment(ports.coordinator, databases.coordinator.url, { ...participants, ...others }),
-      ASSENT_NODE_NAME: 'bench-shop',
-    },
-    order: {
-      ORDER_HTTP_PORT: String(ports.order),
-      ORDER_DATABASE_URL: databases.order.url,
-      ORDER_COORDINATOR_URL: url('coordinator'),
-      ORDER_SHIPPING: 'off',
-      // Orders that the service refuses by itself would not show what the others cost.
-      ORDER_SOLD_OUT_MS: '0',
-    },
-    inventory: { INVENTORY_HTTP_PORT: String(ports.inventory), INVENTORY_DATABASE_URL: databases.inventory.url },
-    payment: { PAYMENT_HTTP_PORT: String(ports.payment), PAYMENT_DATABASE_URL: databases.payment.url },
+    coordinator: coordinatorVariables({
+      ...placeOf('coordinator'),
+      name: 'bench-shop',
+      home,
+      participants: { ...participants, ...others },
+    }),
+    order: shopVariables('order', { ...placeOf('order'), coordinatorUrl: url('coordinator') }),
+    inventory: shopVariables('inventory', placeOf('inventory')),
+    payment: shopVariables('payment', placeOf('payment')),
   };
   const processes: Running[] = [];
   for (const name of ['coordinator', 'inventory', 'payment', 'order'] as const) {
     const readyPath = name === 'coordinator' ? '/health/ready' : '/health';
-    const env = { ...common, ...environments[name] };
+    const env = environments[name];
     processes.push(ground.started(await startApp({ name, env, port: ports[name], readyPath, home, build })));
   }
   const addProduct = async (sku: string, units: number) => {

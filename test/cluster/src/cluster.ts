@@ -2,16 +2,20 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import mysql from 'mysql2/promise';
+import { AppProcess, coordinatorVariables } from '../../support/app-process.js';
 import { startMariadb } from '../../support/mariadb.js';
-import { CoordinatorNode } from './coordinator-node.js';
 import type { Options } from './options.js';
 import { WillingParticipant } from './willing-participant.js';
+
+const MAIN = fileURLToPath(new URL('../../../apps/coordinator/src/main.js', import.meta.url));
+const READY_WITHIN_MS = 60_000;
 
 const PRIVATE_DATABASE = 'assent';
 
 export class Cluster {
-  readonly nodes: CoordinatorNode[] = [];
+  readonly nodes: AppProcess[] = [];
   private readonly undo: Array<() => Promise<void> | void> = [];
 
   private constructor(private readonly environment: NodeJS.ProcessEnv) {}
@@ -25,12 +29,22 @@ export class Cluster {
       cluster.undo.push(() => rmSync(home, { recursive: true, force: true }));
       const participants = await cluster.participants();
       for (let index = 0; index < nodes; index += 1) {
-        const options = { name: `node-${index + 1}`, port: firstPort + index, home, databaseUrl };
-        const node = new CoordinatorNode({ ...options, environment: { ...environment, ASSENT_PARTICIPANTS: participants } });
+        const place = { name: `node-${index + 1}`, port: firstPort + index, home, databaseUrl };
+        const node = new AppProcess({
+          name: place.name,
+          main: MAIN,
+          url: `http://127.0.0.1:${place.port}`,
+          command: [process.execPath, '--enable-source-maps'],
+          env: { ...environment, ...coordinatorVariables(place), ASSENT_PARTICIPANTS: participants },
+          logFile: join(home, `${place.name}.log`),
+          stdio: ['ignore', 'log', 'pipe'],
+          // In a group of its own: Ctrl-C is for the cluster, which stops its nodes in order.
+          detached: true,
+        });
         cluster.nodes.push(node);
         cluster.undo.push(async () => void (await node.stop()));
       }
-      await Promise.all(cluster.nodes.map((node) => node.ready()));
+      await Promise.all(cluster.nodes.map((node) => node.ready(READY_WITHIN_MS)));
       return cluster;
     } catch (error) {
       await cluster.stop();

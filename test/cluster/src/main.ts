@@ -1,6 +1,5 @@
 /** `npm run cluster`: runs several coordinators on one database, to try out failures of a node. */
 import { Cluster } from './cluster.js';
-import type { CoordinatorNode } from './coordinator-node.js';
 import { help, type Options, readOptions } from './options.js';
 
 /** Runs until Ctrl-C, or until no node is left. Ends the process. */
@@ -41,8 +40,8 @@ export async function main(args: readonly string[]): Promise<void> {
 }
 
 function show({ nodes, isDemo }: Cluster): void {
-  for (const node of nodes) say(`${node.name}  ${node.url}  pid ${node.pid}  log ${node.logFile}`);
-  const [first, other] = [nodes[0] as CoordinatorNode, nodes.at(-1) as CoordinatorNode];
+  for (const node of nodes) say(`${node.name}  ${node.url}  pid ${node.child.pid}  log ${node.logFile}`);
+  const [first, other] = [nodes[0]!, nodes.at(-1)!];
   if (isDemo) {
     const body = `{"gid":"try-1","pattern":"tcc","driver":"initiator","branches":[]}`;
     say(`
@@ -51,9 +50,9 @@ try      curl -s ${first.url}/v1/transactions -H content-type:application/json -
          curl -s ${first.url}/v1/transactions/try-1/submit -H content-type:application/json -d '{"branches":["demo.work"],"wait":"final"}'`);
   }
   say(`
-fail     kill -9 ${first.pid}       crash: the others take over its transactions when the lease expires
-         kill -STOP ${first.pid}    pause: the same; after kill -CONT it restarts without changing anything
-         kill ${first.pid}          shutdown: the others take over at once
+fail     kill -9 ${first.child.pid}       crash: the others take over its transactions when the lease expires
+         kill -STOP ${first.child.pid}    pause: the same; after kill -CONT it restarts without changing anything
+         kill ${first.child.pid}          shutdown: the others take over at once
 
 Press Ctrl-C to stop.`);
 }

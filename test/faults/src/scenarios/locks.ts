@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
+import { coordinatorVariables } from '../../../support/app-process.js';
 import { startServer } from '../../../support/chosen-server.js';
 import { galeraIsInstalled, startGalera } from '../../../support/galera.js';
 import { freePort } from '../../../support/ports.js';
@@ -108,7 +109,7 @@ async function load(nodes: readonly ServiceProcess[], witness: Witness, sagas: n
 async function startNode(home: string, label: string, databaseUrl: string, witness: Witness): Promise<ServiceProcess> {
   const port = await freePort();
   const env = {
-    ...{ ASSENT_MODE: 'development', ASSENT_HTTP_PORT: String(port), ASSENT_DATABASE_URL: databaseUrl, ASSENT_NODE_NAME: label },
+    ...coordinatorVariables({ name: label, port, databaseUrl, home }),
     ASSENT_PARTICIPANTS: `witness=http://127.0.0.1:${(witness.server.address() as AddressInfo).port}`,
   };
   const node = new ServiceProcess({

@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { coordinatorVariables } from '../../../support/app-process.js';
 import { mysqlIsInstalled } from '../../../support/mysql.js';
 import { MysqlGroup } from '../../../support/mysql-group.js';
 import { freePort } from '../../../support/ports.js';
@@ -76,10 +77,7 @@ class Witness {
 async function aNode(home: string, label: string, databaseUrl: string, witness: Witness): Promise<ServiceProcess> {
   const port = await freePort();
   const env = {
-    ASSENT_MODE: 'development',
-    ASSENT_HTTP_PORT: String(port),
-    ASSENT_DATABASE_URL: databaseUrl,
-    ASSENT_NODE_NAME: label,
+    ...coordinatorVariables({ name: label, port, databaseUrl, home }),
     ASSENT_LEASE_MS: String(LEASE_MS),
     ASSENT_PARTICIPANTS: `witness=http://127.0.0.1:${(witness.server.address() as AddressInfo).port}`,
   };

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LaunchedProcess } from '../../../../libs/runtime/src/processes/index.js';
+import { coordinatorVariables } from '../../../support/app-process.js';
 import { startMysql } from '../../../support/mysql.js';
 import { freePort } from '../../../support/ports.js';
 import { startPostgres } from '../../../support/postgres.js';
@@ -94,12 +95,9 @@ export class FailoverShop {
   }
 
   private get coordinatorEnv(): Readonly<Record<string, string>> {
+    const port = this.ports.get('coordinator')!;
     return {
-      ASSENT_KEYS_FILE: join(this.home, 'keys.json'),
-      ASSENT_MODE: 'development',
-      ASSENT_HTTP_PORT: String(this.ports.get('coordinator')),
-      ASSENT_DATABASE_URL: this.databaseOf('coordinator'),
-      ASSENT_NODE_NAME: 'faults-1',
+      ...coordinatorVariables({ name: 'faults-1', port, databaseUrl: this.databaseOf('coordinator'), home: this.home }),
       ASSENT_PARTICIPANTS: failoverServices.map((name) => `${name}=${this.urlOf(name)}`).join(),
       ASSENT_PARTICIPANT_KEYS: failoverServices.map((name) => `${name}=${KEY}`).join(),
     };

@@ -1,5 +1,4 @@
-/** What each process of the shop is told in its environment. */
-import { join } from 'node:path';
+import { coordinatorVariables, shopVariables } from '../../../support/app-process.js';
 
 /** The services of the shop; each is a participant. */
 export const participantNames = ['inventory', 'payment', 'order', 'shipping'] as const;
@@ -38,11 +37,7 @@ export function coordinatorEnvironment(
   { coordinatorEnv, branchesOver }: Differences,
 ): Environment {
   return {
-    ASSENT_KEYS_FILE: join(home, 'keys.json'),
-    ASSENT_MODE: 'development',
-    ASSENT_HTTP_PORT: String(ports.coordinator),
-    ASSENT_DATABASE_URL: databases.coordinator,
-    ASSENT_NODE_NAME: 'faults-1',
+    ...coordinatorVariables({ name: 'faults-1', port: ports.coordinator, databaseUrl: databases.coordinator, home }),
     ASSENT_PARTICIPANTS: participants,
     ...(branchesOver === 'nats' && natsUrl !== undefined && { ASSENT_NATS_URL: natsUrl }),
     ...coordinatorEnv,
@@ -54,22 +49,24 @@ export function participantEnvironment(
   { home, ports, databases, coordinatorUrl, natsUrl }: Addresses,
   { participantFaults, orderEnv, branchesOver, hasRpc = false }: Differences,
 ): Environment {
-  const prefix = name.toUpperCase();
+  const sendsRequests = name === 'order' || name === 'shipping' || hasRpc;
+  const usesNats = name === 'inventory' || name === 'order' || branchesOver === 'nats';
   return {
-    ASSENT_KEYS_FILE: join(home, 'keys.json'),
-    ASSENT_MODE: 'development',
-    [`${prefix}_HTTP_PORT`]: String(ports[name]),
-    [`${prefix}_DATABASE_URL`]: databases[name],
+    ...shopVariables(name, {
+      port: ports[name],
+      databaseUrl: databases[name],
+      keys: { home },
+      coordinatorUrl: sendsRequests ? coordinatorUrl : undefined,
+      natsUrl: usesNats ? natsUrl : undefined,
+      branchesOver,
+    }),
     // For decisions on prepared XA branches. Calls go to the addresses in ASSENT_PARTICIPANTS.
     ...((name === 'inventory' || name === 'payment') && {
       ASSENT_ANNOUNCE_TO: coordinatorUrl,
       ASSENT_ANNOUNCE_AS: `http://127.0.0.1:${ports[name]}`,
     }),
-    ...((name === 'order' || name === 'shipping' || hasRpc) && { [`${prefix}_COORDINATOR_URL`]: coordinatorUrl }),
-    ...((name === 'inventory' || name === 'order' || branchesOver === 'nats') && natsUrl !== undefined && { ASSENT_NATS_URL: natsUrl }),
-    ...(branchesOver === 'nats' && { ASSENT_BRANCHES_OVER: branchesOver }),
     ...(hasRpc && { SHOP_RPC_URL: natsUrl, SHOP_RPC_KEY: 'the-key-of-the-fault-campaign' }),
-    ...(name === 'order' && { ORDER_READ_OUTCOMES_MS: '1000', ORDER_SOLD_OUT_MS: '0', ORDER_SHIPPING: 'off', ...orderEnv }),
+    ...(name === 'order' && { ORDER_READ_OUTCOMES_MS: '1000', ...orderEnv }),
     ...((name === 'inventory' || name === 'payment') && participantFaults !== undefined && { ASSENT_DEMO_FAULTS: participantFaults }),
   };
 }

@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { LaunchedProcess } from '../../../../libs/runtime/src/processes/index.js';
+import { AppProcess } from '../../../support/app-process.js';
+import { comesTrue } from '../../../support/until.js';
 import { lossAlarms } from './loss-alarms.js';
 
 const dist = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -26,7 +27,7 @@ export interface ServiceOptions {
 }
 
 export class ServiceProcess {
-  private current: LaunchedProcess | null = null;
+  private current: AppProcess | null = null;
 
   constructor(private readonly options: ServiceOptions) {}
 
@@ -54,13 +55,16 @@ export class ServiceProcess {
 
   /** Starts the process without waiting for it. */
   startCall(more: Readonly<Record<string, string>> = {}): void {
-    const entry = join(this.options.build ?? dist, this.options.entry ?? `apps/${this.options.app}/src/main.js`);
-    const command = [...(this.options.commandPrefix ?? []), process.execPath, '--enable-source-maps', entry];
-    this.current = new LaunchedProcess(command[0]!, command.slice(1), {
-      name: this.options.app,
+    const { app, home, env, readyPath, build = dist, entry = `apps/${app}/src/main.js`, commandPrefix = [] } = this.options;
+    this.current = new AppProcess({
+      name: app,
+      main: join(build, entry),
+      url: this.baseUrl,
+      readyPath,
+      command: [...commandPrefix, process.execPath, '--enable-source-maps'],
       logFile: this.logFile,
-      cwd: this.options.home,
-      env: { ...process.env, ASSENT_SHUTDOWN_DELAY_MS: '0', ...this.options.env, ...more },
+      cwd: home,
+      env: { ...process.env, ...env, ...more },
     });
     lossAlarms.read(this.logFile);
     void this.current.ended.then(() => lossAlarms.read(this.logFile));
@@ -75,7 +79,7 @@ export class ServiceProcess {
 
   async untilReady(): Promise<void> {
     if (this.current === null) throw new Error(`${this.options.app} has not been started`);
-    await this.current.untilOk(`${this.baseUrl}${this.options.readyPath}`);
+    await this.current.ready();
   }
 
   /** As a power cut would: no handler runs. Returns when the process is gone. */
@@ -100,13 +104,8 @@ export class ServiceProcess {
   }
 
   /** Resolves once the process has been stopped by a signal (its own, or another's), or after `withinMs`. Returns whether it is. */
-  async isStoppedWithin(withinMs: number): Promise<boolean> {
-    const deadline = performance.now() + withinMs;
-    while (performance.now() < deadline) {
-      if (this.isStopped()) return true;
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-    return this.isStopped();
+  isStoppedWithin(withinMs: number): Promise<boolean> {
+    return comesTrue(() => this.isStopped(), { everyMs: 10, withinMs });
   }
 
   pause(): void {

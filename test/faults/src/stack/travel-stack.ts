@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { coordinatorVariables } from '../../../support/app-process.js';
 import { isPostgres } from '../../../support/chosen-server.js';
 import { startNats } from '../../../support/nats.js';
 import { freePort } from '../../../support/ports.js';
@@ -67,12 +68,8 @@ export class TravelStack {
     for (const label of setup === 'two-nodes' ? ['travel-1', 'travel-2'] : ['travel-1']) {
       const baseUrl = await freeUrl();
       const env = {
-        ASSENT_MODE: 'development',
+        ...coordinatorVariables({ name: label, port: Number(new URL(baseUrl).port), databaseUrl: databases.coordinator, home }),
         ASSENT_LOG_LEVEL: 'warn',
-        ASSENT_NODE_NAME: label,
-        ASSENT_HTTP_PORT: new URL(baseUrl).port,
-        ASSENT_DATABASE_URL: databases.coordinator,
-        ASSENT_KEYS_FILE: join(home, 'keys.json'),
         ASSENT_PARTICIPANTS: participants.map((name) => `${name}=${natsUrl === undefined ? urls[name] : 'nats:'}`).join(','),
         ASSENT_PARTICIPANT_KEYS: participants.map((name) => `${name}=${SIGNING_KEY}`).join(','),
         ...(natsUrl !== undefined && { ASSENT_NATS_URL: natsUrl }),

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import mysql from 'mysql2/promise';
+import { coordinatorVariables } from '../../../support/app-process.js';
 import { freePort } from '../../../support/ports.js';
 import { PostgresCluster } from '../../../support/postgres-cluster.js';
 import { answerOf } from './answer-of.js';
@@ -77,11 +78,7 @@ export class Warehouses {
     const services = { postgres: await service('postgres'), mariadb: await service('mariadb'), sqlite: await service('sqlite') };
     const port = await freePort();
     const env = {
-      ASSENT_KEYS_FILE: join(home, 'keys.json'),
-      ASSENT_MODE: 'development',
-      ASSENT_HTTP_PORT: String(port),
-      ASSENT_DATABASE_URL: `${mariadb.url}/assent`,
-      ASSENT_NODE_NAME: 'faults-1',
+      ...coordinatorVariables({ name: 'faults-1', port, databaseUrl: `${mariadb.url}/assent`, home }),
       ASSENT_PARTICIPANTS: warehouseNames.map((name) => `${name}=${services[name].baseUrl}`).join(),
       ASSENT_PARTICIPANT_KEYS: warehouseNames.map((name) => `${name}=${key}`).join(),
       ...coordinatorEnv,
