@@ -46,6 +46,14 @@ it('registers the branch of another contract', async () => {
   expect(node.singles).toHaveLength(56);
 });
 
+it('registers it even beside a second burst', async () => {
+  await rush({}, 54);
+  burst.push(...Array.from({ length: 10 }, () => reserve('hot-seat', 'seat.reserve')));
+  await until('that burst has its connections', () => node.held.size === 58);
+  await reserve('g1', 'payment.freeze');
+  expect(node.singles).toHaveLength(60);
+});
+
 it('runs another saga during a burst of starts that wait', async () => {
   await rush({ defaults: '0.7' }, 54, run);
   await run('g1', 'refund');

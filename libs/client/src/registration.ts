@@ -24,6 +24,11 @@ export interface TryOptions {
 const SLOW_TRY_MS = 30_000;
 /** The longest wait for a try in a moving queue, if no deadline ends its transaction sooner. */
 const QUEUED_TRY_MS = 600_000;
+/**
+ * A queue counts as moving if another try of the contract has ended during this wait, and no longer ago than this. In a burst, the calls
+ * time out for several seconds on end, while the service works through them. The fault scenario `burst-tcc-150` fails with 5,000.
+ */
+const STANDSTILL_MS = 15_000;
 /** How a call ends at a service that has too much to do. */
 const signsOfLoad: ReadonlySet<string> = new Set(['timeout', 'http_429', 'http_503']);
 
@@ -55,20 +60,23 @@ export async function registerAndWait(
     if (waitedMs > 0 && status !== 'active') return branch;
     if (await requester.canWaitLonger(deadlineMs)) continue;
     waitedMs += defaultWaitMs;
-    if (!mayExtend || waitedMs >= patienceFor(branch, Math.min(ownIdleMs, contractIdleMs))) return branch;
+    const isMoving = Math.min(ownIdleMs, contractIdleMs) < Math.min(waitedMs, STANDSTILL_MS);
+    const patienceMs = isMoving && !isFailing(branch) ? QUEUED_TRY_MS : ownPatienceMs(branch);
+    if (!mayExtend || waitedMs >= patienceMs) return branch;
     deadlineMs = requester.deadlineOf({});
   }
 }
 
-/** How long an unfinished try is worth waiting for in all. `idleMs` is the time since another try of its contract has ended. */
-function patienceFor({ forward }: BranchView, idleMs: number): number {
-  const problem = forward?.problem?.code;
-  const isFailing = problem !== undefined && !signsOfLoad.has(problem);
-  if (!isFailing && idleMs < defaultWaitMs) return QUEUED_TRY_MS;
+function isFailing({ forward }: BranchView): boolean {
+  return forward?.problem !== undefined && !signsOfLoad.has(forward.problem.code);
+}
+
+/** How long an unfinished try is worth waiting for in all, judged by its own state. */
+function ownPatienceMs({ forward }: BranchView): number {
   const isRunning = forward?.outcome === 'pending' || (forward?.outcome === 'in_flight' && forward.attempts <= 1);
   if (isRunning) return SLOW_TRY_MS;
   // The handler may have finished after its call timed out, which only the next call can tell.
-  return problem === 'timeout' ? 2 * defaultWaitMs : 0;
+  return forward?.problem?.code === 'timeout' ? 2 * defaultWaitMs : 0;
 }
 
 /** Throws unless the `try` of the branch has succeeded. */

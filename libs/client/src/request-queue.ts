@@ -14,6 +14,8 @@ const LATE = 0.8;
 
 /** The share of the connections that no lane may use. */
 const RESERVED = 1 / 16;
+/** The share that is left to lanes without any connection. */
+const FOR_NEW_LANES = 1 / 32;
 /** A lane may have this many connections for each one that is still free for lanes. Of 64 connections, a single lane gets 54. */
 const TAKEN_PER_FREE = 8;
 
@@ -102,7 +104,10 @@ export class RequestQueue {
 
   /** True unless the lane has used up its share of the connections. */
   hasRoom(lane: string | undefined): boolean {
-    return lane === undefined || this.takenBy(lane) < this.freeForLanes * TAKEN_PER_FREE;
+    if (lane === undefined) return true;
+    const taken = this.takenBy(lane);
+    if (taken > 0 && this.freeForLanes <= this.connections * FOR_NEW_LANES) return false;
+    return taken < this.freeForLanes * TAKEN_PER_FREE;
   }
 
   /** Resolves when no request is in flight or queued. */
@@ -110,7 +115,7 @@ export class RequestQueue {
     if (this.taken > 0) await new Promise<void>((resolve) => this.whenIdle.push(resolve));
   }
 
-  private takenBy(lane: string): number {
+  takenBy(lane: string): number {
     return this.takenByLane.get(lane) ?? 0;
   }
 
