@@ -16,5 +16,5 @@ export function run(args) {
   provideOptional('faults', ['nats', 'postgres', 'mariadb', 'mysql', 'galera', 'kafka', 'rabbitmq', 'nginx']);
   provideDatabaseClients('faults');
   provideBrokerClients('faults');
-  runProgram(buildTestProgram('faults', ['travel', 'subscription']), args);
+  runProgram(buildTestProgram('faults', ['checkout', 'travel', 'subscription']), args);
 }

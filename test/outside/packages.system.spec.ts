@@ -16,6 +16,7 @@ import {
 import { freePortsInARow } from '../support/ports.js';
 import { itAdoptsAssent } from './support/adoption.js';
 import { expectSagasToRun } from './support/any-stack.js';
+import { expectCopyOfCheckoutToRun } from './support/checkout.js';
 import { itRunsTheCinema } from './support/cinema.js';
 import { COMMAND_WITHIN_MS, runCommand } from './support/command.js';
 import { type SourceFile, sourceFilesFor, steps } from './support/document.js';
@@ -65,6 +66,15 @@ describe('the packages', () => {
     COMMAND_WITHIN_MS,
   );
 });
+
+it(
+  'a copy of examples/checkout runs outside the repository',
+  async () => {
+    const folder = emptyProject();
+    await expectCopyOfCheckoutToRun(folder, tarball).finally(() => rmSync(folder, { recursive: true }));
+  },
+  COMMAND_WITHIN_MS,
+);
 
 describe('the package assent', () => {
   let installation: string;

@@ -2,6 +2,7 @@
 import { Module, StandardSchemaValidationPipe } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ClientsModule } from '@nestjs/microservices';
+import { GracefulShutdownModule } from 'assent/participant';
 import { modulesOf } from '../shared/modules.js';
 import { HOST, setting, tcp } from '../shared/settings.js';
 import { CheckoutService } from './checkout.service.js';
@@ -16,6 +17,8 @@ import { OrdersController } from './orders.controller.js';
       { name: 'INVENTORY', ...tcp('INVENTORY') },
       { name: 'PAYMENT', ...tcp('PAYMENT') },
     ]),
+    // Without this, a busy keep-alive connection would keep Express running after SIGTERM.
+    GracefulShutdownModule.forRoot({ delayMs: 0 }),
   ],
   controllers: [OrdersController],
   providers: [CheckoutService, CreateOrder],

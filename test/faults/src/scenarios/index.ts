@@ -36,6 +36,7 @@ import { databasePartition, participantPartition } from './partitions.js';
 import { previousBuild } from './previous-build.js';
 import { primaryKilled } from './primary-killed.js';
 import { prismaRestarts } from './prisma-restarts.js';
+import { repeatedOrders } from './repeated-orders.js';
 import { reservations } from './reservations.js';
 import { restoredDatabases } from './restored-databases.js';
 import { rollingRestart } from './rolling-restart.js';
@@ -68,6 +69,7 @@ export const scenarios: readonly Scenario[] = [
   reservations,
   ...burstScenarios,
   groupedOrders,
+  repeatedOrders,
   ...brokerScenarios,
   databaseCluster,
   managedPlatform,

@@ -1,0 +1,33 @@
+/** Runs examples/checkout as its README says, and checks what it prints. */
+import { cpSync } from 'node:fs';
+import { runCommand } from './command.js';
+
+const { NODE_ENV: _, NODE_OPTIONS: __, FORCE_COLOR: ___, ...env } = process.env;
+
+/** `starts` counts the starts on the same databases, including this one. */
+export async function expectCheckout(command: string, { cwd = '.', starts = 1 } = {}): Promise<void> {
+  const output = await runCommand('bash', ['-c', `${command} --once 2>&1`], { cwd, env });
+  expect(output).toContain('Ada orders 2 x tea: 201 {"status":"placed","cents":1000}');
+  expect(output).toContain('Ada sends the same order again: 201 {"status":"placed","cents":1000}');
+  expect(output).toContain('Eve orders 2 x tea: 409 {"statusCode":409,"message":"eve cannot pay 1000 cents"}');
+  expect(rowsIn(output)).toEqual([
+    ...Array.from({ length: starts }, () => expect.stringMatching(/ ada tea 2 1000 placed$/)),
+    'coffee 1 0',
+    `tea ${100 - 2 * starts} 0`,
+    `ada ${50_000 - 1_000 * starts} 0`,
+    'eve 300 0',
+  ]);
+  expect(output).toMatch(/Console: http:\/\/127\.0\.0\.1:\d+\/console\//);
+  expect(output).not.toMatch(/warn|error/i);
+}
+
+/** The rows that `console.table` has printed, without their index. */
+function rowsIn(output: string): string[] {
+  return [...output.matchAll(/^│ +\d+ +│(.*)/gm)].map(([, cells]) => cells!.replace(/[│' ]+/g, ' ').trim());
+}
+
+export async function expectCopyOfCheckoutToRun(cwd: string, tarball: string): Promise<void> {
+  cpSync('examples/checkout', cwd, { recursive: true, filter: (path) => !/(node_modules|dist|package-lock\.json)$/.test(path) });
+  await runCommand('npm', ['install', `assent@file:${tarball}`, '--prefer-offline', '--no-audit', '--no-fund'], { cwd, env });
+  await expectCheckout('npm start --silent --', { cwd });
+}
