@@ -63,6 +63,22 @@ describe('the key', () => {
     await expect(order()).rejects.toThrow('idempotencyKey needs the option propagation');
   });
 
+  it('may come from a configuration class, like the other options', async () => {
+    class Options {
+      readonly #key = KEY;
+
+      get key() {
+        return 'ada';
+      }
+
+      idempotencyKey() {
+        return this.#key;
+      }
+    }
+    await shop.place(buy, new Options());
+    expect(await shop.assent.get(gidOf(1))).toMatchObject({ key: 'ada' });
+  });
+
   it('is ignored by a method that joins', async () => {
     await shop.place(() => order(buy, { idempotencyKey: () => '' }));
     expect(await shop.soldAtLast()).toBe(1);

@@ -9,6 +9,8 @@ import {
   failureRule,
   type IsFailure,
   judgeResult,
+  type OptionTable,
+  readOptions,
   type ServiceSettings,
   type Verdict,
 } from '@assent/context';
@@ -41,6 +43,19 @@ export interface GlobalTransactionOptions extends TransactionOptions, Waiting {
   readonly isFailure?: IsFailure | false | undefined;
 }
 
+/** The coordinator checks the options that belong to the start request. */
+export const transactionOptions = {
+  gid: {},
+  key: {},
+  policy: {},
+  deadlineMs: {},
+  lock: {},
+  wait: {},
+  timeoutMs: {},
+  idempotencyKey: {},
+  isFailure: { method: true },
+} satisfies OptionTable<GlobalTransactionOptions>;
+
 interface Finished<T> {
   readonly value: T;
   readonly transaction: TransactionResult;
@@ -60,15 +75,12 @@ export const startedIn = new WeakMap<CallNumbers, Attempt | undefined>();
 const RETURNED_FAILURE = 'the method has returned a failure';
 
 /** Throws `OptionError` now, because the submit would refuse invalid options only after all the work is done. */
-export function planOf(name: string, options: GlobalTransactionOptions, client: ServiceSettings): Plan {
-  // The client's own options have no effect on a single transaction, and the coordinator would refuse them.
-  const {
-    errorDetails: _details,
-    propagation: _propagation,
-    ...own
-  } = { ...options } as GlobalTransactionOptions & Partial<ServiceSettings>;
-  const { wait, timeoutMs, idempotencyKey: _key, isFailure: _isFailure, ...start } = own;
-  const isFailure = options?.isFailure ?? client.isFailure;
+export function planOf(name: string, given: GlobalTransactionOptions, client: ServiceSettings): Plan {
+  // Unknown options are passed on, so that the coordinator refuses them. These two of the client have always been ignored.
+  const options: GlobalTransactionOptions & Partial<ServiceSettings> = { ...given, ...readOptions(transactionOptions, given) };
+  const { errorDetails: _details, propagation: _propagation, ...own } = options;
+  const { wait, timeoutMs, idempotencyKey, isFailure: ownIsFailure, ...start } = own;
+  const isFailure = ownIsFailure ?? client.isFailure;
   checkWaiting({ wait, timeoutMs });
   checkOptions('globalTransaction', { isFailure }, { isFailure: failureRule });
   if (isFailure && !client.propagation) throw needsPropagation('isFailure');
@@ -76,16 +88,15 @@ export function planOf(name: string, options: GlobalTransactionOptions, client: 
     request: { ...start, name, pattern: 'tcc', driver: 'initiator', branches: [] },
     waiting: { wait, timeoutMs },
     settings: isFailure === client.isFailure ? client : { ...client, isFailure },
-    keyText: keyTextIn(options, client),
+    // A key that is present but undefined is refused, because the order would silently lose its protection.
+    keyText: 'idempotencyKey' in given ? keyTextOf(idempotencyKey, start.gid, client) : undefined,
   };
 }
 
-/** A key that is present but `undefined` is refused, because the order would silently lose its protection. */
-function keyTextIn(options: GlobalTransactionOptions, { propagation }: ServiceSettings): string | undefined {
-  if (!('idempotencyKey' in Object(options))) return undefined;
+function keyTextOf(key: unknown, gid: string | undefined, { propagation }: ServiceSettings): string {
   if (!propagation) throw needsPropagation('idempotencyKey');
-  if (options.gid !== undefined) throw new OptionError('idempotencyKey cannot be combined with gid, because it determines the gid itself.');
-  return textOfKey(options.idempotencyKey);
+  if (gid !== undefined) throw new OptionError('idempotencyKey cannot be combined with gid, because it determines the gid itself.');
+  return textOfKey(key);
 }
 
 export class Initiator {

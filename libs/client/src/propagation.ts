@@ -9,10 +9,11 @@ import {
   currentContext,
   failureRule,
   fetchService,
-  type OptionNames,
+  type OptionTable,
+  readOptions,
   refuseInRepeatableWork,
   reportUnknownOptions,
-  unknownOptionsIn,
+  unknownOptionsOf,
 } from '@assent/context';
 import { checkOptions, type OptionRule } from '@assent/protocol';
 import { AssentClient } from './assent-client.js';
@@ -20,7 +21,7 @@ import { currentScope, joinableScope } from './choose-scope.js';
 import { refuseUnknownOptions } from './client-options.js';
 import type { GlobalTransaction as RunningTransaction } from './global-transaction.js';
 import type { IdempotencyKey } from './idempotency.js';
-import type { GlobalTransactionOptions } from './initiator.js';
+import { type GlobalTransactionOptions, transactionOptions } from './initiator.js';
 import { checkWaiting } from './requests.js';
 import type { Send } from './scope.js';
 import { contentOf, headersForFetch, isPropagating, READ_METHODS, refuseIfUncarried, uncarriedHeaders } from './units/index.js';
@@ -44,19 +45,12 @@ export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOp
 }
 
 /** The type leaves out `gid` and `key`, but both take effect. */
-const optionNames: OptionNames<GlobalTransactionMethodOptions & Pick<GlobalTransactionOptions, 'gid' | 'key'>> = {
-  name: true,
-  client: true,
-  gid: true,
-  key: true,
-  policy: true,
-  deadlineMs: true,
-  lock: true,
-  wait: true,
-  timeoutMs: true,
-  idempotencyKey: true,
-  isFailure: true,
-};
+const methodOptions = {
+  name: {},
+  client: {},
+  ...transactionOptions,
+  idempotencyKey: { method: true },
+} satisfies OptionTable<GlobalTransactionMethodOptions>;
 
 const keyFunction: OptionRule = { allowed: "a function of the method's arguments", accepts: (value) => typeof value === 'function' };
 
@@ -90,13 +84,13 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  */
 export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}): MethodDecorator {
   return (_prototype, methodName, descriptor) => {
-    const { name, client: property, idempotencyKey, isFailure, ...others } = options;
-    const transactionOptions = isFailure === undefined ? others : { ...others, isFailure };
+    const { name, client: property, idempotencyKey, ...passedOn } = { ...options, ...readOptions(methodOptions, options) };
+    const { isFailure } = passedOn;
     const joiner = { name: String(methodName), isFailure };
     const owner = `@GlobalTransaction() on ${joiner.name}`;
-    const unknownOptions = unknownOptionsIn(owner, options, optionNames);
+    const unknownOptions = unknownOptionsOf(owner, methodOptions, options);
     reportUnknownOptions(unknownOptions);
-    checkWaiting(transactionOptions);
+    checkWaiting(passedOn);
     checkOptions(owner, { idempotencyKey, isFailure }, { idempotencyKey: keyFunction, isFailure: failureRule });
     const method = descriptor.value as Method | undefined;
     if (typeof method !== 'function')
@@ -109,10 +103,10 @@ export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}):
       if (currentContext()?.role !== 'branch' || idempotencyKey !== undefined) refuseIfUncarried();
       const client = clientOf(this, property);
       refuseUnknownOptions(client, unknownOptions);
-      const key = idempotencyKey && { idempotencyKey: idempotencyKey.apply(this, parameters as never[]) };
+      const key = idempotencyKey && { idempotencyKey: idempotencyKey(...(parameters as never[])) };
       // The name tells the users of a key apart, and the methods of all cqrs handlers are called `execute`.
       const defaultName = key ? `${classNameOf(this)}.${joiner.name}` : joiner.name;
-      const { value } = await client.globalTransaction(name ?? defaultName, work, { ...transactionOptions, ...key });
+      const { value } = await client.globalTransaction(name ?? defaultName, work, { ...passedOn, ...key });
       return value;
     };
     copyMetadata(method, wrapped);
