@@ -2,7 +2,7 @@
 
 import { type AssentClient, type AssentError } from '@assent/client';
 import { Attempt, asRunningBranch, runInContext } from '@assent/context';
-import { lastValueFrom, throwError } from 'rxjs';
+import { defer, lastValueFrom, throwError } from 'rxjs';
 import { until } from '../../support/until.js';
 import type { Pair } from './message-rules.js';
 import type { Kit } from './versions.js';
@@ -43,7 +43,7 @@ export function failureRules({ job, filteredJob, reserve, decorated }: Kit, pair
   });
 
   it('starts no transaction for the message of a try', async () => {
-    const sale = job((assent) => decorated(assent, () => reserve(assent)).catch(String));
+    const sale = job((assent) => defer(() => decorated(assent, () => reserve(assent)).catch(String)));
     expect(await asTry(() => ask(sale))).toMatch(/^PropagationError: A try or action/);
   });
 }

@@ -41,7 +41,7 @@ const inNatsHeaders: Transport = (client, packet, added) => {
   const mergeHeaders = (given?: NatsHeaders | Readonly<Record<string, string>>, ...others: unknown[]) => {
     // Only the client knows its NATS package, and it creates headers if its options have some.
     const copy = viewOf(client, { options: { headers: {} } }).mergeHeaders() as NatsHeaders;
-    const entries = given && Symbol.iterator in given ? (given as NatsHeaders) : Object.entries(given ?? {});
+    const entries = given && Symbol.iterator in given ? given : Object.entries(given ?? {});
     for (const [name, values] of entries) for (const value of [values].flat()) copy.append(name, value);
     const merged = client.mergeHeaders(copy, ...others) as NatsHeaders;
     for (const [name, value] of Object.entries(added((known) => merged.get(known)))) merged.set(name, value);

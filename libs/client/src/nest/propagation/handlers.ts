@@ -13,7 +13,7 @@ import {
 import { header } from '@assent/protocol';
 import { isEventHandler, type RpcContext, readerOfMessage } from '@assent/runtime/nest-internals';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
-import { finalize, type Observable, tap } from 'rxjs';
+import { finalize, Observable, tap } from 'rxjs';
 import { type Application, currentUnit, runWithoutUnit, Unit } from '../../units/index.js';
 import { editStatus, serverCallOf } from '../grpc-js.js';
 import { envelopeOf, WITH_BRANCHES } from './envelope.js';
@@ -65,7 +65,9 @@ function handleUncarried(execution: ExecutionContext, next: CallHandler, reason:
     isRunning = false;
   };
   const marked = asUncarried({ ...currentContext() }, () => (isRunning ? reason : undefined));
-  const responses = runInContext(marked, () => next.handle());
+  const handled = runInContext(marked, () => next.handle());
+  // An Observable that the handler returns does its work in the context of the subscription.
+  const responses = new Observable((subscriber) => runInContext(marked, () => handled.subscribe(subscriber)));
   const call = serverCallOf(execution);
   if (!endsItsCall(execution, call)) return responses.pipe(tap({ error: end, complete: end }));
   editStatus(call, (status) => {

@@ -1,5 +1,5 @@
 /** Runs a branch handler in the barrier's local transaction, and turns its result or its mistake into the end of the operation. */
-import { currentAttempt, rejectionIn, retriedFailure, runInContext } from '@assent/context';
+import { asRunningBranch, currentAttempt, rejectionIn, retriedFailure, runInContext, type TransactionContext } from '@assent/context';
 import {
   type BranchWork,
   BusinessRejection,
@@ -66,7 +66,7 @@ export class HandlerCalls {
       if (payload.kind === 'refused') this.refuseUnlessAccepted(call, payload.rejection, details.fields);
       const { context, pendingAfter } = this.contextOf(call, payload.value, tx, forward, details);
       // The client library and the outbox use this context to continue the trace.
-      const carried = { gid: call.gid, traceparent: details.traceparent, role: 'branch' as const };
+      const carried = this.marked({ gid: call.gid, traceparent: details.traceparent, role: 'branch' }, call.op);
       const { gid, contract, op } = call;
       const result = await runInContext(carried, async () => {
         const preparing = this.parts.transactions.dialect.beforeHandler?.(tx, {
@@ -94,7 +94,13 @@ export class HandlerCalls {
   /** Runs a grouped handler for calls of several transactions. Its errors need no conversion, because they decide none of the calls. */
   runForGroup({ name, isStrict }: BranchContract, op: string, handle: () => Promise<void>): Promise<void> {
     nameHandler({ name: `${name} ${op}`, isStrict, isRejectable: REJECTABLE_OPS.includes(op), oversight: this.parts.oversight });
-    return runInContext({ role: 'branch' }, handle);
+    return runInContext(this.marked({ role: 'branch' }, op), handle);
+  }
+
+  /** Lets the requests of an operation that may still be undone tell their receivers to start no transaction of their own. */
+  private marked(context: Partial<TransactionContext>, op: string): Partial<TransactionContext> {
+    const { marksUncarried, propagation } = this.parts.settings;
+    return marksUncarried && propagation && REJECTABLE_OPS.includes(op) ? asRunningBranch(context) : context;
   }
 
   /** Applies the option `isFailure`. The handler may have caught a passing error of its database, which takes precedence. */
