@@ -27,7 +27,7 @@ const OTHER_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   '@assent/context': ['runInContext'],
   '@nestjs/common': ['Body', 'ConflictException', 'Controller', 'Get', 'Inject', 'Injectable', 'Module', 'Param', 'Post', 'UseGuards'],
   '@nestjs/core': ['NestFactory'],
-  '@nestjs/microservices': ['MessagePattern', 'Payload', 'RpcException'],
+  '@nestjs/microservices': ['EventPattern', 'MessagePattern', 'Payload', 'RpcException'],
   '@nestjs/testing': ['Test'],
   '@nestjs/typeorm': ['InjectRepository', 'TypeOrmModule'],
   rxjs: ['lastValueFrom'],
