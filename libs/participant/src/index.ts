@@ -2,11 +2,10 @@
  * `assent/participant` lets a NestJS service take part in global transactions (`docs/guides/participants.md`). Classes declare branches with
  * `@TccBranch`, `@SagaStep` or `@XaBranch`. `ParticipantModule` routes the coordinator's calls to these classes, and the `Barrier`
  * deduplicates them. `LocalTransactions` runs the service's other database writes, and `OutboxModule` provides a transactional outbox.
- * `@Invariant` and `@SharedTotal` declare consistency checks that the coordinator runs.
+ * `@OnMessage` and `@OnOutcome` handle events. `@Invariant` and `@SharedTotal` declare consistency checks that the coordinator runs.
  */
 import type { EntityManager } from 'typeorm';
 import { Barrier as AnyBarrier } from './core/barrier/index.js';
-import { SqlBarrierStore as AnyBarrierStore } from './core/sql/index.js';
 import { migrationsOf } from './databases/migrations/groups.js';
 import { resumable } from './databases/typeorm/migrations.js';
 import { Outbox as AnyOutbox } from './features/outbox/index.js';
@@ -16,6 +15,7 @@ export {
   type AnyContracts,
   type AnySignals,
   type ContractOf,
+  type IsFailure,
   outsideHandler,
   rejectionFrom4xx,
   type SagaDefaults,
@@ -56,7 +56,6 @@ export { Invariant, SharedTotal } from './bindings/nest/invariants.js';
 export { OnMovement } from './bindings/nest/on-movement.js';
 export { OperatorGuard } from './bindings/nest/operators.js';
 export type { OutboxOptionsFactory } from './bindings/nest/outbox-module.js';
-export type { OutcomesOptionsFactory } from './bindings/nest/outcomes-module.js';
 export type { ParticipantDataSource, ParticipantOptionsFactory } from './bindings/nest-typeorm/modules.js';
 export {
   type OutboxAsyncOptions,
@@ -66,43 +65,18 @@ export {
   ParticipantModule,
 } from './bindings/nest-typeorm/modules.js';
 export { Movements } from './bindings/nest-typeorm/movements.js';
-export {
-  type ConsumerLag,
-  CreateOutcomeTables1764000000100,
-  type DeadLetter,
-  DeadLetterService as DeadLetterDesk,
-  type DeadLetterState,
-  Inbox,
-  OnOutcome,
-  type OnOutcomeOptions,
-  type OutcomeContext,
-  OutcomeLags,
-  OutcomeMetrics,
-  type OutcomesAsyncOptions,
-  type OutcomesDataSource,
-  OutcomesModule,
-  outcomeMigrations,
-  type ReplayReport,
-  type RetryRule,
-  WidenNewestVersion1767000000100,
-} from './bindings/nest-typeorm/outcomes.js';
+export * from './bindings/nest-typeorm/outcomes.js';
+export * from './compat/former-names.js';
 export {
   type BarrierAnswer,
-  /** The former name of `BarrierAnswer`. It is kept for compatibility, as are the event consumer exports below. */
-  type BarrierAnswer as Answer,
   BarrierBusy,
   type BarrierCall,
   type BarrierOptions,
-  type BarrierRows,
-  type BarrierStore,
   type BranchOutcome,
   type BranchWork,
   BusinessRejection,
   type ForwardEnd,
   type ForwardState,
-  type HeldRow,
-  type NewRow,
-  type PurgeBounds,
   type SealReport,
   type WorkEnd,
 } from './core/barrier/index.js';
@@ -120,15 +94,13 @@ export {
   WorkTooLongError,
   XidInUseError,
 } from './core/local/index.js';
-export type { BranchError, NatsAddress, NatsAuthenticator, NatsTls, ParticipantNatsOptions } from './core/nats-options.js';
+export type { BranchError, NatsAuthenticator, ParticipantNatsOptions } from './core/nats-options.js';
 export { OperatorKey, type ServiceMode } from './core/operators/index.js';
-export { AddBarrierKeptAt1766100000000, CreateBranchBarrier1764000000000 } from './databases/migrations/barrier.migration.js';
 export type { BranchContext, GroupContext, InvariantContext, MovementCause, TotalContext } from './databases/typeorm/contexts.js';
 export { LocalTransactions } from './databases/typeorm/local-transactions.js';
 export { openDataSource, resumable } from './databases/typeorm/migrations.js';
 export { countOpenReservations } from './databases/typeorm/tables.js';
 export { XaMetrics } from './databases/typeorm/xa/in-doubt-resolver.js';
-export { XaBarrier, type XaDatabase } from './databases/typeorm/xa/xa-barrier.js';
 export {
   type Change,
   type KeyOf,
@@ -166,7 +138,7 @@ export {
 } from './features/reconciliation/index.js';
 export type { BranchOp, BranchOptions, Moves } from './service/contract/declarations.js';
 export type { GroupedCall } from './service/contract/grouped.js';
-export type { OutboxOptions, OutcomesOptions, ParticipantSetup } from './service/declared-options.js';
+export type { OutboxOptions, ParticipantSetup } from './service/declared-options.js';
 export type { ParticipantOptions } from './service/options.js';
 export { publishToClientProxy, publishToKafka, publishToRabbitMq } from './transports/brokers/index.js';
 
@@ -203,13 +175,3 @@ export type Barrier<Tx = EntityManager> = AnyBarrier<Tx>;
  */
 export const Outbox: typeof AnyOutbox<EntityManager> = AnyOutbox<EntityManager>;
 export type Outbox = AnyOutbox<EntityManager>;
-
-/**
- * Stores the deduplication records in the table `branch_barrier` of the service's own database. `ParticipantModule` creates it,
- * so you need it only to build a `Barrier` yourself.
- *
- * @example
- * const store = new SqlBarrierStore(transactions);
- */
-export const SqlBarrierStore: typeof AnyBarrierStore<EntityManager> = AnyBarrierStore<EntityManager>;
-export type SqlBarrierStore = AnyBarrierStore<EntityManager>;

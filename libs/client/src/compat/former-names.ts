@@ -8,8 +8,14 @@ import type { AssentClient } from '../assent-client.js';
 import type { AssentClientOptions } from '../client-options.js';
 import type * as Nest from '../nest/index.js';
 
-export type { ProblemDetails as Problem } from '../errors.js';
-export type { RetryEnvironment as Ambient } from '../retrier.js';
+export type {
+  /** @deprecated Use `ProblemDetails`, which is the same type. */
+  ProblemDetails as Problem,
+} from '../errors.js';
+export type {
+  /** @deprecated Use `RetryEnvironment`, which is the same type. */
+  RetryEnvironment as Ambient,
+} from '../retrier.js';
 
 /** The path is kept in a variable so that most bundlers do not follow the `import()` and pull Nest into programs that do not use it. */
 const nestModule = '../nest/index.js';

@@ -2,7 +2,7 @@
  * `assent/participant/outcomes` lets a service subscribe to the outcomes of transactions and to the events of other services
  * (`docs/guides/events.md`). Methods with `@OnOutcome` or `@OnMessage` handle each event in a local transaction, and duplicates are ignored.
  * `OutcomesModule` subscribes these methods to NATS. `DeadLetterService` manages the events that could not be handled, and `OutcomeMetrics`
- * and `OutcomeLags` report the consumer lag.
+ * and `OutcomeLags` report the consumer lag. `assent/participant` exports all of these names too.
  */
 
 import { migrationsOf } from '../../databases/migrations/groups.js';
@@ -10,7 +10,12 @@ import { resumable } from '../../databases/typeorm/migrations.js';
 
 export type { Status, TransactionEvent } from '@assent/protocol';
 export type { NatsAddress, NatsTls } from '../../core/nats-options.js';
-export { CreateOutcomeTables1764000000100, WidenNewestVersion1767000000100 } from '../../databases/migrations/outcomes.migration.js';
+export {
+  /** @deprecated Use the list `outcomeMigrations`. */
+  CreateOutcomeTables1764000000100,
+  /** @deprecated Use the list `outcomeMigrations`. */
+  WidenNewestVersion1767000000100,
+} from '../../databases/migrations/outcomes.migration.js';
 export type { OutcomeContext } from '../../databases/typeorm/contexts.js';
 export type { ServiceEvent } from '../../features/outbox/index.js';
 export type {

@@ -5,6 +5,7 @@ export {
   type AnyContracts,
   type AnySignals,
   type ContractOf,
+  type IsFailure,
   outsideHandler,
   rejectionFrom4xx,
   type SagaDefaults,
