@@ -1,6 +1,6 @@
 /** A handler that returns a failure commits none of its work, and a rejection always rolls back. */
 import type { IsFailure } from '@assent/context';
-import { describeOnMysql } from '../../../../../test/support/databases.js';
+import { describeOnMariadb, describeOnMysql, mariadb, type TestServer } from '../../../../../test/support/databases.js';
 import { type OpenedDatabase, openOn } from '../../../test/support/data-sources.js';
 import { type Handlers, type Shop, startShop } from '../../../test/support/open-handlers.js';
 import { writeEffect } from '../../../test/support/plain-pools.js';
@@ -17,25 +17,35 @@ async function start(options: Partial<ParticipantSetup>, handlers: Handlers): Pr
   shop = await startShop(database.options, options, handlers);
 }
 
-describeOnMysql('the result of a handler', (server) => {
+function useDatabaseOn(server: TestServer): void {
   beforeAll(async () => {
     database = await openOn(server)();
   });
   afterEach(() => shop.close());
   afterAll(() => database.drop());
+}
 
-  describe.each(['try', 'action', 'prepare'] as const)('for %s', (op) => {
-    it('is rejected with its code and message if it is a failure', async () => {
-      await start({ isFailure }, { [op]: () => DECLINED });
-      expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'DECLINED', message: DECLINED.message } });
-    });
-
-    it('is refused if it is doubtful, and the log names the option', async () => {
-      await start(ASKING, { [op]: () => DECLINED });
-      expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'handler_invalid' } });
-      expect(shop.warnings).toEqual([expect.stringContaining('isFailure')]);
-    });
+function itRejects(op: 'try' | 'action' | 'prepare'): void {
+  it('is rejected with its code and message if it is a failure', async () => {
+    await start({ isFailure }, { [op]: () => DECLINED });
+    expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'DECLINED', message: DECLINED.message } });
   });
+
+  it('is refused if it is doubtful, and the log names the option', async () => {
+    await start(ASKING, { [op]: () => DECLINED });
+    expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'handler_invalid' } });
+    expect(shop.warnings).toEqual([expect.stringContaining('isFailure')]);
+  });
+}
+
+describeOnMysql('the result of an XA handler', (server) => {
+  useDatabaseOn(server);
+  itRejects('prepare');
+});
+
+describeOnMariadb('the result of a handler', () => {
+  useDatabaseOn(mariadb);
+  describe.each(['try', 'action'] as const)('for %s', itRejects);
 
   describe.each(['confirm', 'cancel', 'compensate'] as const)('for %s', (op) => {
     it.each([
@@ -74,7 +84,7 @@ describeOnMysql('the result of a handler', (server) => {
       try {
         return await manager.query<unknown>('UPDATE shelf SET units = 0');
       } catch {
-        await rival.rollbackTransaction();
+        await outsideHandler(() => rival.rollbackTransaction());
         return DECLINED;
       }
     });
