@@ -10,15 +10,16 @@ import { isWireTransaction, readTransaction, type TransactionResult } from './tr
 
 /** Limits on how the client retries a request while the coordinator is unavailable. They apply once it has tried each node. */
 export interface RetryBounds {
-  /** Maximum number of attempts. */
+  /** Maximum number of attempts. Defaults to 8. */
   readonly attempts: number;
-  /** How long to keep retrying. No attempt starts later than this many milliseconds after the first one. */
+  /** How long to keep retrying. No attempt starts later than this many milliseconds after the first one. Defaults to 5,000. */
   readonly forMs: number;
   /**
    * The first backoff. The delay after attempt n is `min(maxIntervalMs, initialIntervalMs * 2^(n-1))`, which jitter reduces by up to 50%.
+   * Defaults to 50 ms.
    */
   readonly initialIntervalMs: number;
-  /** The longest backoff between two attempts, in milliseconds. */
+  /** The longest backoff between two attempts, in milliseconds. Defaults to 1,000. */
   readonly maxIntervalMs: number;
 }
 

@@ -1,7 +1,7 @@
 /** The handle of a saga function, which starts, signals and reads the sagas of that function. */
-import type { AnyContracts, AnySignals, ContractOf, TypedHandle } from '@assent/context';
+import { type AnyContracts, type AnySignals, asLiteral, type ContractOf, type OptionTable, type TypedHandle } from '@assent/context';
 import { checkOptions, optionGroup } from '@assent/protocol';
-import type { CodeSaga, SagaBuilder, TransactionOptions } from './builders.js';
+import { type CodeSaga, type SagaBuilder, type TransactionOptions, transactionOptions } from './builders.js';
 import type { Milestone, Waiting } from './requests.js';
 import type { SignalOptions, SignalReceipt, SignalTarget } from './signals.js';
 import type { TransactionResult } from './transaction-result.js';
@@ -68,6 +68,8 @@ export interface SagaCommands {
   wait(gid: string, milestone: Milestone, timeoutMs: number): Promise<TransactionResult>;
 }
 
+const startOptions = { ...transactionOptions, name: {}, signalsFrom: {} } satisfies OptionTable<SagaStartOptions>;
+
 /** The deadline of the default policy. */
 const DEFAULT_WAIT_MS = 30_000;
 
@@ -86,14 +88,16 @@ export function withSagaMethods(handle: TypedHandle<'saga', never, never, never>
       { payload, options },
       { payload: { ...optionGroup, allowed: 'an object', isSecret: true }, options: optionGroup },
     );
-    const { name = contract.slice(contract.indexOf('.') + 1), signalsFrom, ...rest } = options;
+    const { name = contract.slice(contract.indexOf('.') + 1), signalsFrom, ...rest } = asLiteral(startOptions, options);
     return client.saga(name, rest).code<TypedHandle<'saga'>>(handle, payload, { signalsFrom });
   };
   const methods: Omit<SagaHandle, keyof typeof handle> = {
     build,
     start: async (payload, options) => build(payload, options).run(),
-    run: async (payload, { wait = 'final', timeoutMs = DEFAULT_WAIT_MS, ...options } = {}) =>
-      build(payload, options).run({ wait, timeoutMs }),
+    run: async (payload, given = {}) => {
+      const { wait = 'final', timeoutMs = DEFAULT_WAIT_MS, ...options } = asLiteral({ ...startOptions, wait: {}, timeoutMs: {} }, given);
+      return build(payload, options).run({ wait, timeoutMs });
+    },
     signal: async (saga, name, payload, options) => client.signal(targetOf(saga), name, payload, options),
     get: async (saga) => client.get(targetOf(saga)),
     wait: async (gid, milestone = 'final', timeoutMs = DEFAULT_WAIT_MS) => client.wait(gid, milestone, timeoutMs),

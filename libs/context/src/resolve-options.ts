@@ -4,7 +4,7 @@
  */
 import { checkOptions, type OptionRule, optionGroup } from '@assent/protocol';
 import { type Behaviour, behaviourOf, suppliedBy } from './defaults.js';
-import { type KnownNames, unknownOptionsIn } from './unknown-options.js';
+import { isPlain, type KnownNames, unknownOptionsIn } from './unknown-options.js';
 
 type Values = Readonly<Record<string, unknown>>;
 type Rows = Readonly<Record<string, OptionRow>>;
@@ -89,6 +89,11 @@ export function readOptions<Options extends object>(table: Rows, given: Options)
     else values[row.renamedTo] ??= value;
   }
   return values as Options;
+}
+
+/** For the options of one call, whose unknown members the coordinator judges. It makes the getters of a class survive a spread. */
+export function asLiteral<Options extends object>(table: Rows, given: Options): Options {
+  return isPlain(Object(given) as object) ? given : { ...given, ...readOptions(table, given) };
 }
 
 /** Returns what an owner with this table inherits. `parent` is either settings or an earlier result of this function. */

@@ -11,8 +11,11 @@ type NatsCredential = string | (() => string);
 
 /** The exported types have strings by default, because applications also pass such settings to their own NATS clients. */
 export interface NatsCredentials<Credential extends NatsCredential> {
+  /** The user name. Like `pass` and `token`, it may be a function, which is called for each attempt to connect and cannot be async. */
   readonly user?: Credential | undefined;
+  /** The password of `user`. */
   readonly pass?: Credential | undefined;
+  /** The token, for a server that takes one instead of a user and a password. */
   readonly token?: Credential | undefined;
   /** The TLS settings. Pass an empty object to require TLS with the system's certificate authorities. */
   readonly tls?: NatsTls | null | undefined;
@@ -48,6 +51,7 @@ export type NatsAuthenticator = (nonce?: string) => unknown;
 
 /** The `nats` option of `ParticipantModule`, which configures the NATS connection over which the coordinator calls branches. */
 export interface ParticipantNatsOptions<Credential extends NatsCredential = string> extends NatsCredentials<Credential> {
+  /** `host:port` of one server, or of each server of the cluster. */
   readonly servers: string | readonly string[];
   /** The queue group that the participant's instances share. Defaults to the participant's name. */
   readonly queue?: string;

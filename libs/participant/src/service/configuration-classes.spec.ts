@@ -49,7 +49,7 @@ function asClass(literal: object): never {
   return new Configuration() as never;
 }
 
-/** The NATS client also receives the fields that the library does not know. */
+/** The NATS client and the coordinator also receive the fields that the library does not know. */
 const dataOf = (settings: unknown): unknown =>
   JSON.parse(JSON.stringify(settings, (name, value: unknown) => (name === 'dependency' ? undefined : value)));
 const atBoot = ({ providers = [] }: DynamicModule) => (providers[0] as FactoryProvider<unknown>).useFactory();
@@ -68,6 +68,7 @@ const coordinator = { urls: [URL], key: 'secret' };
 const client = { ...common, coordinator, connections: 3, sharedRequests: false, retry: { attempts: 2 } };
 const participant = { ...common, name: 'shop', keys: KEY, strict: false, workMs: 7, nats, coordinator, announce: { endpoints: [URL] } };
 const inNest = { ...participant, listen: { port: 1, host: '127.0.0.1' } };
+const start = { gid: 'g1', key: 'order-7', lock: 'tea', deadlineMs: 9 };
 const outbox = { nats, ordered: true, operatorKey: 'secret', mode: 'development' };
 const outcomes = { name: 'shop', defaults: '0.6', nats, retry: { attempts: 2 }, operatorKey: 'secret', unhandled: 'ignore' };
 
@@ -102,6 +103,8 @@ it.each<[string, object, (given: never) => unknown]>([
   ['OutcomesModule', outcomes, (given) => atBoot(OutcomesModule.forRoot(given))],
   ['an event handler', { consumer: 'mailer', concurrency: 2, retry: { attempts: 2 } }, consumerOf],
   ['a saga', { version: 2, mistakes: 'park', policy: 'patient', deadlineMs: 9 }, sagaOf],
+  ['a start', start, (given) => new AssentClient({ baseUrl: URL }).saga('buy', given).request()],
+  ['the start of a handle', start, (given) => new AssentClient({ baseUrl: URL }).handle('shop.buy').build({}, given).request()],
   ['TestCoordinator', { handlerTimeoutMs: 9, policies: { quick: { deadlineMs: 9 } } }, resolveCoordinatorOptions],
 ])('%s reads a class like a literal', async (_owner, options, resolve) => {
   const ofLiteral = dataOf(await resolve(options as never));

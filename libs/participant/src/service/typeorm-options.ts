@@ -10,7 +10,10 @@ export interface TypeOrmOptions {
    * handler's transaction. This requires `isolationLevel`. Defaults to `read-only`, which refuses such writes.
    */
   readonly repositories?: 'read-only' | 'transactional' | undefined;
-  /** The isolation level of local transactions. It takes precedence over the data source's, and affects no other transaction. */
+  /**
+   * The isolation level of local transactions. It takes precedence over the data source's, and affects no other transaction. See
+   * docs/reference/hosting.md#isolation-levels.
+   */
   readonly isolationLevel?: IsolationLevel | undefined;
   /**
    * The size of a separate pool for the library, which then leaves the application's database sessions alone. `true` gives it as many

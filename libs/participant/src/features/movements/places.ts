@@ -38,8 +38,8 @@ export interface Shortage {
 
 export interface PlacesOptions<Entity> {
   /**
-   * How to reject a call that would make a quantity negative: either a code such as `OUT_OF_STOCK`, or a function that builds the rejection
-   * with your own message.
+   * How to reject a call that would make a quantity negative: either a code such as `OUT_OF_STOCK`, or a function that builds the
+   * rejection with your own message from `{ key, place, has, needed }`.
    */
   readonly refuse: string | ((shortage: Shortage) => BusinessRejection);
   /** The properties that are allowed to become negative. */

@@ -37,6 +37,7 @@ export interface OnMessageOptions {
    * predecessor has, and `ignore` suits a broker that filters events. Defaults to `hold` with `strict`, and otherwise to `report`.
    */
   readonly order?: EventOrdering | undefined;
+  /** Overrides members of the module's `retry` for this handler. */
   readonly retry?: Partial<RetryRule> & FormerRetryRule;
   /** How many events this instance handles concurrently. Events with the same transaction or key never run concurrently. Defaults to 8. */
   readonly concurrency?: number;
