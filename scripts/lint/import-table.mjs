@@ -218,7 +218,7 @@ function problemOfLayers(root, file, source) {
 function layerOf(root, path) {
   const [first, second] = relative(join(root, 'libs/participant/src'), path.replace(/\.js$/, '.ts')).split(sep);
   if (first === '..') return null;
-  if (first === 'index.ts') return 'bindings/nest-typeorm';
+  if (first === 'index.ts' || first === 'compat') return 'bindings/nest-typeorm';
   return [first, `${first}/${second}`].find((layer) => layer in participantLayers) ?? 'core';
 }
 

@@ -16,7 +16,7 @@ import {
 } from '@assent/context';
 import { checkOptions, OptionError } from '@assent/protocol';
 import { abortAfter } from './abort-cause.js';
-import type { TransactionOptions } from './builders.js';
+import { commonOptions, type TransactionOptions } from './builders.js';
 import { startScope } from './choose-scope.js';
 import { AssentError, AssentRequestError } from './errors.js';
 import { beginRun, type IdempotencyKey, isFinal, markFinality, textOfKey } from './idempotency.js';
@@ -45,11 +45,7 @@ export interface GlobalTransactionOptions extends TransactionOptions, Waiting {
 
 /** The coordinator checks the options that belong to the start request. */
 export const transactionOptions = {
-  gid: {},
-  key: {},
-  policy: {},
-  deadlineMs: {},
-  lock: {},
+  ...commonOptions,
   wait: {},
   timeoutMs: {},
   idempotencyKey: {},

@@ -1,7 +1,7 @@
 /** The handle of a saga function, which starts, signals and reads the sagas of that function. */
 import { type AnyContracts, type AnySignals, asLiteral, type ContractOf, type OptionTable, type TypedHandle } from '@assent/context';
 import { checkOptions, optionGroup } from '@assent/protocol';
-import { type CodeSaga, type SagaBuilder, type TransactionOptions, transactionOptions } from './builders.js';
+import { type CodeSaga, commonOptions, type SagaBuilder, type TransactionOptions } from './builders.js';
 import type { Milestone, Waiting } from './requests.js';
 import type { SignalOptions, SignalReceipt, SignalTarget } from './signals.js';
 import type { TransactionResult } from './transaction-result.js';
@@ -68,7 +68,7 @@ export interface SagaCommands {
   wait(gid: string, milestone: Milestone, timeoutMs: number): Promise<TransactionResult>;
 }
 
-const startOptions = { ...transactionOptions, name: {}, signalsFrom: {} } satisfies OptionTable<SagaStartOptions>;
+const startOptions = { ...commonOptions, name: {}, signalsFrom: {} } satisfies OptionTable<SagaStartOptions>;
 
 /** The deadline of the default policy. */
 const DEFAULT_WAIT_MS = 30_000;

@@ -10,9 +10,6 @@ export interface KnownNames {
   readonly [name: string]: true | string | KnownNames;
 }
 
-/** Makes the compiler check that a list has exactly the members of `Options`. */
-export type OptionNames<Options> = Readonly<Record<keyof Options, true | string | KnownNames>>;
-
 /** Returns one message for each option that is not in `known`. An option that is `undefined` counts as not set. */
 export function unknownOptionsIn(owner: string, options: unknown, known: KnownNames): string[] {
   if (!optionGroup.accepts(options)) return [];
