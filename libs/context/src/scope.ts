@@ -146,9 +146,14 @@ export class Attempt {
   }
 }
 
+/** Returns the attempt that has started the calling code, whatever has become of it. */
+export function originalAttempt(): Attempt | undefined {
+  return runs.getStore()?.attempt;
+}
+
 /** Returns the attempt that has started the calling code, unless it has been released or has lapsed. */
 export function currentAttempt(): Attempt | undefined {
-  const attempt = runs.getStore()?.attempt;
+  const attempt = originalAttempt();
   if (attempt === undefined || attempt.state === 'released' || attempt.isSuspended) return undefined;
   return attempt.state === 'undone' && attempt.watcher?.hasLapsed() === true ? undefined : attempt;
 }

@@ -41,7 +41,8 @@ export function requireIsolationLevel({ repositories, isolationLevel }: TypeOrmO
   if (repositories !== 'transactional' || isolationLevel !== undefined) return;
   throw new OptionError(
     `${owner}: repositories: 'transactional' needs isolationLevel, because your services' statements then share one transaction. ` +
-      "Choose 'READ COMMITTED' for code that locks existing rows or checks versions. " +
-      "Choose 'SERIALIZABLE' for code that reads, checks and saves without a lock, or that relies on MySQL's locks on missing rows.",
+      "Choose 'SERIALIZABLE' for code that reads, checks and saves without a lock, or that relies on MySQL's locks on missing rows. " +
+      "An application's own lock, such as a mutex, does not count, because it ends before the step commits. " +
+      "Choose 'READ COMMITTED' for code that is known to lock its rows or to check versions.",
   );
 }

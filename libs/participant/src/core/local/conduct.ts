@@ -84,6 +84,11 @@ export class Conduct implements AttemptWatcher {
     return () => clearInterval(timer);
   }
 
+  noteForeignWrite(): void {
+    const { handler, oversight } = this;
+    if (handler.warnsOfForeignWrites === true || oversight.warnsOfForeignWrites) oversight.report('foreignWrite', handler);
+  }
+
   noteSecondPool(): void {
     this.oversight.report('secondPool', this.handler);
   }

@@ -8,6 +8,8 @@ const WARNINGS = {
   exhaustedPool:
     'its work in outsideHandler() is still running, and the pool has no free connection. Handlers that each await a second connection block each other. Set ownConnections, and write through the data source there instead of transactions.run(), or do not await that work.',
   failedSubscriber: 'a subscriber has failed after the end of the transaction, which does not change its outcome.',
+  foreignWrite:
+    "code in its async context has sent a write after it had returned, while another handler was running. If a shared lock or queue has run that handler's callback, the write is not in that handler's transaction: pass the callback through AsyncResource.bind(). If the write is meant to be independent, as in a listener, wrap it in outsideHandler().",
   nestedLevel: 'the isolation level of a nested transaction has no effect. Set the option isolationLevel of ParticipantModule.',
   lateWrite:
     'code that it started tried to write after the rollback, and was refused. If that work is independent of the transaction, wrap it in outsideHandler().',
@@ -24,6 +26,7 @@ export interface OversightParts {
   readonly isStrict: boolean;
   readonly observables?: Observables | undefined;
   readonly refusesUnsentStatements?: boolean | undefined;
+  readonly warnsOfForeignWrites?: boolean | undefined;
   warn(message: string, fields: object): void;
   countLateWrite?(): void;
 }
@@ -35,6 +38,7 @@ export interface OverseenHandler {
   readonly isStrict?: boolean | undefined;
   readonly observables?: Observables | undefined;
   readonly refusesUnsentStatements?: boolean | undefined;
+  readonly warnsOfForeignWrites?: boolean | undefined;
   /** True for an operation whose writes commit when it calls `pending`. */
   readonly commitsIfPending?: boolean;
   /** True for a `try`, an `action` or the `prepare` of an XA branch. */
@@ -52,6 +56,10 @@ export class Oversight {
 
   get isStrict(): boolean {
     return this.parts.isStrict;
+  }
+
+  get warnsOfForeignWrites(): boolean {
+    return this.parts.warnsOfForeignWrites === true;
   }
 
   refusesUnsentStatements(handler: OverseenHandler): boolean {

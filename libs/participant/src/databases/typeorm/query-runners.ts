@@ -27,6 +27,7 @@ import { currentAttempt, Scope } from '@assent/context';
 import { hasAskedForConnection } from '@assent/database/typeorm';
 import type { DataSource, Driver, EntityManager, QueryRunner, ReplicationMode } from 'typeorm';
 import { type Dialect, RefusedTransaction, refuseOutsideWrite } from '../../core/local/index.js';
+import { warnIfForeignWrite } from './foreign-writes.js';
 
 export type TypeOrmDialect = Dialect<EntityManager, QueryRunner>;
 export type Statement = [sql: string, parameters?: unknown[], isStructured?: boolean];
@@ -85,11 +86,17 @@ export function watchQueryRunners({ driver }: DataSource, { inside, original, se
     const send = sender(runner, runner.query.bind(runner) as Send, kind);
     const refused = new RefusedTransaction('manager');
     const isForeign = () => !watch.isOwn && (refused.isOpen || mustNotWrite(inside));
-    const sendForeign: Send = async (...statement) => (refused.absorbs([statement[0], statement[1]]) ? [] : sendOutside(...statement));
+    const sendForeign: Send = async (...statement) => {
+      warnIfForeignWrite(statement[0]);
+      return refused.absorbs([statement[0], statement[1]]) ? [] : sendOutside(...statement);
+    };
     const whenDecided = <T>(action: () => Promise<T>) => (watch.isOwn ? action() : afterOutcome(action));
     runner.connect = () => whenDecided(() => (isForeign() ? Promise.reject(refuseOutsideWrite()) : connect()));
-    runner.query = ((...statement: Statement) =>
-      whenDecided(() => (isForeign() ? sendForeign(...statement) : send(...statement)))) as QueryRunner['query'];
+    runner.query = ((...statement: Statement) => {
+      if (watch.isOwn) return send(...statement);
+      warnIfForeignWrite(statement[0]);
+      return afterOutcome(() => (isForeign() ? sendForeign(...statement) : send(...statement)));
+    }) as QueryRunner['query'];
     if (mustNotWrite(inside)) {
       const release = () => (original.release as QueryRunner['release']).call(runner);
       // A runner that already has a connection is released through the hooks, so that they can reset its session.

@@ -24,6 +24,7 @@ import {
   type SentStatement,
   TransactionOverError,
 } from '../../core/local/index.js';
+import { warnIfForeignWrite } from './foreign-writes.js';
 import { exemptHooks, mustNotWrite } from './query-runners.js';
 import type { RunnerBoundary, RunnerDialect } from './runner-session.js';
 import { Slots } from './slots.js';
@@ -221,6 +222,7 @@ class GatedQueryRunner extends BetterSqlite3QueryRunner {
   override query(...statement: Parameters<Runner['query']>): ReturnType<Runner['query']> {
     if (this.isReleased) return Promise.reject(new TransactionOverError());
     if (this.holdsLock) return this.gate.writer.query(...statement);
+    warnIfForeignWrite(statement[0]);
     const sent = [statement[0], statement[1]] as const;
     if (this.refused.isOpen) return Promise.resolve().then(() => this.refused.absorbs(sent));
     if (currentAttempt() !== undefined) noteOutsideRead();

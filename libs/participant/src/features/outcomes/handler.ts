@@ -96,6 +96,7 @@ export interface OutcomeHandler {
   readonly isStrict?: boolean | undefined;
   readonly observables?: OutcomesOptions['observables'];
   readonly refusesUnsentStatements?: boolean | undefined;
+  readonly warnsOfForeignWrites?: boolean | undefined;
   readonly handle: (event: AnyEvent, context: EventContext) => unknown;
 }
 
@@ -152,6 +153,7 @@ export function handlerOf(
     isStrict: service.strict,
     observables: service.observables,
     refusesUnsentStatements: service.refusesUnsentStatements,
+    warnsOfForeignWrites: service.warnsOfForeignWrites,
     handle,
   };
 }

@@ -2,6 +2,7 @@
 import { shared } from '@assent/context';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { dataSourceOf } from '../../migrations/table-schemas.migration.js';
+import { RunningHandlers } from '../foreign-writes.js';
 import type { TransactionSettings } from '../isolation.js';
 import { afterRelease, onNewRunner, type TypeOrmDialect } from '../query-runners.js';
 import { joinRunner } from './joined-runner.js';
@@ -26,6 +27,7 @@ export function withTransactionalRepositories(
     const transaction = joinableOn(dataSource);
     if (transaction !== undefined) joinRunner(runner, transaction);
   });
+  const running = new RunningHandlers(dialect.name);
   const byRunner = new WeakMap<QueryRunner, SharedTransaction>();
   return {
     ...dialect,
@@ -36,7 +38,7 @@ export function withTransactionalRepositories(
       return dialect.sessionOn(runner, ...parts);
     },
     around({ queryRunner }, local, work) {
-      const transaction = new SharedTransaction(dataSource, queryRunner!, local, settings);
+      const transaction = new SharedTransaction(dataSource, queryRunner!, local, settings, running);
       byRunner.set(transaction.runner, transaction);
       return transaction.run(work);
     },

@@ -13,6 +13,7 @@ import {
   TransactionOverError,
   withinMs,
 } from '../../../core/local/index.js';
+import { type RunningHandlers, warnIfForeignWrite } from '../foreign-writes.js';
 import type { TransactionSettings } from '../isolation.js';
 import type { Send, Statement } from '../query-runners.js';
 import { databaseOf } from '../tables.js';
@@ -61,6 +62,7 @@ export class SharedTransaction {
     readonly runner: QueryRunner,
     local: RunningTransaction,
     readonly settings: TransactionSettings,
+    private readonly running: RunningHandlers,
   ) {
     this.attempt = local.attempt;
     this.turns = new Turns(local.attempt, settings.lockWaitMs);
@@ -80,12 +82,15 @@ export class SharedTransaction {
 
   /** Runs the handler, and then the work that it has not awaited. */
   async run<T>(handler: () => Promise<T>): Promise<T> {
+    this.running.add(this.attempt);
     try {
       const value = await handler();
+      this.running.remove(this.attempt);
       await (this.attempt.outlivesRollback ? this.closeEarly() : this.closeAtPause());
       if (this.writes.problem !== undefined) throw this.writes.problem;
       return value;
     } finally {
+      this.running.remove(this.attempt);
       this.attempt.markReturned();
       this.turns.wake();
     }
@@ -150,6 +155,8 @@ export class SharedTransaction {
 
   /** Call this once the connection is back in its pool, because subscribers may need one. Their errors cannot change the outcome. */
   async notifyListeners(): Promise<void> {
+    // A handler that has timed out may never return.
+    this.running.remove(this.attempt);
     this.turns.wake();
     if (this.listeners.length === 0) return;
     const warn = (error: unknown) => conductOf(this.attempt)?.report('failedSubscriber', errorOf(error).message);
@@ -222,6 +229,7 @@ export class SharedTransaction {
   private send(runner: QueryRunner, statement: Statement): Promise<unknown> {
     const { turns, writes } = this;
     const openTurns = [...turns.open];
+    warnIfForeignWrite(statement[0], this.attempt);
     turns.noteSent();
     return this.query(...statement).then(
       (result) => {
