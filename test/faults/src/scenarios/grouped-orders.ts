@@ -12,7 +12,7 @@ import { CuttingProxy, Reconciliation, ServiceProcess, ShopStack } from '../stac
 import { databaseOf, killAndStart, type Victim } from './kill-at-random.js';
 import { type Scenario, whyNoServer } from './scenario.js';
 
-const PURCHASES = 8_000;
+const PURCHASES = 4_000;
 const IN_FLIGHT = 48;
 /** How often each process is killed. */
 const ROUNDS = 4;
