@@ -5,7 +5,7 @@
 import type { ParkedBranch, TransactionEvent } from '@assent/protocol';
 import { executeSql, ServiceProblem } from '@assent/service';
 import { Controller, Get, Injectable, Param } from '@nestjs/common';
-import { OnOutcome, type OutcomeContext } from 'assent/participant/outcomes';
+import { OnOutcome, type OutcomeContext } from 'assent/participant';
 import { DataSource } from 'typeorm';
 import { outcomeOf } from './orders/order.js';
 import { Orders } from './orders/orders.js';

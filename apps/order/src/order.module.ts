@@ -13,8 +13,17 @@ import { type DynamicModule, Module } from '@nestjs/common';
 import { ClientsModule } from '@nestjs/microservices';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { AssentModule } from 'assent/client/nest';
-import { OutboxMetrics, OutboxModule, outboxMigrations, ParticipantModule, participantMigrations, resumable } from 'assent/participant';
-import { OutcomeMetrics, OutcomesModule, outcomeMigrations } from 'assent/participant/outcomes';
+import {
+  OutboxMetrics,
+  OutboxModule,
+  OutcomeMetrics,
+  OutcomesModule,
+  outboxMigrations,
+  outcomeMigrations,
+  ParticipantModule,
+  participantMigrations,
+  resumable,
+} from 'assent/participant';
 import { Catalogue, CatalogueController, Product } from './catalogue.js';
 import { OrderOptions } from './configuration.js';
 import {

@@ -4,8 +4,7 @@
  */
 import { ServiceProblem } from '@assent/service';
 import { Controller, Get, Injectable } from '@nestjs/common';
-import { SharedTotal, type TotalContext, type TotalOfName } from 'assent/participant';
-import { OnMessage, type OutcomeContext, type ServiceEvent } from 'assent/participant/outcomes';
+import { OnMessage, type OutcomeContext, type ServiceEvent, SharedTotal, type TotalContext, type TotalOfName } from 'assent/participant';
 import { Column, DataSource, Entity, PrimaryColumn } from 'typeorm';
 import { StockMoved } from '../../inventory/src/contracts/index.js';
 import { OrderOptions } from './configuration.js';
