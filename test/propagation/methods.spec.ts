@@ -1,8 +1,9 @@
 /** What the option `propagation` changes within one service, and what stays as it was without it. */
 import { randomUUID } from 'node:crypto';
+import { type AssentClient, assentFetch, GlobalTransaction } from '@assent/client';
 import { Attempt, runRepeatable } from '@assent/context';
 import { firstValueFrom, of, Subject } from 'rxjs';
-import { decorated, reserve, type Service, Services } from './support/services.js';
+import { decorated, job, reserve, type Service, Services } from './support/services.js';
 
 const services = new Services();
 let shop: Service;
@@ -95,4 +96,20 @@ it('tells a failed repetition that the order is committed, and lets another skip
   const { error } = await order(fail, gid);
   expect(error).toMatchObject({ code: 'already_decided', transaction: { status: 'committed' }, cause: { message: 'the cart is empty' } });
   expect(await order(() => 'skipped', gid)).toMatchObject({ value: 'skipped', confirmed: ['tea'] });
+});
+
+it("judges a handler's reply by the option isFailure of its decorated method, and not by the module's", async () => {
+  class Payments {
+    constructor(readonly assent: AssentClient) {}
+
+    @GlobalTransaction({ isFailure: false })
+    async pay() {
+      await reserve(this.assent);
+      return { success: false, requiresAction: true };
+    }
+  }
+  const { url } = await services.start({ assent: { isFailure: (result) => result.success === false } });
+  const body = JSON.stringify(job((assent) => new Payments(assent).pay()));
+  const placed = await order(() => assentFetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body }));
+  expect(placed.confirmed).toEqual(['tea']);
 });
