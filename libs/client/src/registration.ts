@@ -26,9 +26,9 @@ const SLOW_TRY_MS = 30_000;
 const QUEUED_TRY_MS = 600_000;
 /**
  * A queue counts as moving if another try of the contract has ended during this wait, and no longer ago than this. In a burst, the calls
- * time out for several seconds on end, while the service works through them. The fault scenario `burst-tcc-150` fails with 5,000.
+ * time out for many seconds on end, while the service works through them. `test/sim/bursts.system.spec.ts` fails with 15,000.
  */
-const STANDSTILL_MS = 15_000;
+const STANDSTILL_MS = 20_000;
 /** How a call ends at a service that has too much to do. */
 const signsOfLoad: ReadonlySet<string> = new Set(['timeout', 'http_429', 'http_503']);
 

@@ -1,0 +1,85 @@
+/** Bursts on one row, with the real engine and the client's wait for a try, in virtual time. The counts do not depend on the machine. */
+import { AssentClient, type HttpRequest } from '@assent/client';
+import type { BranchCall, CallEnd, Engine } from '@assent/engine';
+import type { Outcome } from '@assent/protocol';
+import { registeredBranch } from '@assent/transport/api';
+import { Places } from '../../libs/engine/test/places.js';
+import { branch, initiatorTcc, saga } from '../../libs/engine/test/requests.js';
+import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test/troubled-world.js';
+
+/** What a call costs besides its handler's pause. */
+const COMMIT_MS = 3;
+const DEADLINE_MS = 30_000;
+const TIMED_OUT: Outcome = { kind: 'unknown', code: 'timeout', message: '' };
+
+const sleep = ({ clock }: TroubledWorld, ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
+
+/** Makes the participant serve its calls one after the other, including those whose sender has given up. */
+function serveInTurn(world: TroubledWorld, holdMs: number): void {
+  // The shares of the 64 concurrency slots.
+  const places = { forward: new Places(45, 0), end: new Places(19, 0) };
+  const doneAtMs = new Map<string, number>();
+  let freeAtMs = 0;
+  const serve = async ({ gid, op, timeoutMs }: BranchCall, workMs: number): Promise<CallEnd> => {
+    const nowMs = world.clock.monotonicMs();
+    const earlierMs = doneAtMs.get(gid + op);
+    if ((earlierMs ?? 0) > nowMs) return { kind: 'ended', outcome: { kind: 'pending' }, durationMs: 0 };
+    freeAtMs = Math.max(freeAtMs, nowMs) + (earlierMs === undefined ? workMs + COMMIT_MS : 1);
+    doneAtMs.set(gid + op, freeAtMs);
+    const durationMs = Math.min(timeoutMs, freeAtMs - nowMs);
+    await sleep(world, durationMs);
+    return { kind: 'ended', outcome: durationMs < timeoutMs ? { kind: 'succeeded' } : TIMED_OUT, durationMs };
+  };
+  const invoke = async (call: BranchCall, maySend: () => boolean): Promise<CallEnd> => {
+    const isForward = call.op === 'try' || call.op === 'action';
+    const own = isForward ? places.forward : places.end;
+    await own.take(call);
+    const end: CallEnd = maySend() ? await serve(call, isForward ? holdMs : 0) : { kind: 'withdrawn' };
+    own.free();
+    return end;
+  };
+  const invoker = world.branches.invokerFor('a', { isAlive: true });
+  world.branches.invokerFor = () => ({ ...invoker, invoke });
+}
+
+/** Returns a function that places a TCC order. Only its registration passes through the client. */
+function buyerAt(world: TroubledWorld, engine: Engine): (gid: string) => Promise<void> {
+  const send = async ({ path, body }: HttpRequest) => {
+    const waitMs = (body as { readonly timeoutMs: number }).timeoutMs;
+    const result = await engine.register(path.split('/')[3]!, { branch: branch('stock'), waitMs });
+    return { status: 200, retryAfterMs: null, body: { status: result.view.status, branch: registeredBranch(result, 'stock') } };
+  };
+  const environment = { nowMs: () => world.clock.monotonicMs(), random: () => 0, sleep: (ms: number) => sleep(world, ms) };
+  const assent = new AssentClient({
+    baseUrl: 'http://127.0.0.1:1',
+    defaults: '0.7',
+    environment,
+    channel: { send, close: async () => {} },
+  });
+  return async (gid) => {
+    await engine.begin(initiatorTcc(gid));
+    const { forward } = await assent.register(gid, { id: 'stock', contract: 'stock.reserve', run: 'coordinator' });
+    if (forward?.outcome === 'succeeded') await engine.submit(gid, { branches: ['stock'], by: 'order' });
+    else await engine.abort(gid, { code: 'undecided', message: '', by: 'order' });
+  };
+}
+
+describe.each(['tcc', 'saga'])('a burst as %s', (pattern) => {
+  it.each([
+    [1, 1, 3_300],
+    [40, 40, 200],
+    [100, 100, 200],
+    [150, 150, 80],
+    [150, 600, 80],
+  ])('commits at least %i of %i orders that each hold one row for %i ms', async (least, count, holdMs) => {
+    const world = aTroubledWorld();
+    serveInTurn(world, holdMs);
+    const { engine } = await world.start('a');
+    const buy = pattern === 'tcc' ? buyerAt(world, engine) : (gid: string) => engine.begin(saga(gid, 'stock'));
+    const gids = many(count);
+    const orders = Promise.allSettled(gids.map((gid) => buy(gid)));
+    await world.clock.advance(DEADLINE_MS);
+    await world.clock.settled(orders);
+    expect(gids.filter((gid) => world.statusOf(gid)?.startsWith('commit')).length).toBeGreaterThanOrEqual(least);
+  });
+});
