@@ -72,3 +72,15 @@ describe('A connection that breaks in the middle of the response', () => {
     expect(requests).toBe(1);
   });
 });
+
+it('does not report a plain refusal after a change has lost its response', async () => {
+  let requests = 0;
+  const server = createServer((_request, response) => (++requests === 1 ? response.destroy() : response.writeHead(401).end()));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const api = await CoordinatorApi.of(terminal, { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+  const afterLoss = await api.postOnce('/v1/jobs', {}).catch(String);
+  const atOnce = await api.postOnce('/v1/jobs', {}).catch(String);
+  server.close();
+  expect(afterLoss).toContain('may have taken effect');
+  expect(atOnce).not.toContain('may have taken effect');
+});

@@ -59,7 +59,15 @@ export class CoordinatorApi {
   /** Like `post`, but with an `Idempotency-Key`, so the request is retried after a lost response and takes effect only once. */
   postOnce(path: string, body: object, headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
     const request = posting(body, { ...headers, 'idempotency-key': randomUUID() });
-    return this.repeat(() => this.send(path, request));
+    let attempts = 0;
+    const send = () => {
+      attempts += 1;
+      return this.send(path, request);
+    };
+    return this.repeat(send).catch((error: Error) => {
+      if (attempts > 1) error.message += '\nAn earlier attempt may have taken effect, so check that before you repeat the command.';
+      throw error;
+    });
   }
 
   private async repeat(send: () => Promise<Answer>): Promise<Answer> {
