@@ -83,6 +83,8 @@ async function failOver({ shop, database, payment }: Stage): Promise<void> {
   await until('the replica has the orders', async () => (await shop.read('coordinator', lastOrder, pair.replicaUrl)).length > 0);
   await pair.cutOffReplica();
   await beginStocktaking(shop);
+  // The service would close a connection that it has already served, once that has been idle for five seconds.
+  payment.goAway();
   payment.partition();
   await post(shop, `transactions/${ON_ITS_WAY}/branches`, { ...reservation('payment'), timeoutMs: 200 });
   for (const gid of RETRIED) await post(shop, `transactions/${gid}/branches`, { ...reservation('inventory'), timeoutMs: 200 });
