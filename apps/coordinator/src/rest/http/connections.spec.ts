@@ -1,6 +1,6 @@
 /** A connection cannot take the time and the memory of the others. */
 import { once } from 'node:events';
-import { type AddressInfo, connect, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type BeginRequest, type Engine, EngineError } from '@assent/engine';
 import fastify from 'fastify';
 import { type ApiHarness, startApi } from '../../../../../test/support/coordinator/api-harness.js';
@@ -74,6 +74,24 @@ it('Large bodies are parsed in order, and other requests in between', async () =
   }
   while (seen.length < 6) await new Promise((resolve) => setImmediate(resolve));
   expect(seen).toEqual(['a', 'others', 'b', 'others', 'c', 'others']);
+});
+
+it.each([
+  ['until a turn has brought none', 5, 6],
+  ['for a limited time', Number.POSITIVE_INFINITY, 9],
+])('A large body waits for new connections %s', async (_how, connections, parsedInTurn) => {
+  const server = createServer();
+  const parse = jest.fn();
+  let turn = 0;
+  const clock = jest.spyOn(performance, 'now').mockImplementation(() => turn * 10);
+  new LargeBodies().yieldTo(server).take(100_000, parse);
+  while (parse.mock.calls.length === 0) {
+    turn += 1;
+    if (turn <= connections) server.emit('connection');
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  clock.mockRestore();
+  expect(turn).toBe(parsedInTurn);
 });
 
 it('A wait ends when its connection closes, and no longer counts towards the limit', async () => {
