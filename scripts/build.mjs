@@ -16,10 +16,16 @@ export function build(name) {
   return whileNobodyElseBuilds(name, () => buildAlone(name));
 }
 
+export function isBuilt(sources = hashOfSources()) {
+  return existsSync(STAMP) && readFileSync(STAMP, 'utf8') === sources;
+}
+
 function buildAlone(name) {
   const sources = hashOfSources();
-  if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === sources) return 0;
+  if (isBuilt(sources)) return 0;
   const startedMs = Date.now();
+  // A build that fails must not pass for the previous one.
+  rmSync(STAMP, { force: true });
   // Removes the output of deleted sources.
   for (const part of ['apps', 'libs']) rmSync(join(root, 'dist', part), { recursive: true, force: true });
   const nest = join(root, 'node_modules/@nestjs/cli/bin/nest.js');
