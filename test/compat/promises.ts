@@ -129,7 +129,8 @@ function commandsOf(page: string): (readonly [string, ReadonlySet<string>])[] {
 }
 
 /** The libraries that programs import, as `tsconfig.json` names them. The package does not export `pool`, `schema` and `propagation`. */
-const LIBRARIES = /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation)$)(client|participant|service|testing)(\/|$)/;
+const LIBRARIES =
+  /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation|testing\/memory)$)(client|participant|service|testing)(\/|$)/;
 
 /** A program of the libraries of a checkout, and of further files. */
 export function programOf(compiler: typeof ts, root: string, files: readonly string[]): ts.Program {
