@@ -46,7 +46,7 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
   [client('retrier#RetryBounds'), client('retrier#FormerRetryBounds')],
 
   '## Transaction options',
-  'Every transaction can be started with these options:',
+  'Every transaction can be started with these options, except that [only some take a lock](../guides/isolation.md#locks):',
   [client('builders#TransactionOptions')],
   'A call that starts or decides one can also wait:',
   [client('requests#Waiting')],
@@ -56,7 +56,7 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
   [client('builders#MessageOptions'), client('builders#StepListOptions')],
 
   '## Global transaction options',
-  '`globalTransaction` takes the [options of every transaction](#transaction-options), `wait`, `timeoutMs` and these:',
+  '`globalTransaction` takes the [options of every transaction](#transaction-options) except for `lock`. It also takes `wait`, `timeoutMs` and these:',
   [client('initiator#GlobalTransactionOptions')],
   '`@GlobalTransaction` takes the same except for `gid` and `key`, and adds or replaces these:',
   [client('propagation#GlobalTransactionMethodOptions')],

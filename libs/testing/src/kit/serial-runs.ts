@@ -46,7 +46,10 @@ export class SerialRuns {
     return textOf(this.stateOf(played));
   }
 
-  /** Plays every script again, to learn which values are generated. Throws if the rest of the state is unfit for a comparison. */
+  /**
+   * Plays every script again, to learn which values are generated. An overlap cannot show that, because a race could make real data look
+   * generated. Throws if the rest of the state is unfit for a comparison.
+   */
   async repeat(): Promise<void> {
     for (const runs of this.passed) {
       const again = await this.play(runs[0].script);
