@@ -51,6 +51,8 @@ export interface BranchDefinition {
   readonly lock?: Lock;
   /** Replaces the policy's timeout for each call of this step and of its compensation. */
   readonly callTimeoutMs?: number;
+  /** Set if the coordinator has chosen `callTimeoutMs` for an inline step. Older nodes ignore it, and pause longer after a timeout. */
+  readonly longCalls?: true;
   /**
    * Set for the last step of a saga that continues: the gid of the saga that it starts with `payload` (docs/internals/sagas.md#continuing).
    */

@@ -42,7 +42,10 @@ export function stepOf({ id, json, content }: Named, { tx, code, atMs, after, na
     if (json.lock !== undefined) step.lock = lockOf(json.lock);
   }
   if (json.callTimeoutMs !== undefined) step.callTimeoutMs = Math.ceil(json.callTimeoutMs);
-  else if (json.inline && json.longCalls === true && allowsLongCalls(tx)) step.callTimeoutMs = INLINE_CALL_MS;
+  else if (json.inline && json.longCalls === true && allowsLongCalls(tx)) {
+    step.callTimeoutMs = INLINE_CALL_MS;
+    step.longCalls = true;
+  }
   if (json.timeoutMs !== undefined) step.untilMs = momentAfter(atMs, Math.ceil(json.timeoutMs));
   if (json.attempts !== undefined) step.attempts = json.attempts;
   return step;

@@ -140,3 +140,11 @@ it('waits twenty seconds for an inline step, and still commits its retry before 
   expect(status).toBe('committed');
   expect(coordinator.now.getTime() - startMs).toBeGreaterThanOrEqual(20_000);
 });
+
+it.each([19_000, 20_000])("pauses for the whole of an inline step's own limit of %d ms after a timeout", async (callTimeoutMs) => {
+  const { shop, coordinator, checkout } = declare((_order, saga) => saga.run('pay', nothing, { undo: nothing, callTimeoutMs }), {});
+  await shop.start();
+  coordinator.inject({ kind: 'request_lost', contract: 'shop.checkout', op: 'run' });
+  await checkout.run({}, { timeoutMs: 60_000 }).finally(() => shop.stop());
+  expect(coordinator.calls.filter(({ op }) => op === 'run')).toHaveLength(1);
+});
