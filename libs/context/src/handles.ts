@@ -86,9 +86,14 @@ type MethodsWith<Member, Context> = Member extends (...parameters: infer Paramet
 
 type ContextIn<Parameters> = Parameters extends [unknown, { readonly entriesLeft: number }]
   ? 'saga'
-  : Parameters extends [unknown, { readonly gid: string }] | [object] | [ListOfCalls, unknown]
+  : Parameters extends [unknown, { readonly gid: string }] | [object]
     ? 'branch'
-    : never;
+    : Parameters extends [readonly (infer Element)[], unknown]
+      ? ContextOfList<Element>
+      : never;
+
+/** A first parameter of the type `any` or `any[]` would fit too, but does not make a helper method a grouped handler. */
+type ContextOfList<Element> = unknown extends Element ? never : Element[] extends ListOfCalls ? 'branch' : never;
 
 /** The first parameter of a grouped handler. */
 type ListOfCalls = readonly { readonly gid: string; readonly branch: string; readonly payload: unknown }[];

@@ -8,6 +8,7 @@ import { openSqlite } from '../../../test/support/data-sources.js';
 import { Action, type BranchContext, Compensate, ParticipantModule, Saga, type SagaContext, SagaStep } from '../../index.js';
 
 type Order = { packets: number };
+type Untyped = ReturnType<typeof JSON.parse>;
 
 @SagaStep('take')
 class Take {
@@ -17,6 +18,12 @@ class Take {
   @Compensate() async putBack(_order: Order) {}
   priceOf(packets: number) {
     return 500 * packets;
+  }
+  describe(row: Untyped, prefix: string) {
+    return prefix + JSON.stringify(row);
+  }
+  hasMoreThan(rows: Untyped[], limit: number) {
+    return rows.length > limit;
   }
 }
 
