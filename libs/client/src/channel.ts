@@ -55,8 +55,13 @@ export interface Handling {
 /** The transport of the client, which tests can replace. */
 export interface Channel {
   /** Sends one request. Throws `NoAnswer` if no response arrives, and `TypeError` if the body cannot be serialized as JSON. */
-  send(request: HttpRequest, handling?: Handling): Promise<HttpAnswer>;
+  send(request: HttpRequest): Promise<HttpAnswer>;
   close(): Promise<void>;
+}
+
+/** A channel of the library itself. */
+export interface OwnChannel extends Channel {
+  send(request: HttpRequest, handling?: Handling): Promise<HttpAnswer>;
 }
 
 /** The size limit of a response. A response contains one transaction, whose results are stored in a row of up to 16 MiB. */
@@ -87,8 +92,13 @@ export function localChannel(coordinator: LocalCoordinator): Channel {
   };
 }
 
+/** Passes only the request to an application's channel, which may be a spy, or have further parameters of its own. */
+export function applicationChannel(channel: Channel): OwnChannel {
+  return { send: (request) => channel.send(request), close: () => channel.close() };
+}
+
 /** Adds a join token to every request, for a client that takes part in the transaction of another service (`AssentClient.joining`). */
-export function joiningChannel(channel: Channel, joinToken: string): Channel {
+export function joiningChannel(channel: OwnChannel, joinToken: string): OwnChannel {
   return {
     send: (request, handling) => channel.send({ ...request, headers: { ...request.headers, [header.joinToken]: joinToken } }, handling),
     // The wrapped channel owns the connections, so there is nothing to close.

@@ -43,6 +43,12 @@ export interface GlobalTransactionOptions extends TransactionOptions, Waiting {
   readonly isFailure?: IsFailure | false | undefined;
 }
 
+/**
+ * Lets one typed object serve both `globalTransaction` and the decorator, although `idempotencyKey` is a value for one and a function for
+ * the other. The compiler still checks a key that is written in the call.
+ */
+export type KeyedOrShared<Options> = Options | Omit<Options, 'idempotencyKey'>;
+
 /** The coordinator checks the options that belong to the start request. */
 export const transactionOptions = {
   ...commonOptions,

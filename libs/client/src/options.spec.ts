@@ -1,6 +1,12 @@
-import { aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { aTransaction, ScriptedCoordinator, TestCoordinator } from '@assent/testing';
 import { resolveClientOptions } from './client-options.js';
-import { AssentClient, type AssentClientOptions, GlobalTransaction, type GlobalTransactionMethodOptions } from './index.js';
+import {
+  AssentClient,
+  type AssentClientOptions,
+  GlobalTransaction,
+  type GlobalTransactionMethodOptions,
+  type GlobalTransactionOptions,
+} from './index.js';
 import { defaultRetryBounds } from './retrier.js';
 
 const NO_TIME = { timeoutMs: Number.NaN };
@@ -55,4 +61,27 @@ describe('the options of a client', () => {
     };
     expect(declare).toThrow('wait is "finally", but must be "decided" or "final"');
   });
+});
+
+it("passes only the request to an application's channel", async () => {
+  const channel = { send: jest.fn(async () => ({ status: 200, retryAfterMs: null, body: aTransaction('committed') })), close: jest.fn() };
+  const assent = new AssentClient({ baseUrl: 'http://127.0.0.1:1', channel });
+  await assent.submit('g1', []);
+  await assent.joining('token').submit('g1', []);
+  const request: unknown = expect.objectContaining({ path: '/v1/transactions/g1/submit' });
+  expect(channel.send.mock.calls).toEqual([[request], [request]]);
+});
+
+it('lets the decorator and globalTransaction share typed options, but not the form of a key', async () => {
+  const ofCall: GlobalTransactionOptions = { wait: 'final' };
+  const ofMethod: GlobalTransactionMethodOptions = { wait: 'final' };
+  GlobalTransaction({ ...ofCall, name: 'checkout' });
+  // @ts-expect-error the decorator needs a function
+  GlobalTransaction({ name: 'checkout', idempotencyKey: 'order-7' });
+  const assent = new AssentClient({ coordinator: new TestCoordinator(), propagation: {} });
+  const { transaction } = await assent.globalTransaction('checkout', async () => 1, ofMethod);
+  expect(transaction.status).toBe('committed');
+  // @ts-expect-error the call needs a value
+  const keyed = assent.globalTransaction('checkout', async () => 1, { wait: 'final', idempotencyKey: () => 'order-7' });
+  await expect(keyed).rejects.toThrow('idempotencyKey must be a text');
 });

@@ -21,7 +21,7 @@ import { currentScope, joinableScope } from './choose-scope.js';
 import { refuseUnknownOptions } from './client-options.js';
 import type { GlobalTransaction as RunningTransaction } from './global-transaction.js';
 import type { IdempotencyKey } from './idempotency.js';
-import { type GlobalTransactionOptions, transactionOptions } from './initiator.js';
+import { type GlobalTransactionOptions, type KeyedOrShared, transactionOptions } from './initiator.js';
 import { checkWaiting } from './requests.js';
 import type { Send } from './scope.js';
 import { contentOf, headersForFetch, isPropagating, READ_METHODS, refuseIfUncarried, uncarriedHeaders } from './units/index.js';
@@ -82,9 +82,10 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  * }
  * ```
  */
-export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}): MethodDecorator {
+export function GlobalTransaction(options: KeyedOrShared<GlobalTransactionMethodOptions> = {}): MethodDecorator {
   return (_prototype, methodName, descriptor) => {
-    const { name, client: property, idempotencyKey, ...passedOn } = { ...options, ...readOptions(methodOptions, options) };
+    const given: GlobalTransactionMethodOptions = { ...options, ...readOptions(methodOptions, options) };
+    const { name, client: property, idempotencyKey, ...passedOn } = given;
     const { isFailure } = passedOn;
     const joiner = { name: String(methodName), isFailure };
     const owner = `@GlobalTransaction() on ${joiner.name}`;
