@@ -3,7 +3,14 @@ import { BusinessRejection, isErrorOf, originalErrors, type ServiceSettings } fr
 import { isEventHandler } from '@assent/runtime/nest-internals';
 import { type CallHandler, type ExecutionContext, HttpException, type NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
-import { AssentError, AssentRequestError, AssentUnavailableError, BranchRejectedError, BranchUndecidedError } from '../errors.js';
+import {
+  AssentError,
+  AssentRequestError,
+  AssentUnavailableError,
+  BranchRejectedError,
+  BranchUndecidedError,
+  EARLIER_RUN_UNFINISHED,
+} from '../errors.js';
 import { serverCallOf } from './grpc-js.js';
 import { markAsMapped } from './refusal-filter.js';
 
@@ -43,7 +50,7 @@ const gidConflicts: ReadonlySet<string> = new Set([
   'already_decided',
   'already_aborting',
 ]);
-/** The message of an error is exposed to the HTTP caller only if its status is below this one. */
+/** The message of an error is exposed to the HTTP caller if its status is below this one. */
 const FIRST_SERVER_ERROR = 500;
 
 /**
@@ -63,8 +70,10 @@ export class ErrorStatusInterceptor implements NestInterceptor {
     if (statusCode === null) return thrown;
     const error = this.options.errorMessage === 'code' ? withCodeAsMessage(thrown as Error) : thrown;
     if (!Object.isExtensible(error)) return error;
+    // Unlike the other causes of a 503, this one reveals nothing about the deployment.
+    const isUnfinished = isErrorOf(AssentUnavailableError, thrown) && thrown.code === EARLIER_RUN_UNFINISHED;
     // Nest reads these properties from errors in the style of http-errors. They are not enumerable, so that they do not appear in logs.
-    const added = { statusCode, status: statusCode, expose: statusCode < FIRST_SERVER_ERROR };
+    const added = { statusCode, status: statusCode, expose: statusCode < FIRST_SERVER_ERROR || isUnfinished };
     for (const [name, value] of Object.entries(added)) Object.defineProperty(error, name, { value, configurable: true, writable: true });
     if (this.options.propagation && added.expose && error instanceof AssentError) return asHttpException(error, statusCode);
     markAsMapped(error as Error);
