@@ -1,8 +1,9 @@
 /** Repeated and simultaneous orders with one `idempotencyKey`, on the real engine and a virtual clock. */
 import { createHash } from 'node:crypto';
+import { FakeCoordinator } from '@assent/testing';
 import { SeededRandom } from '../../../test/support/random.js';
 import { TestShop } from '../test/test-shop.js';
-import { type AssentError, type GlobalTransactionMethodOptions, type GlobalTransactionOptions, NoAnswer } from './index.js';
+import { AssentClient, type AssentError, type GlobalTransactionMethodOptions, type GlobalTransactionOptions, NoAnswer } from './index.js';
 
 let shop: TestShop;
 
@@ -190,6 +191,15 @@ describe('an unfinished order', () => {
     await expectUnfinished();
   });
 
+  it('is not hurried to its deadline by a second call while its method does real work', async () => {
+    const buyAfterLookup = async () => {
+      for (let turn = 0; turn < 500; turn += 1) await new Promise(setImmediate);
+      return buy();
+    };
+    expect(await Promise.all([order(buyAfterLookup), order()])).toEqual(['placed', 'placed']);
+    expect(await shop.soldAtLast()).toBe(1);
+  });
+
   it('is bought once by simultaneous calls with a timestamp in their payloads', async () => {
     const ends = await Promise.allSettled([1, 2].map((at) => order(() => shop.reserve('placed', { at }))));
     expect(ends).toMatchObject([{ value: 'placed' }, { reason: { isFinal: true } }]);
@@ -218,3 +228,16 @@ it.each(Array.from({ length: 40 }, (_, seed) => seed + 1))(
     expect(await shop.soldAtLast()).toBe(1);
   },
 );
+
+it.each(['0.6', '0.7'] as const)('leaves a connection to the run for which other calls wait, with the defaults %s', async (defaults) => {
+  const coordinator = new FakeCoordinator({ 'stock.reserve': () => undefined });
+  const assent = new AssentClient({ baseUrl: await coordinator.start(), defaults, connections: 8 });
+  const reserveLines = async () => {
+    for (const line of [1, 2, 3]) await assent.try('stock.reserve', { line });
+  };
+  const calls = Array.from({ length: 12 }, () => assent.globalTransaction('order', reserveLines, { idempotencyKey: KEY }));
+  const ends = await Promise.allSettled(calls);
+  await assent.close();
+  await coordinator.stop();
+  expect(ends).toMatchObject(calls.map(() => ({ value: { transaction: { gid: gidOf(1) } } })));
+});

@@ -2,7 +2,7 @@
  * The option `idempotencyKey`. A key stands for a series of transactions, its runs. At most one of them commits, because a run starts only
  * after the one before was seen aborted and not final.
  */
-import { createHash } from 'node:crypto';
+import { gidsOfKey } from '@assent/context';
 import { lineOf, OptionError } from '@assent/protocol';
 import { AssentError, AssentRequestError, AssentUnavailableError, EARLIER_RUN_UNFINISHED } from './errors.js';
 import type { BeginRequest, BuiltRequest, Commands } from './requests.js';
@@ -17,8 +17,7 @@ const CANCEL_WAIT_MS = 5_000;
 /** A call gives up once other calls have started this many runs ahead of it. */
 const MAX_OVERTAKES = 100;
 
-/** Stored gids and the content of their start requests depend on these two lengths, so they must never change. */
-const HASH_DIGITS = 32;
+/** The content of stored start requests depends on this length, so it must never change. */
 const SEARCH_KEY_CHARACTERS = 64;
 
 /** What a template makes of a missing value or an object. Different orders would share such a key. */
@@ -56,8 +55,7 @@ export function markFinality(error: unknown, run: TransactionResult): void {
 
 /** Returns the run in which the method must run: a new one, or the final one, which it repeats. */
 export async function beginRun(client: Commands, request: BeginRequest, text: string): Promise<TransactionResult> {
-  const stem = createHash('sha256').update(text).digest('hex').slice(0, HASH_DIGITS);
-  const gidOf = (run: number) => `${stem}-${run}`;
+  const gidOf = gidsOfKey(text);
   const exists = async (run: number) => (await client.get(gidOf(run))) !== null;
   const key = request.key ?? searchKeyOf(text);
   let number = 1;

@@ -1,5 +1,6 @@
 /** Runs a scenario once without faults, and then once for every fault that can hit one of its calls (docs/guides/testing.md#every-fault). */
 import { types } from 'node:util';
+import { isRunOfKey } from '@assent/context';
 import { checkOptions, listOf, required, textLike } from '@assent/protocol';
 import { Aborts } from './aborts.js';
 import { neverRanIn } from './call-log.js';
@@ -17,6 +18,8 @@ const MISSED = 'Some faults were not tested, usually because "before" does not r
 const DELAYED = 'These calls follow a sleep or a delay, so they never ran inside a gap. Test them as a "meanwhile" that does not wait';
 const IDLE = 'This request never changed "state", so the overlaps may have tested nothing. Check its input and its response';
 const RETURNED_FALSE = '"check" has returned false, which does not fail the test. Make it throw if the data is wrong.';
+const SAME_KEY =
+  'The runs share an idempotencyKey, so the services answer from their records of the first run. Use a new key in each run, unless "before" empties the tables of the library.';
 const CUT_SHORT =
   'These gaps ended after one second, because the other request seemed to wait for a mutex. If it is only slow, they were not tested';
 
@@ -94,9 +97,16 @@ async function playFaults(runs: Runs): Promise<void> {
 
   const failed = runs.all.filter(({ failure, doubt }) => failure !== undefined && doubt === undefined);
   if (failed.length > 0) {
-    const parts = [`${failed.length} of ${runs.all.length} runs failed.`, ...describeAll(failed), ...runs.warnings];
+    const advice = failed.some((run) => sharesKey(run, first)) ? [SAME_KEY] : [];
+    const parts = [`${failed.length} of ${runs.all.length} runs failed.`, ...advice, ...describeAll(failed), ...runs.warnings];
     throw new Error(parts.join('\n\n'), { cause: failed[0]?.failure });
   }
+}
+
+/** Stubs keep no records, so they do not mind a repeated key. */
+function sharesKey({ calls }: Run, first: Run): boolean {
+  const gids = first.views.map(({ gid }) => gid).filter(isRunOfKey);
+  return calls.some(({ call, handler }) => handler === 'real' && gids.includes(call.gid));
 }
 
 function faultsFor({ calls }: Run, runs: Runs): Fault[] {

@@ -1,5 +1,6 @@
 /** The requests of clients and outboxes that `TestCoordinator` has not answered yet. */
 import * as timers from 'node:timers';
+import { isRunOfKey } from '@assent/context';
 import type { LocalRequest, LocalResponse } from '@assent/embedded';
 import type { VirtualClock } from '../node/index.js';
 
@@ -8,6 +9,11 @@ const { setTimeout, clearTimeout } = timers;
 
 /** An HTTP server closes only after its requests. If a restart has not got past that after this much real time, those requests fail. */
 const CLOSING_MS = 1_000;
+/**
+ * A repeated order waits for the method of an earlier call, whose own work takes real time. Its wait would run the clock to that call's
+ * deadline, so it lets time pass only once no request has ended for this much real time.
+ */
+const EARLIER_RUN_MS = 1_000;
 
 interface Waiting {
   readonly request: LocalRequest;
@@ -19,6 +25,8 @@ interface Waiting {
 
 export class Requests {
   private readonly waiting = new Set<Waiting>();
+  /** The timers after which the waits for earlier runs let time pass. */
+  private readonly patient = new Map<Waiting, NodeJS.Timeout>();
   private isRestarting = false;
   private closing: NodeJS.Timeout | undefined;
 
@@ -41,9 +49,14 @@ export class Requests {
       const one: Waiting = { request, resolve, reject };
       const fail = (error: Error) => this.end(one).reject(error);
       const timeOut = () => fail(Object.assign(new Error(`No response within ${request.timeoutMs} ms.`), { code: 'timeout' }));
+      const letTimePass = () => {
+        this.patient.delete(one);
+        this.clock.until(() => !this.waiting.has(one), request.timeoutMs).then(() => this.waiting.has(one) && timeOut(), fail);
+      };
       this.waiting.add(one);
       this.ask(one);
-      this.clock.until(() => !this.waiting.has(one), request.timeoutMs).then(() => this.waiting.has(one) && timeOut(), fail);
+      if (awaitsEarlierRun(request)) this.patient.set(one, setTimeout(letTimePass, EARLIER_RUN_MS));
+      else letTimePass();
     });
   }
 
@@ -84,9 +97,17 @@ export class Requests {
 
   private end(one: Waiting): Waiting {
     this.waiting.delete(one);
+    clearTimeout(this.patient.get(one));
+    this.patient.delete(one);
+    for (const timer of this.patient.values()) timer.refresh();
     this.clock.wake();
     return one;
   }
+}
+
+function awaitsEarlierRun({ path }: LocalRequest): boolean {
+  const [, gid = ''] = /\/([^/]+)\/wait\?until=decided/.exec(path) ?? [];
+  return isRunOfKey(gid);
 }
 
 function isSignalWithoutWait({ path, body }: LocalRequest): boolean {

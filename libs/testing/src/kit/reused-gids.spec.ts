@@ -1,5 +1,6 @@
 /** With a fixed gid, the deduplication records of the first run answer all later calls, so an overlap would pass without any handler. */
 import { AssentClient } from '@assent/client';
+import { gidsOfKey } from '@assent/context';
 import { Kiosk } from '../../test/kiosk.js';
 import { DELIVERY } from '../../test/market.js';
 import type { FaultKind } from '../index.js';
@@ -28,4 +29,14 @@ it('fails if an earlier run has compensated a step with the same gid', async () 
 it('warns if a saga with the gid of an earlier run commits without an effect', async () => {
   const { warnings } = await overlap('order-2', [...DELIVERY, 'abort']);
   expect(warnings).toEqual([expect.stringContaining('Use new gids in each run')]);
+});
+
+it('names a fixed idempotencyKey as the cause of failed runs', async () => {
+  const tested = kiosk.coordinator.underEveryFault({
+    before: () => kiosk.reset({}),
+    run: () => order({ gid: gidsOfKey('order-3')(1) }),
+    check: async () => expect(await kiosk.books()).toMatchObject({ sold: 1 }),
+    without: [...DELIVERY.filter((kind) => kind !== 'duplicate'), 'abort'],
+  });
+  await expect(tested).rejects.toThrow('Use a new key in each run');
 });

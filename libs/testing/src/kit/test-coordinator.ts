@@ -1,5 +1,5 @@
 /** The real engine with an in-memory store and a virtual clock. It calls the branches of the applications under test (docs/guides/testing.md). */
-import { type ContractRef, errorOf, type FailureSettings } from '@assent/context';
+import { type ContractRef, errorOf, type FailureSettings, isRunOfKey } from '@assent/context';
 import type { LocalCoordinator, LocalParticipant, LocalRequest, LocalResponse } from '@assent/embedded';
 import type { StoredTransaction } from '@assent/engine';
 import { MAX_BRANCHES } from '@assent/protocol';
@@ -319,10 +319,10 @@ export class TestCoordinator<C = Readonly<Record<string, { payload: object; resu
       limits: { branches: MAX_BRANCHES, payloadBytes: maxPayloadBytes ?? DEFAULT_PAYLOAD_BYTES },
       invokerOn: (clock) => this.services.invokerOn(clock),
       problemOf: (contract) => this.services.problemOf(contract),
-      // The engine's own wait polls the store, which would keep the clock from jumping.
+      // The engine's own wait polls the store, which would keep the clock from jumping. For a key's runs, `Requests` lets time pass.
       watch: (gid, isOver, timeoutMs) =>
         this.clock
-          .until(() => !node.isAlive || isOver(this.database.transactions.get(gid)!), timeoutMs)
+          .until(() => !node.isAlive || isOver(this.database.transactions.get(gid)!), timeoutMs, isRunOfKey(gid) ? 'follows' : 'advances')
           .then(() => {
             if (!node.isAlive) throw new Error('The coordinator has crashed.');
           }),

@@ -37,6 +37,8 @@ interface Wait {
   readonly isOver: () => boolean;
   /** True if time passes for this wait even during a pause. */
   readonly isExempt: boolean;
+  /** A wait that `follows` sees only the time that passes for other waits. */
+  readonly role: 'advances' | 'follows';
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
@@ -105,9 +107,9 @@ export class VirtualClock implements Clock {
   }
 
   /** Advances the clock until `isOver` returns true, but by at most `withinMs`. `isOver` is checked whenever the engine is idle. */
-  until(isOver: () => boolean, withinMs: number): Promise<void> {
+  until(isOver: () => boolean, withinMs: number, role: Wait['role'] = 'advances'): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.waits.add({ untilMs: this.nowMs + withinMs, isOver, isExempt: this.isExempt?.() === true, resolve, reject });
+      this.waits.add({ untilMs: this.nowMs + withinMs, isOver, isExempt: this.isExempt?.() === true, role, resolve, reject });
       this.wake();
     });
   }
@@ -144,7 +146,8 @@ export class VirtualClock implements Clock {
 
   private get standsStill(): boolean {
     const isPaused = this.isExempt !== undefined && ![...this.waits].some(({ isExempt }) => isExempt);
-    return isPaused || (this.isHeld && !this.parts.isWorkWaiting());
+    const isAwaited = [...this.waits].some(({ role }) => role === 'advances');
+    return !isAwaited || isPaused || (this.isHeld && !this.parts.isWorkWaiting());
   }
 
   private async run(): Promise<void> {
@@ -154,7 +157,7 @@ export class VirtualClock implements Clock {
       await new Promise((resolve) => setImmediate(resolve));
       if (this.runDueTask() || this.releaseWork()) continue;
       if (this.endWaits(({ isOver, untilMs }) => isOver() || (!this.standsStill && untilMs <= this.nowMs))) continue;
-      if (this.standsStill || this.waits.size === 0) break;
+      if (this.standsStill) break;
       await this.moveOn();
     }
     this.isRunning = false;
@@ -198,7 +201,7 @@ export class VirtualClock implements Clock {
   private async moveOn(): Promise<void> {
     const idleUntilMs = await this.parts.idleUntilMs();
     const nextMs = this.nextTask()?.atMs ?? Number.POSITIVE_INFINITY;
-    if (this.standsStill || this.waits.size === 0 || nextMs <= this.nowMs) return;
+    if (this.standsStill || nextMs <= this.nowMs) return;
     const limitMs = Math.min(...[...this.waits].map(({ untilMs }) => untilMs));
     const targetMs = Math.min(limitMs, Math.max(nextMs, idleUntilMs));
     this.nowMs = targetMs - this.nowMs > STOPOVER_MS ? targetMs - STOPOVER_MS : Math.max(this.nowMs, targetMs);
