@@ -231,11 +231,11 @@ it.each(Array.from({ length: 40 }, (_, seed) => seed + 1))(
 
 it.each(['0.6', '0.7'] as const)('leaves a connection to the run for which other calls wait, with the defaults %s', async (defaults) => {
   const coordinator = new FakeCoordinator({ 'stock.reserve': () => undefined });
-  const assent = new AssentClient({ baseUrl: await coordinator.start(), defaults, connections: 8 });
+  const assent = new AssentClient({ baseUrl: await coordinator.start(), defaults, connections: 16 });
   const reserveLines = async () => {
     for (const line of [1, 2, 3]) await assent.try('stock.reserve', { line });
   };
-  const calls = Array.from({ length: 12 }, () => assent.globalTransaction('order', reserveLines, { idempotencyKey: KEY }));
+  const calls = Array.from({ length: 20 }, () => assent.globalTransaction('order', reserveLines, { idempotencyKey: KEY }));
   const ends = await Promise.allSettled(calls);
   await assent.close();
   await coordinator.stop();
