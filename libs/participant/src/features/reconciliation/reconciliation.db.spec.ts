@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type ComparedBranch, type Digest, digestOf, type ListAnswer, type ListPosition } from '@assent/protocol';
+import { type ComparedBranch, type Digest, digestOf, type ListAnswer, type ListPosition, MAX_CHECKED } from '@assent/protocol';
 import { describeOnEachDialect } from '../../../test/support/data-sources.js';
 import { type Answered, newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { LocalTransactions } from '../../index.js';
@@ -72,6 +72,19 @@ describeOnEachDialect('the reconciliation of a participant', (open) => {
     const listed = await reconcile('list', { fromMs, toMs: fromMs + 1 });
     const byName = compared.map((one) => ({ ...one, begunAtMs: fromMs })).sort((a, b) => (a.branch < b.branch ? -1 : 1));
     expect(listed.body).toEqual({ branches: byName, next: null });
+  });
+
+  it('answers the largest check in the order of its branches, which may repeat', async () => {
+    await run('a', ['try', 'confirm']);
+    await run('A', ['try']);
+    const kinds = [
+      [{ gid, branch: 'a' }, 'done'],
+      [{ gid: newGid(), branch: 'a' }, null],
+      [{ gid, branch: 'A' }, 'held'],
+    ] as const;
+    const asked = Array.from({ length: MAX_CHECKED }, (_, n) => kinds[n % kinds.length]!);
+    const { body } = await reconcile('check', { branches: asked.map(([key]) => key) });
+    expect(body.states).toEqual(asked.map(([, state]) => state));
   });
 
   it('leaves out the check-back of a message', async () => {

@@ -36,7 +36,7 @@ import {
 import { CHECK, forwardOpsWithoutPhase2, MAX_RESULT_BYTES, roleOf, VOUCHED } from '../../core/barrier/index.js';
 import { bothNames, LockWaitError, settleResult, TooManyWaitingError, type Transactions } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
-import { type BarrierRow, readBranch, readCompleteSince, readRange } from '../../core/sql/index.js';
+import { type BarrierRow, readBranches, readCompleteSince, readRange } from '../../core/sql/index.js';
 import type { DeclaredRead, DeclaredReads } from './declarations.js';
 
 interface ReconciliationParts {
@@ -129,8 +129,7 @@ export class Reconciliation {
   private check({ branches }: CheckRequest, limitMs: number): Promise<CheckAnswer> {
     const { transactions, names } = this.parts;
     return transactions.inspect(limitMs, async (statements) => {
-      const states: ParticipantState[] = [];
-      for (const key of branches) states.push(stateOf(await readBranch(statements, key)));
+      const states = (await readBranches(statements, branches)).map(stateOf);
       return { states, ...(names && { names }) };
     });
   }
