@@ -139,6 +139,24 @@ it('continues the trace of each command', async () => {
   for (const id of traces) expect(shop.calls.find(({ gid }) => gid === id)?.traceparent).toContain(id);
 });
 
+it('tells an unfinished try, shared or single, how long ago another try of its contract has ended', async () => {
+  const assent = await connect();
+  const [waiting, other] = await Promise.all([assent.begin(tcc), assent.begin(tcc)]);
+  shop.on('shop.queued', 'try', ({ gid }) => ({ status: gid === waiting.gid ? 503 : 204 }));
+  const body = JSON.stringify({ id: 'a', contract: 'shop.queued', timeoutMs: 0 });
+  const idleTimes = async () => {
+    const single = await post(`/v1/transactions/${waiting.gid}/branches`, body);
+    const lines = await share([{ name: 'register', gid: waiting.gid, body }]);
+    return [single, ...lines].map((answer) => (JSON.parse(answer.body ?? '') as { readonly contractIdleMs?: number }).contractIdleMs);
+  };
+  await reserve(assent, other.gid, 'quick');
+  expect(await idleTimes()).toEqual([undefined, undefined]);
+  const startedMs = performance.now();
+  await reserve(assent, other.gid, 'queued');
+  for (const idleMs of await idleTimes()) expect(idleMs).toBeLessThanOrEqual(Math.ceil(performance.now() - startedMs));
+  await assent.abort(waiting.gid, 'The test has ended.');
+});
+
 it('answers any odd command exactly as its own route does', async () => {
   const odd = fc.constantFrom('{"a":1,"a":2}', '{"__proto__":1}', '[1e999]', '"\\ud800"', '{"branches":[]}', '{"contract":"shop.a"}');
   const command = fc.record({

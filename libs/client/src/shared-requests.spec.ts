@@ -1,6 +1,7 @@
 /** Which commands share a request, and what becomes of them if that request goes wrong. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { ServerResponse } from 'node:http';
+import { type Context, type ContextManager, context, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import fc from 'fast-check';
 import { gidOf, lineOf, SharingNode } from '../test/sharing-node.js';
 import { AssentClient, type CoordinatorClientOptions, type Waiting } from './index.js';
@@ -67,6 +68,19 @@ it('keeps the key and the async context of each caller', async () => {
   expect(resumedIn.join('')).toBe('abab');
   const requests = node.shared.map(({ authorization, commands }) => `${authorization}: ${commands.map(gidOf).join()}`);
   expect(requests.sort()).toEqual(['Bearer a: a,a', 'Bearer b: b,b']);
+});
+
+it("gives each command the trace of its caller's OpenTelemetry span, and none to a caller without one", async () => {
+  const storage = new AsyncLocalStorage<Context>();
+  const manager = { active: () => storage.getStore() ?? ROOT_CONTEXT, with: storage.run.bind(storage), disable: () => undefined };
+  context.setGlobalContextManager(manager as unknown as ContextManager);
+  const beginInSpan = (digit: string, traceFlags: number) => {
+    const span = { traceId: digit.repeat(32), spanId: digit.repeat(16), traceFlags };
+    return context.with(trace.setSpanContext(ROOT_CONTEXT, span), () => begin(digit));
+  };
+  await Promise.all([beginInSpan('a', 1), beginInSpan('b', 0), begin('c')]).finally(() => context.disable());
+  const traces = node.shared[0]?.commands.map(({ headers }) => headers?.traceparent);
+  expect(traces).toEqual([expect.stringMatching(/^00-a{32}-a{16}-01$/), expect.stringMatching(/^00-b{32}-b{16}-00$/), undefined]);
 });
 
 it.each<[string, (response: ServerResponse) => unknown]>([

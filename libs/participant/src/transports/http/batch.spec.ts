@@ -132,6 +132,16 @@ describe('a batch', () => {
     expect([await answerTo([valid], {}, { batches: undefined }), work.started]).toEqual([[400, 'message_id_invalid'], 0]);
   });
 
+  it.each([
+    [{ defaults: '0.7' }, '1'],
+    [{ defaults: '0.6' }, undefined],
+    [{ defaults: '0.7', batches: false }, undefined],
+  ] as const)('of slow calls is offered under %j with the header value %s', async (options, value) => {
+    const flows = standalone(options);
+    const { headers } = await callAt(BASE, single, flows.fetch).finally(() => flows.stop());
+    expect(headers['assent-slow-batches']).toBe(value);
+  });
+
   it('may be signed with any key of a rotation', async () => {
     expect(await answerTo([valid], { key: OTHER_KEY }, { keys: [KEY, OTHER_KEY] })).toMatchObject([{ status: 200 }]);
   });
