@@ -1,5 +1,5 @@
 /** How long the client waits for a try, on a clock that jumps over each wait. */
-import { aBranch } from '@assent/testing';
+import { aBranch, aTransaction } from '@assent/testing';
 import { JumpingClock } from '../test/jumping-clock.js';
 import { AssentClient, type AssentClientOptions, type HttpRequest } from './index.js';
 
@@ -8,6 +8,13 @@ const DEADLINE_MS = 60_000;
 const failed = (code: string) => aBranch(CONTRACT, 'waiting', { problem: { code, message: '' } });
 const unsent = aBranch(CONTRACT, 'none', { attempts: 0 });
 const running = aBranch(CONTRACT, 'in_flight');
+const PAST_DEADLINE = { code: 'deadline', message: `not decided within ${DEADLINE_MS} ms, because a try is unfinished` };
+
+/** The response to a registration in a transaction that has aborted. */
+function tooLate(reason: object) {
+  const transaction = aTransaction('aborting', { decision: { kind: 'abort', reason } });
+  return { status: 409, retryAfterMs: null, body: { code: 'already_decided', transaction } };
+}
 
 interface Case extends Pick<AssentClientOptions, 'defaults'> {
   readonly timeoutMs?: number;
@@ -15,14 +22,18 @@ interface Case extends Pick<AssentClientOptions, 'defaults'> {
   readonly contractIdleMs?: number;
   /** Until then, other tries of this client succeed. */
   readonly othersUntilMs?: number;
+  /** Why the transaction aborts after a minute. */
+  readonly reason?: object;
 }
 
 /** Returns the seconds after which the client gives up a try that stays in this state. */
-async function secondsFor(branch: object, { defaults = '0.7', timeoutMs, contractIdleMs, othersUntilMs = 0 }: Case): Promise<number> {
+async function secondsFor(branch: object, given: Case): Promise<number> {
+  const { defaults = '0.7', timeoutMs, contractIdleMs, othersUntilMs = 0, reason = PAST_DEADLINE } = given;
   const clock = new JumpingClock();
   const answer = (body: object) => ({ status: 200, retryAfterMs: null, body });
   const send = async ({ path, body }: HttpRequest) => {
     if (path.includes('other')) return answer({ status: 'active', branch: aBranch(CONTRACT, 'succeeded') });
+    if (clock.nowMs() >= DEADLINE_MS) return tooLate(reason);
     await clock.sleep((body as { readonly timeoutMs: number }).timeoutMs);
     if (clock.nowMs() <= othersUntilMs) await register('other');
     return answer({ status: clock.nowMs() < DEADLINE_MS ? 'active' : 'aborting', branch, contractIdleMs });
@@ -51,4 +62,13 @@ it.each<[number, string, object, Case]>([
   [5, 'under earlier defaults', running, { defaults: '0.6', contractIdleMs: 80 }],
 ])('waits %i seconds for a try %s', async (seconds, _, branch, options) => {
   expect(await secondsFor(branch, options)).toBe(seconds);
+});
+
+it('reports the rejection of another branch that ends a long wait', async () => {
+  const reason = { branch: 'payment', code: 'DECLINED', message: '' };
+  await expect(secondsFor(unsent, { contractIdleMs: 80, reason })).rejects.toMatchObject({ transaction: { rejection: reason } });
+});
+
+it('still reports a missed deadline as a refusal under earlier defaults', async () => {
+  await expect(secondsFor(running, { defaults: '0.6', timeoutMs: 90_000 })).rejects.toMatchObject({ code: 'already_decided' });
 });

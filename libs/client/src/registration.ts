@@ -1,5 +1,5 @@
 /** Registers a branch with the coordinator, waits for its `try`, and reads the outcome. */
-import type { BranchView, Status } from '@assent/protocol';
+import type { BranchView } from '@assent/protocol';
 import { AssentRequestError, BranchRejectedError, BranchUndecidedError } from './errors.js';
 import { defaultWaitMs, type Requester } from './requester.js';
 import { pathOf, type RegisterRequest } from './requests.js';
@@ -32,12 +32,6 @@ const STANDSTILL_MS = 20_000;
 /** How a call ends at a service that has too much to do. */
 const signsOfLoad: ReadonlySet<string> = new Set(['timeout', 'http_429', 'http_503']);
 
-/** The members of the response besides the branch. */
-interface Registered {
-  readonly status: Status;
-  readonly contractIdleMs?: number;
-}
-
 /** Repeats the registration, which is idempotent, until the `try` has ended or the time is up. */
 export async function registerAndWait(
   requester: Requester,
@@ -51,20 +45,31 @@ export async function registerAndWait(
   const headers = currentUnit()?.registrationHeaders(gid);
   const subject = 'contract' in request ? request.contract : undefined;
   const command = { name: 'register', gid, path: `${pathOf(gid)}/branches`, body: request, headers, subject } as const;
-  for (let turn: 'new' | 'continued' = 'new'; ; turn = 'continued') {
-    const { answer } = await requester.post(command, request.run === 'self' ? undefined : 'try', deadlineMs, turn);
+  let { answer } = await requester.post(command, request.run === 'self' ? undefined : 'try', deadlineMs);
+  for (;;) {
     const branch = branchIn(gid, answer);
     const ownIdleMs = requester.tryProgress.observe(branch, requester.environment.nowMs()) ?? Infinity;
-    const { status, contractIdleMs = Infinity } = answer.body as Registered;
+    const { contractIdleMs = Infinity } = answer.body as { readonly contractIdleMs?: number };
     if (request.run !== 'coordinator' || hasEnded(branch)) return branch;
-    if (waitedMs > 0 && status !== 'active') return branch;
-    if (await requester.canWaitLonger(deadlineMs)) continue;
-    waitedMs += defaultWaitMs;
-    const isMoving = Math.min(ownIdleMs, contractIdleMs) < Math.min(waitedMs, STANDSTILL_MS);
-    const patienceMs = isMoving && !isFailing(branch) ? QUEUED_TRY_MS : ownPatienceMs(branch);
-    if (!mayExtend || waitedMs >= patienceMs) return branch;
-    deadlineMs = requester.deadlineOf({});
+    if (!(await requester.canWaitLonger(deadlineMs))) {
+      waitedMs += defaultWaitMs;
+      const isMoving = Math.min(ownIdleMs, contractIdleMs) < Math.min(waitedMs, STANDSTILL_MS);
+      const patienceMs = isMoving && !isFailing(branch) ? QUEUED_TRY_MS : ownPatienceMs(branch);
+      if (!mayExtend || waitedMs >= patienceMs) return branch;
+      deadlineMs = requester.deadlineOf({});
+    }
+    try {
+      ({ answer } = await requester.post(command, 'try', deadlineMs, 'continued'));
+    } catch (error) {
+      // The refusal would reach the customer as 409, although the service was only too slow.
+      if (mayExtend && isPastDeadline(error)) return branch;
+      throw error;
+    }
   }
+}
+
+function isPastDeadline(error: unknown): boolean {
+  return error instanceof AssentRequestError && error.code === 'already_decided' && error.transaction?.cause?.kind === 'deadline';
 }
 
 function isFailing({ forward }: BranchView): boolean {
