@@ -1,8 +1,10 @@
-/** Bursts on one row, with the real engine and the client's wait for a try, in virtual time. The counts do not depend on the machine. */
-import { AssentClient, type HttpRequest } from '@assent/client';
+/** Bursts on one row, with the real engine and the client's queue and waits, in virtual time. The counts do not depend on the machine. */
+import { AssentClient } from '@assent/client';
 import type { BranchCall, CallEnd, Engine } from '@assent/engine';
-import type { Outcome } from '@assent/protocol';
+import { type Outcome, SHARED_WAIT_MS } from '@assent/protocol';
 import { registeredBranch } from '@assent/transport/api';
+import { NodeConnections } from '../../libs/client/src/node-connections.js';
+import { SharedRequests } from '../../libs/client/src/shared-requests.js';
 import { Places } from '../../libs/engine/test/places.js';
 import { branch, initiatorTcc, saga } from '../../libs/engine/test/requests.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test/troubled-world.js';
@@ -42,20 +44,31 @@ function serveInTurn(world: TroubledWorld, holdMs: number): void {
   world.branches.invokerFor = () => ({ ...invoker, invoke });
 }
 
-/** Returns a function that places a TCC order. Only its registration passes through the client. */
-function buyerAt(world: TroubledWorld, engine: Engine): (gid: string) => Promise<void> {
-  const send = async ({ path, body }: HttpRequest) => {
-    const waitMs = (body as { readonly timeoutMs: number }).timeoutMs;
-    const result = await engine.register(path.split('/')[3]!, { branch: branch('stock'), waitMs });
+/** Puts the client's timers on the world's clock, and hands its registrations to the engine instead of the network. */
+function connect({ clock }: TroubledWorld, engine: Engine): void {
+  jest.spyOn(performance, 'now').mockImplementation(() => clock.monotonicMs());
+  jest.spyOn(globalThis, 'setTimeout').mockImplementation((due, ms = 0) => clock.after(ms, due) as never);
+  jest.spyOn(globalThis, 'clearTimeout').mockImplementation((timer) => (timer as unknown as ReturnType<typeof clock.after>).cancel());
+  const register = async (gid: string, waitMs: number) => {
+    const result = await engine.register(gid, { branch: branch('stock'), waitMs });
     return { status: 200, retryAfterMs: null, body: { status: result.view.status, branch: registeredBranch(result, 'stock') } };
   };
-  const environment = { nowMs: () => world.clock.monotonicMs(), random: () => 0, sleep: (ms: number) => sleep(world, ms) };
-  const assent = new AssentClient({
-    baseUrl: 'http://127.0.0.1:1',
-    defaults: '0.7',
-    environment,
-    channel: { send, close: async () => {} },
+  jest.spyOn(NodeConnections.prototype, 'send').mockImplementation(({ path, body }) => {
+    const { timeoutMs } = JSON.parse(body!) as { readonly timeoutMs: number };
+    return register(path.split('/')[3]!, timeoutMs);
   });
+  jest.spyOn(SharedRequests.prototype, 'isOn', 'get').mockReturnValue(true);
+  jest
+    .spyOn(SharedRequests.prototype, 'carry')
+    .mockImplementation(async ({ gid }) => ({ kind: 'answered', answer: await register(gid!, SHARED_WAIT_MS) }));
+}
+
+afterEach(() => jest.restoreAllMocks());
+
+/** Returns a function that places a TCC order. Only its registration passes through the client. */
+function buyerAt(world: TroubledWorld, engine: Engine): (gid: string) => Promise<void> {
+  connect(world, engine);
+  const assent = new AssentClient({ baseUrl: 'http://127.0.0.1:1', defaults: '0.7' });
   return async (gid) => {
     await engine.begin(initiatorTcc(gid));
     const { forward } = await assent.register(gid, { id: 'stock', contract: 'stock.reserve', run: 'coordinator' });
@@ -70,7 +83,8 @@ describe.each(['tcc', 'saga'])('a burst as %s', (pattern) => {
     [40, 40, 200],
     [100, 100, 200],
     [150, 150, 80],
-    [150, 600, 80],
+    [220, 600, 80],
+    [200, 600, 92],
   ])('commits at least %i of %i orders that each hold one row for %i ms', async (least, count, holdMs) => {
     const world = aTroubledWorld();
     serveInTurn(world, holdMs);

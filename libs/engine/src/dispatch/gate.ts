@@ -288,6 +288,8 @@ export class Gate<Waiting> {
   }
 
   private unanswered(lane: Lane<Waiting>, { code, message }: Outcome & { readonly kind: 'unknown' }, sentMs: number): BreakerChange {
+    // The probes of an open breaker are few, and need their slots.
+    if (code === 'timeout' && !this.breaker.isOpen) lane.timedOut();
     lane.lastSilencePeriod = this.breaker.silencePeriod;
     if (!this.breaker.unanswered(sentMs, this.nowMs(), { code, message })) return 'unchanged';
     this.epoch += 1;

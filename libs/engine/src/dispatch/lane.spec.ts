@@ -37,6 +37,24 @@ describe('the throttle of a contract', () => {
     expect(lane.hasRoom).toBe(true);
   });
 
+  it.each([
+    ['falls to the calls in flight after a run of timeouts', 'tttttttt', 1, 40],
+    ['falls only gradually if a call is served between the timeouts', 'ttttstttt', 1, 124],
+    ['falls only gradually if no call is queued', 'tttttttt', 0, 120],
+  ])('%s', (_, ends, queued, limit) => {
+    const lane = new Lane<string>('stock.reserve', 'normal', 2);
+    lane.inFlight = 40;
+    if (queued > 0) lane.enqueued();
+    for (const end of ends) {
+      if (end === 's') lane.served();
+      else {
+        lane.failed();
+        lane.timedOut();
+      }
+    }
+    expect(lane.limit).toBe(limit);
+  });
+
   it('alternates between first attempts and retries', () => {
     const lane = new Lane<string>('stock.reserve', 'normal', 2);
     for (const who of ['old 1', 'old 2', 'old 3']) lane.wait(who, 7);

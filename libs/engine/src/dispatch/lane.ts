@@ -12,6 +12,8 @@ import type { CallPriority, Endpoint } from '@assent/protocol';
 /** A limit of this value means that the lane is not throttled. It is twice the default number of connections to one participant. */
 const UNLIMITED = 128;
 const PER_SUCCESS = 4;
+/** This many timeouts without a served call between them show a backlog at the participant, and not just some lost responses. */
+const BACKLOG_TIMEOUTS = 8;
 /** How many transactions stay in memory during an outage, so that the probes do not all come from the same transaction. */
 const MAX_PROBE_CANDIDATES = 3;
 /** A call that waited less than this for a concurrency slot counts as having got one immediately. */
@@ -29,6 +31,7 @@ export class Lane<Waiting> {
   /** True if the most recently sent first attempt got a concurrency slot within `SHORT_WAIT_MS`. */
   private findsPlaces = false;
   private max = UNLIMITED;
+  private timeoutsSinceServed = 0;
   /** Waiting transactions. First attempts and retries alternate, so that calls that always fail do not block those that can succeed. */
   private readonly firstAttempts = new Set<Waiting>();
   private readonly repeatedAttempts = new Set<Waiting>();
@@ -90,11 +93,22 @@ export class Lane<Waiting> {
   }
 
   served(): void {
+    this.timeoutsSinceServed = 0;
     if (this.max < UNLIMITED) this.max = Math.min(UNLIMITED, this.max + PER_SUCCESS);
   }
 
   failed(): void {
     if (this.max > this.min) this.max -= 1;
+  }
+
+  /**
+   * Call it after `failed`. A busy participant is still working on a call that has timed out, so a queued call must not take that slot.
+   * The backlog would otherwise grow until every call times out (`test/sim/bursts.system.spec.ts`).
+   */
+  timedOut(): void {
+    this.timeoutsSinceServed += 1;
+    const hasQueue = this.queued > 0 || this.waitingCount > 0;
+    if (hasQueue && this.timeoutsSinceServed >= BACKLOG_TIMEOUTS) this.max = Math.min(this.max, Math.max(this.min, this.inFlight));
   }
 
   /**
