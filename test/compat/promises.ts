@@ -128,7 +128,7 @@ function commandsOf(page: string): (readonly [string, ReadonlySet<string>])[] {
   ];
 }
 
-/** The libraries that programs import, as `tsconfig.json` names them. The package does not export `pool`, `schema` and `propagation`. */
+/** The libraries that programs import, as `tsconfig.json` names them. The package does not export `pool`, `schema`, `propagation` and `memory`. */
 const LIBRARIES =
   /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation|testing\/memory)$)(client|participant|service|testing)(\/|$)/;
 
