@@ -20,7 +20,8 @@ export async function run(args) {
     provideOptional('bench', ['kafka', 'rabbitmq']);
     provideBrokerClients('bench');
   }
-  if (['order', 'order-setups', 'baseline-order'].some((scenario) => runs(scenario, args))) provideOptional('bench', ['node20', 'node24']);
+  if (['order', 'order-setups', 'baseline-order'].some((scenario) => runs(scenario, args))) provideOptional('bench', ['node24']);
+  if (runs('order-node-20', args)) provideOptional('bench', ['node20']);
   if (runs('embedded', args)) {
     // That scenario measures the memory and the start time of the packaged coordinator.
     await (await import('../pack/assent.mjs')).buildPackage();

@@ -43,7 +43,9 @@ describe('the selection of scenarios', () => {
   const names = (chosen: readonly { readonly name: string }[]) => chosen.map(({ name }) => name);
 
   it('contains all but the slow cleanup and order by default, and that of another server only if one is given', () => {
-    const own = names(scenarios).filter((name) => !['target', 'baseline', 'cleanup', 'order', 'order-setups'].includes(name));
+    const own = names(scenarios).filter(
+      (name) => !['target', 'baseline', 'cleanup', 'order', 'order-node-20', 'order-setups'].includes(name),
+    );
     expect(names(chosenScenarios([], readOptions([])))).toEqual(own);
     expect(names(chosenScenarios([], readOptions(['--target', 'assent', '--wire', 'dtm']))).sort()).toEqual([...own, 'target'].sort());
   });

@@ -2,6 +2,7 @@
 import { closedLoop, type Measured } from '../closed-loop.js';
 import { addResults, type Contender, contest, ratiosOf } from '../contest.js';
 import { type Bench, FULL_LOAD } from '../scenarios/scenario.js';
+import { shortRounds } from '../settings.js';
 import type { Articles } from './books.js';
 import type { Costs, OrderSystem } from './system.js';
 
@@ -19,16 +20,16 @@ export const ALONE: Load = { articles: 'spread', inFlight: 1 };
 
 /** Orders in a round. They are multiples of ten, so that every round has the same number of declined orders. */
 const COUNTS = {
-  full: { warmUp: 500, busy: 640, alone: 60 },
-  quick: { warmUp: 20, busy: 130, alone: 10 },
+  full: { warmUp: 500, spread: 500, hot: 250, alone: 10 },
+  quick: { warmUp: 20, spread: 70, hot: 70, alone: 10 },
 };
 const WARM_UP_ROUNDS = 5;
 const MAX_ROUND_MS = 120_000;
 
 /** Returns the rate of each entrant's first round, as a share of its last. */
-export async function warmUpAll({ settings }: Bench, entrants: Entrants): Promise<Record<string, number>> {
+export async function warmUpAll({ settings }: Bench, entrants: Entrants, rounds = WARM_UP_ROUNDS): Promise<Record<string, number>> {
   const count = COUNTS[settings.isQuick ? 'quick' : 'full'].warmUp;
-  const { results } = await runRounds(entrants, BUSY, WARM_UP_ROUNDS, count);
+  const { results } = await runRounds(entrants, BUSY, rounds, count);
   return Object.fromEntries(Object.entries(results).map(([name, all]) => [name, all[0]!.perSecond / all.at(-1)!.perSecond]));
 }
 
@@ -39,8 +40,10 @@ export async function compare(
   entrants: Entrants,
   load: Load,
 ): Promise<readonly number[]> {
-  const count = COUNTS[settings.isQuick ? 'quick' : 'full'][load.inFlight === 1 ? 'alone' : 'busy'];
-  const { results, costs } = await runRounds(entrants, load, settings.rounds, count);
+  const count = COUNTS[settings.isQuick ? 'quick' : 'full'][load.inFlight === 1 ? 'alone' : load.articles];
+  // Lone orders allow short rounds, between which the machine's speed changes less.
+  const { rounds: times } = load.inFlight === 1 ? shortRounds(settings) : settings;
+  const { results, costs } = await runRounds(entrants, load, times, count);
   const prefix = `${stage}.${load.inFlight}`;
   const all = Object.values(results);
   addResults(figures, prefix, results);

@@ -19,7 +19,7 @@ import { longSagas } from './long-sagas.js';
 import { memory } from './memory.js';
 import { nats } from './nats.js';
 import { open } from './open.js';
-import { baselineOrder, order, orderSetups } from './order.js';
+import { baselineOrder, order, orderOnNode20, orderSetups } from './order.js';
 import { orderOverload } from './order-overload.js';
 import { otherCode } from './other-code.js';
 import { overload } from './overload.js';
@@ -45,6 +45,7 @@ export type { Bench, Scenario } from './scenario.js';
 
 export const scenarios: readonly Scenario[] = [
   order,
+  orderOnNode20,
   orderSetups,
   restate,
   restateLong,
@@ -96,6 +97,6 @@ export function chosenScenarios(names: readonly string[], given: Pick<Options, '
   const unknown = names.filter((name) => scenarios.every((scenario) => scenario.name !== name));
   if (unknown.length > 0) throw new Error(`Unknown scenario ${unknown.join(', ')}. Use --list to see all scenarios`);
   if (names.length > 0) return scenarios.filter(({ name }) => names.includes(name));
-  const skipped = [cleanup, order, orderSetups, given.target === null && target, given.baseline === null && baseline];
+  const skipped = [cleanup, order, orderOnNode20, orderSetups, given.target === null && target, given.baseline === null && baseline];
   return scenarios.filter((scenario) => !skipped.includes(scenario));
 }

@@ -9,6 +9,8 @@ import { buildOfBaseline } from './baseline.js';
 import type { Bench, Scenario } from './scenario.js';
 
 const handlers = ['handwritten', 'movements', 'grouped'] as const;
+/** The other processes are warm already. */
+const SECOND_NODE_WARM_UPS = 2;
 
 export const order: Scenario = {
   name: 'order',
@@ -21,15 +23,21 @@ export const order: Scenario = {
   },
 };
 
-/** `twin` is a second installation like `handwritten`, whose distance from it shows the error of the method. */
 async function compareTcc(bench: Bench): Promise<void> {
   const { ground } = bench;
+  const dtm = await OrderSystem.start(ground, dtmProduct(ground));
+  // A second installation like `handwritten`, whose distance from it shows the error of the method.
+  const twin = await OrderSystem.start(ground, assentProduct(ground));
+  const pair: Entrants = { dtm: [dtm, '/tcc'], twin: [twin, '/tcc/handwritten'] };
   await compareUnderEachLoad(bench, 'tcc', {
-    dtm: [await OrderSystem.start(ground, dtmProduct(ground)), '/tcc'],
-    twin: [await OrderSystem.start(ground, assentProduct(ground)), '/tcc/handwritten'],
+    ...pair,
     ...(await startAssent(bench, 'tcc')),
     none: [await OrderSystem.start(ground, noCoordinator), '/tcc'],
   });
+
+  for (const system of [dtm, twin]) await system.arrange(loopback, 'two_nodes');
+  await warmUpAll(bench, pair, SECOND_NODE_WARM_UPS);
+  for (const load of [BUSY, ALONE]) await compare(bench, 'order.two_nodes', pair, load);
 }
 
 async function compareSagas(bench: Bench): Promise<void> {
@@ -57,32 +65,38 @@ async function compareUnderEachLoad(bench: Bench, pattern: string, entrants: Ent
   }
 }
 
-export const orderSetups: Scenario = {
-  name: 'order-setups',
-  title: 'that order against dtm on two nodes, with 1 ms per hop, on Node 20 and as a listed saga (needs Go)',
+export const orderOnNode20: Scenario = {
+  name: 'order-node-20',
+  title: 'the handwritten TCC order against dtm on Node 20 (needs Go)',
   async run(bench) {
     const { ground } = bench;
-    const dtm = dtmProduct(ground);
-    const [theirs, ours] = [await OrderSystem.start(ground, dtm), await OrderSystem.start(ground, assentProduct(ground))];
-    const measure = async (stage: string, entrants: Entrants) => {
-      await warmUpAll(bench, entrants);
-      for (const load of [BUSY, ALONE]) await compare(bench, `order-setups.${stage}`, entrants, load);
-    };
-    const byTcc: Entrants = { dtm: [theirs, '/tcc'], assent: [ours, '/tcc/handwritten'] };
-
-    await measure('listed', { dtm: [theirs, '/listed'], assent: [ours, '/listed/handwritten'] });
-    for (const system of [theirs, ours]) await system.arrange(loopback, 'two_nodes');
-    await measure('two_nodes', byTcc);
-    const delayed = await startDelayedNetwork(ground);
-    for (const system of [theirs, ours]) await system.arrange(delayed, 'one_node');
-    await measure('delayed', byTcc);
-    await measure('node_20', {
-      dtm: [await OrderSystem.start(ground, { ...dtm, nodeVersion: 20 }), '/tcc'],
+    await warmUpAndCompare(bench, 'order-node-20', {
+      dtm: [await OrderSystem.start(ground, { ...dtmProduct(ground), nodeVersion: 20 }), '/tcc'],
       assent: [await OrderSystem.start(ground, assentProduct(ground, { nodeVersion: 20 })), '/tcc/handwritten'],
     });
   },
 };
 
+export const orderSetups: Scenario = {
+  name: 'order-setups',
+  title: 'that order against dtm as a listed saga, and by TCC with 1 ms per hop (needs Go)',
+  async run(bench) {
+    const { ground } = bench;
+    const theirs = await OrderSystem.start(ground, dtmProduct(ground));
+    const ours = await OrderSystem.start(ground, assentProduct(ground));
+    await warmUpAndCompare(bench, 'order-setups.listed', { dtm: [theirs, '/listed'], assent: [ours, '/listed/handwritten'] });
+    const delayed = await startDelayedNetwork(ground);
+    for (const system of [theirs, ours]) await system.arrange(delayed, 'one_node');
+    await warmUpAndCompare(bench, 'order-setups.delayed', { dtm: [theirs, '/tcc'], assent: [ours, '/tcc/handwritten'] });
+  },
+};
+
+async function warmUpAndCompare(bench: Bench, stage: string, entrants: Entrants): Promise<void> {
+  await warmUpAll(bench, entrants);
+  for (const load of [BUSY, ALONE]) await compare(bench, stage, entrants, load);
+}
+
+/** Each side has the newest `defaults` that it knows. */
 export const baselineOrder: Scenario = {
   name: 'baseline-order',
   title: 'that order on one node and on two, against the coordinator and the library of --baseline',
@@ -92,9 +106,8 @@ export const baselineOrder: Scenario = {
     const build = buildOfBaseline(bench);
     const options = { batches: true, ...newestDefaultsOf(baseline) };
     const theirs = await OrderSystem.start(ground, assentProduct(ground, { build, options }));
-    const unchanged = await OrderSystem.start(ground, assentProduct(ground, { options }));
     const ours = await OrderSystem.start(ground, assentProduct(ground));
-    const entrantsAt = (path: string): Entrants => ({ theirs: [theirs, path], same_defaults: [unchanged, path], ours: [ours, path] });
+    const entrantsAt = (path: string): Entrants => ({ theirs: [theirs, path], ours: [ours, path] });
     const measure = async (layout: string, pattern: string, load = ALONE) => {
       const stage = `baseline-order.${layout}.${pattern}`;
       figures.add(`${stage}.${load.inFlight}.ratio`, 'ratio', await compare(bench, stage, entrantsAt(`/${pattern}/handwritten`), load));
@@ -106,7 +119,7 @@ export const baselineOrder: Scenario = {
     }
     figures.add('baseline-order.peak_memory_ratio', 'ratio', ours.peakMbOfNode() / theirs.peakMbOfNode());
     for (const layout of ['one_of_two_nodes', 'two_nodes'] as const) {
-      for (const system of [theirs, unchanged, ours]) await system.arrange(loopback, layout);
+      for (const system of [theirs, ours]) await system.arrange(loopback, layout);
       await measure(layout, 'tcc');
     }
   },
