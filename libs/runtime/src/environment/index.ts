@@ -99,6 +99,9 @@ export function unknownVariables(env: Environment, { prefix, read, isOfOthers = 
   return { misspelled, unrelated };
 }
 
+/** Variables of the coordinator that look like misspelled ones of a service, with which it may share an environment. */
+const OF_COORDINATOR = new Set(['ASSENT_API_KEYS_FILE', 'ASSENT_NATS_URL_FILE', 'ASSENT_TLS_KEY_FILE']);
+
 const INVISIBLE = /[\s\p{Cc}\p{Cf}]/u;
 
 /** Describes a name that looks right. Node's `--env-file` adds a preceding line of blanks to a name, and editors add a byte order mark. */
@@ -121,7 +124,11 @@ export function unknownToService(env: Environment, prefix: string, read: readonl
   // The Compose file uses this variable to set other variables.
   const isOfCompose = (name: string) => name === `${prefix}_API_KEY`;
   const own = unknownVariables(env, { prefix, read, isOfOthers: isOfCompose });
-  const shared = unknownVariables(env, { prefix: 'ASSENT', read: read.filter((name) => !name.startsWith(`${prefix}_`)) });
+  const shared = unknownVariables(env, {
+    prefix: 'ASSENT',
+    read: read.filter((name) => !name.startsWith(`${prefix}_`)),
+    isOfOthers: (name) => OF_COORDINATOR.has(name),
+  });
   return { misspelled: [...own.misspelled, ...shared.misspelled], unrelated: own.unrelated };
 }
 
