@@ -90,7 +90,8 @@ describeOnMariadb('A service with two nodes', () => {
     });
 
     it('sends its renewed key to the second node, from the client and from the outbox', async () => {
-      toFirst.goAway();
+      // A connection that is accepted and then cut would leave the outcome unknown.
+      await toFirst.close();
       apiKey = EXPIRED;
       const saga = order();
       await expect(saga.run()).rejects.toMatchObject({ status: 401 });
