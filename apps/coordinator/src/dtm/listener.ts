@@ -80,7 +80,7 @@ function limitRequests(server: FastifyInstance, { limits, access }: Configuratio
   limitHeldBytes(server, new Quota(limits.heldBytes, sharePerPrincipal(access)));
   closeIdleConnectionsOnShutdown(server);
   server.removeAllContentTypeParsers();
-  const largeBodies = new LargeBodies().yieldTo(server.server);
+  const largeBodies = new LargeBodies();
   server.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => {
     const parse = () => {
       const read = parsed(body as Buffer);

@@ -1,6 +1,7 @@
 /** A connection cannot take the time and the memory of the others. */
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import { type BeginRequest, type Engine, EngineError } from '@assent/engine';
 import fastify from 'fastify';
 import { type ApiHarness, startApi } from '../../../../../test/support/coordinator/api-harness.js';
@@ -77,21 +78,18 @@ it('Large bodies are parsed in order, and other requests in between', async () =
 });
 
 it.each([
-  ['until a turn has brought none', 5, 6],
-  ['for a limited time', Number.POSITIVE_INFINITY, 9],
-])('A large body waits for new connections %s', async (_how, connections, parsedInTurn) => {
-  const server = createServer();
-  const parse = jest.fn();
-  let turn = 0;
-  const clock = jest.spyOn(performance, 'now').mockImplementation(() => turn * 10);
-  new LargeBodies().yieldTo(server).take(100_000, parse);
-  while (parse.mock.calls.length === 0) {
-    turn += 1;
-    if (turn <= connections) server.emit('connection');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  clock.mockRestore();
-  expect(turn).toBe(parsedInTurn);
+  ['one interval on an idle node', 0.5, 200],
+  ['at most five intervals on a busy node', 1, 1_000],
+])('The next large body waits for %s', (_how, utilization, expectedMs) => {
+  const load = jest.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ idle: 0, active: 0, utilization });
+  jest.useFakeTimers({ now: 0 });
+  const bodies = new LargeBodies();
+  const parsedAtMs: number[] = [];
+  for (const bytes of [1_000_000, 1_000_000]) bodies.take(bytes, () => parsedAtMs.push(Date.now()));
+  jest.runAllTimers();
+  jest.useRealTimers();
+  load.mockRestore();
+  expect(parsedAtMs).toEqual([0, expect.closeTo(expectedMs, -1)]);
 });
 
 it('A wait ends when its connection closes, and no longer counts towards the limit', async () => {

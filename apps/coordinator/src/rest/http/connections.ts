@@ -1,5 +1,6 @@
 /** Limits the load that one client can cause: one request at a time per connection, no unread responses, a limited rate of large bodies. */
-import { type Server, Socket } from 'node:net';
+import { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 
 /** Maximum number of pipelined requests; a connection with more is closed. Common clients send none or two. */
@@ -94,41 +95,31 @@ export function onceClosed({ raw }: FastifyReply, end: () => void): void {
  */
 const LARGE_BODY_BYTES_PER_MS = 5_000;
 
-/** A body gives way to new connections for at most this many times its own interval, so that a flood of them cannot starve it. */
-const MAX_INTERVALS_YIELDED = 4;
+/** While the event loop is busier than this, the next large body waits for another interval (scenario `greedy-callers`). */
+const BUSY_UTILIZATION = 0.9;
+/** Large bodies keep a fifth of their rate on a node that is always busy. */
+const MAX_INTERVALS = 5;
 
 /** Parses large bodies one after the other, at a limited rate, so that other requests wait for at most one of them. */
 export class LargeBodies {
   private readonly waiting: { readonly parse: () => void; readonly bytes: number }[] = [];
-  private hasAccepted = false;
-
-  /**
-   * Lets this server's new connections go first. Node accepts only one in each turn of the event loop, and large bodies make the turns
-   * long. In the scenario `greedy-callers`, an ordinary request would otherwise wait in the kernel's queue for over a hundred such turns.
-   */
-  yieldTo(server: Pick<Server, 'on'>): this {
-    server.on('connection', () => {
-      this.hasAccepted = true;
-    });
-    return this;
-  }
 
   take(bytes: number, parse: () => void): void {
     this.waiting.push({ parse, bytes });
     if (this.waiting.length === 1) setImmediate(() => this.next());
   }
 
-  private next(dueAtMs = performance.now()): void {
+  private next(): void {
     const [{ parse, bytes } = { parse: () => undefined, bytes: 0 }] = this.waiting;
-    const intervalMs = bytes / LARGE_BODY_BYTES_PER_MS;
-    const mayYield = performance.now() - dueAtMs < intervalMs * MAX_INTERVALS_YIELDED;
-    if (this.hasAccepted && mayYield) {
-      this.hasAccepted = false;
-      setImmediate(() => this.next(dueAtMs));
-      return;
-    }
+    const before = performance.eventLoopUtilization();
     parse();
+    this.pause(bytes / LARGE_BODY_BYTES_PER_MS, 1, before);
+  }
+
+  private pause(intervalMs: number, intervals: number, before = performance.eventLoopUtilization()): void {
     setTimeout(() => {
+      const wasBusy = performance.eventLoopUtilization(before).utilization > BUSY_UTILIZATION;
+      if (wasBusy && intervals < MAX_INTERVALS) return this.pause(intervalMs, intervals + 1);
       this.waiting.shift();
       // The timer may be late, and would then run before the requests that arrived meanwhile.
       if (this.waiting.length > 0) setImmediate(() => this.next());

@@ -87,7 +87,7 @@ export function prepareServer(server: FastifyInstance, limits: HttpLimits): void
     done();
   });
   server.removeAllContentTypeParsers();
-  const largeBodies = new LargeBodies().yieldTo(server.server);
+  const largeBodies = new LargeBodies();
   server.addContentTypeParser('application/json', { parseAs: 'buffer' }, (request, body, done) => {
     const coding = request.headers['content-encoding'] ?? 'identity';
     const parse = () => {
