@@ -21,6 +21,7 @@ import { type Op, Order, operations, type Role, roles } from './business.js';
 import { reserveAtOthers, type Setup } from './setup.js';
 
 const SETUP = Symbol('setup');
+const MAX_ATTEMPTS = 10;
 
 const CREATE_BARRIER = `CREATE TABLE IF NOT EXISTS barrier (
   id BIGINT PRIMARY KEY AUTO_INCREMENT, trans_type VARCHAR(45), gid VARCHAR(128), branch_id VARCHAR(128), op VARCHAR(45),
@@ -104,6 +105,17 @@ class Orders {
   @HttpCode(200)
   async branch(@Query() call: Call, @Body() body: unknown) {
     const order = Order.parse(body);
+    // The statements of the barrier sometimes deadlock, and dtm itself would repeat the call only after ten seconds.
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.apply(call, order);
+      } catch (error) {
+        if ((error as { readonly code?: string }).code !== 'ER_LOCK_DEADLOCK' || attempt === MAX_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  private async apply(call: Call, order: Order): Promise<void> {
     await this.dataSource.transaction(async (manager) => {
       const undone = undoneBy[call.op];
       const hasNothingToUndo = undone !== undefined && (await insertBarrier(manager, call, undone));
