@@ -14,8 +14,8 @@ export interface Point {
   readonly value: number;
 }
 
-/** An SVG with a line for each name, in the order given, and a logarithmic scale that is called `unit`. A rule marks the `baseline`. */
-export function drawPoints(unit: string, points: readonly Point[], baseline?: number): string {
+/** An SVG with a line for each name, in the order given, and a logarithmic scale that is called `unit`. */
+export function drawPoints(unit: string, points: readonly Point[]): string {
   const groups = { field: 'group', type: 'nominal', sort: null, title: null } as const;
   const marks = {
     data: { values: points.filter(({ value }) => value > 0) },
@@ -27,9 +27,7 @@ export function drawPoints(unit: string, points: readonly Point[], baseline?: nu
       shape: groups,
     },
   };
-  const rule = { data: { values: [{}] }, mark: 'rule', encoding: { x: { datum: baseline, type: 'quantitative' } } };
-  const layer = baseline === undefined ? [marks] : [marks, rule];
-  return render({ background: 'white', padding: 12, width: 560, height: { step: 20 }, layer });
+  return render({ background: 'white', padding: 12, width: 560, height: { step: 20 }, layer: [marks] });
 }
 
 /** Installs Vega in a temporary folder, and converts a Vega-Lite specification with its command-line tool. */

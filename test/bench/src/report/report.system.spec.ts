@@ -78,7 +78,7 @@ describe('the rows of the page', () => {
     const tables = withRows(readFileSync('docs/reference/performance.md', 'utf8'), rows).matchAll(/^\|---.*\n((?:\|.*\n)+)/gm);
     const written = [...tables].flatMap(([, body = '']) => body.trim().split('\n'));
     expect(written.sort()).toEqual([...new Set(written.filter((row) => rows.includes(row)))]);
-    expect(written).toContain('| saga as code with inline steps, against Restate | 777.00 | 777.00 |');
+    expect(written).toContain('| TCC that changes nodes | 777.00 | 777.00 |');
   });
 
   it('of a run on PostgreSQL have their own places, and leave those of MariaDB alone', () => {

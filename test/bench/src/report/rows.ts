@@ -8,27 +8,30 @@ import { figuresOf, type Report } from './report.js';
 type Shown = (name: string, decimals?: number) => string | null;
 type Row = readonly (string | null)[];
 
-/** The first cells of the table of comparisons, which is also plotted. */
-export const comparisons = {
-  inline: 'saga as code with inline steps, against Restate',
-  ten: 'the same with ten steps',
-  dbos: "saga as code, embedded, against DBOS's plain steps",
-  dbosTransactions: 'the same against its transactional steps',
-  dtm: 'two-step saga, against dtm',
-  saga: 'checkout by saga, against plain calls',
-  tcc: 'checkout by TCC, against plain calls',
+/** The first cells of the order's tables, which are also plotted, by pattern and entrant. */
+export const orderTitles = {
+  tcc: {
+    handwritten: 'TCC, handwritten',
+    movements: 'TCC, two movements',
+    grouped: 'TCC, two movements and a grouped branch',
+    dtm: 'TCC with dtm',
+    none: 'TCC without a coordinator',
+  },
+  saga: {
+    handwritten: 'saga function, handwritten',
+    movements: 'saga function, two movements',
+    grouped: 'saga function, two movements and a grouped step',
+    restate: 'saga with Restate',
+    dbos: 'saga with DBOS',
+    none: 'saga without a coordinator',
+  },
 } as const;
 
 /** A group has the figures of one command, and one line that names it, so a run writes all of its rows or none. */
 const groups: Readonly<Record<string, (shown: Shown) => readonly Row[]>> = {
   'the order': orderRows,
-  'all others': (shown) =>
-    [comparisonRows, latencyRows, sizingRows, longSagaRows, neighbourAndSignalRows, embeddedRows].flatMap((rows) => rows(shown)),
-  'empty steps against dtm, batches': (shown) => [
-    compared(comparisons.dtm, 'target.*.assent_against_it', shown),
-    ['against single calls', ...['inline', 'remote', 'listed', 'tcc'].map((form) => shown(`batches.${form}.ratio`, 2))],
-    ['against dtm', '', '', shown('batches.batched.against_dtm', 2), ''],
-  ],
+  'the order on Node 20': (shown) => [compared('TCC on Node 20', 'order-node-20.*.assent.ratio', shown)],
+  'all others': (shown) => [sizingRows, longSagaRows, neighbourAndSignalRows, embeddedRows].flatMap((rows) => rows(shown)),
   patterns: (shown) =>
     Object.entries({ '50 articles': 50, 'one article': 1 }).map(([title, goods]) => [
       title,
@@ -54,47 +57,29 @@ export function rowsOf(report: Report): readonly string[] {
 }
 
 function orderRows(shown: Shown): readonly Row[] {
-  const stages = {
-    'loopback.one_node': 'one node',
-    'loopback.two_nodes': 'two nodes',
-    'delayed.one_node': 'one node, 1 ms per hop',
-    'delayed.two_nodes': 'two nodes, 1 ms per hop',
-  };
-  return Object.entries({ tcc: 'TCC', saga: 'saga' }).flatMap(([pattern, title]) => {
-    const ratios = Object.entries(stages).map(([stage, where]) => [
-      `${title}, ${where}`,
-      ...[1, 8, 64].map((inFlight) => shown(`order.${stage}.${pattern}.${inFlight}.ratio`, 2)),
-    ]);
-    const costs = Object.entries({ ours: 'Assent', theirs: 'dtm' }).map(([side, product]) => [
-      `${title} with ${product}`,
-      shown(`order.loopback.one_node.${pattern}.1.${side}.p50_ms`),
-      shown(`order.loopback.two_nodes.${pattern}.1.${side}.p50_ms`),
-      shown(`order.loopback.one_node.${pattern}.64.${side}.tx_per_s`),
-      shown(`order.loopback.one_node.${pattern}.64.${side}.services_cpu_ms`, 1),
-    ]);
-    return [...ratios, ...costs];
-  });
+  const rows = Object.entries(orderTitles).flatMap(([pattern, titles]) =>
+    Object.entries(titles).map(([entrant, title]) => {
+      const at = (load: string, part: string, decimals?: number) => shown(`order.${pattern}.${load}.${entrant}.${part}`, decimals);
+      const rates = [at('spread.64', 'tx_per_s'), at('hot.64', 'tx_per_s'), at('spread.64', 'ratio', 2)];
+      const costs = ['requests', 'statements', 'commits'].map((cost) => at('spread.64', cost, 1));
+      return [title, at('spread.1', 'p50_ms', 1), ...rates, ...costs];
+    }),
+  );
+  return [
+    ...rows,
+    compared('TCC that changes nodes', 'order.two_nodes.*.twin.ratio', shown),
+    ['a second, identical installation, against dtm', shown('order.tcc.spread.64.twin.ratio', 2)],
+    ['its first 500 orders after a cold start, against orders 2,001 to 2,500', shown('order.tcc.cold.twin', 2)],
+    ['the same with dtm', shown('order.tcc.cold.dtm', 2)],
+  ];
 }
 
 function embeddedRows(shown: Shown): readonly Row[] {
   return [
-    compared(comparisons.dbos, 'embedded.*.against_dbos', shown),
-    compared(comparisons.dbosTransactions, 'embedded.*.against_dbos_transactions', shown),
-    latencyRow('embedded SQL steps', 'embedded.*.embedded', shown),
+    compared("against DBOS's plain steps", 'embedded.*.against_dbos', shown),
+    compared('against its transactional steps', 'embedded.*.against_dbos_transactions', shown),
     ['start of an embedded coordinator, ms', shown('embedded.added_start_ms')],
     ['its memory after 3,000 sagas, MB', shown('embedded.added_under_load_mb')],
-  ];
-}
-
-function comparisonRows(shown: Shown): readonly Row[] {
-  return [
-    compared(comparisons.inline, 'restate.*.inline.ratio', shown),
-    compared(comparisons.ten, 'restate.*.ten.ratio', shown),
-    compared(comparisons.saga, 'checkout.*.saga.speed_ratio', shown),
-    compared(comparisons.tcc, 'checkout.*.tcc.speed_ratio', shown),
-    ['CPU time of ten steps against Restate, 64 in flight', shown('restate.64.ten.cpu_ratio', 2)],
-    ['time of the first 1,000 sagas, against sagas 7,001 to 8,000', shown('restate.cold.inline', 1)],
-    ['the same on Restate', shown('restate.cold.restate', 1)],
   ];
 }
 
@@ -104,7 +89,8 @@ function titleOf({ steps, results }: Shape): string {
 
 function longSagaRows(shown: Shown): readonly Row[] {
   const parts = ['2.ratio', '8.ratio', '8.assent.step_cpu_ms', '8.restate.step_cpu_ms'];
-  return shapes.map((shape) => [titleOf(shape), ...parts.map((part) => shown(`restate-long.${nameOf(shape)}.${part}`, 2))]);
+  const long = shapes.map((shape) => [titleOf(shape), ...parts.map((part) => shown(`restate-long.${nameOf(shape)}.${part}`, 2))]);
+  return [compared('ten steps with empty results', 'restate.*.ten.ratio', shown), ...long];
 }
 
 function neighbourAndSignalRows(shown: Shown): readonly Row[] {
@@ -118,16 +104,6 @@ function neighbourAndSignalRows(shown: Shown): readonly Row[] {
       ...cells(`signal.${nameOf(shape)}`, ['p50_ms', 'coordinator_cpu_ms', 'service_cpu_ms']),
     ]),
   ];
-}
-
-function latencyRows(shown: Shown): readonly Row[] {
-  return ['listed', 'inline', 'remote'].map((form) => latencyRow(`${form} steps`, `restate.*.${form}`, shown));
-}
-
-function latencyRow(title: string, name: string, shown: Shown): Row {
-  const [alone, loaded] = [name.replace('*', '1'), name.replace('*', '64')];
-  const underLoad = ['p50_ms', 'p99_ms', 'tx_per_s'].map((part) => shown(`${loaded}.${part}`));
-  return [title, shown(`${alone}.p50_ms`, 1), shown(`${alone}.p99_ms`, 1), ...underLoad];
 }
 
 function sizingRows(shown: Shown): readonly Row[] {
@@ -147,7 +123,7 @@ function databaseCosts(server: string, shown: Shown): Row {
   return [server, ...['1.cpu_us', '8.cpu_us', '1.log_bytes', 'stored_bytes'].map((name) => shown(`scaling.${name}`))];
 }
 
-/** A row of the table of comparisons. The asterisk in `name` stands for the number of transactions in flight. */
+/** A row with the ratios for 1 and 64 in flight. The asterisk in `name` stands for that number. */
 function compared(title: string, name: string, shown: Shown): Row {
   return [title, ...['1', '64'].map((inFlight) => shown(name.replace('*', inFlight), 2))];
 }
