@@ -31,8 +31,10 @@ describeWith(postgres)('the internals of Prisma', () => {
     prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: database.url }) });
     await prisma.$executeRaw`CREATE TABLE stock (sku text PRIMARY KEY, available int, reserved int, sold int)`;
     // The suites of a worker share Prisma's classes, so these hooks go on a prototype that only this client has.
-    const { dataloader } = Reflect.get(prisma, '_requestHandler') as { readonly dataloader: object };
+    const { dataloader } = Reflect.get(prisma, '_requestHandler') as { readonly dataloader: { options: object } };
     Object.setPrototypeOf(dataloader, Object.create(Object.getPrototypeOf(dataloader)));
+    // If an earlier suite has hooked those classes, the statement above has marked these options as hooked.
+    dataloader.options = { ...dataloader.options };
     await prisma.$transaction(async (tx) => hookBatches(tx, hooks));
   });
   beforeEach(() => {

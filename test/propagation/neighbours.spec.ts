@@ -73,6 +73,8 @@ it.each([
 
 async function startNock(): Promise<() => void> {
   const { default: nock } = await import('nock');
+  // nock activates itself only in the first suite of a worker that loads it.
+  if (!nock.isActive()) nock.activate();
   nock(mocked.url).persist().post('/').reply(200, 'mocked');
   return () => {
     nock.cleanAll();

@@ -124,6 +124,8 @@ it("tells the application's requests from the exports of OpenTelemetry", async (
 
 it('notices a request of axios that nock answers', async () => {
   const { default: nock } = await import('nock');
+  // nock activates itself only in the first suite of a worker that loads it.
+  if (!nock.isActive()) nock.activate();
   nock(`http://${host}`).persist().post('/cards/4242').reply(200, {});
   try {
     await start({ action: postWithAxios });
