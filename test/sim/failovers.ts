@@ -1,6 +1,8 @@
 /** Two worlds in which the nodes lose their connections while orders run: one whose database loses commits, and one that loses none. */
 import { FailoverWorld } from '../../libs/engine/test/failover-world.js';
-import { saga, tcc, under, withDeadline } from '../../libs/engine/test/requests.js';
+import { codeSaga, saga, tcc, under, withDeadline } from '../../libs/engine/test/requests.js';
+import { type History, names, refuses, returns, step } from '../../libs/engine/test/sagas.js';
+import type { Reply } from '../../libs/engine/test/scripted-branches.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
 import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
 
@@ -9,8 +11,8 @@ const AFTERMATH_MS = 40_000;
 
 /** Returns what went wrong in the worlds of this seed. */
 export async function runFailoverWorlds(seed: number): Promise<readonly string[]> {
-  const undisturbed = await committedOrders(seed, 'steady');
-  const afterCut = await committedOrders(seed, 'cut');
+  const undisturbed = [...(await committedOrders(seed, 'steady')), ...(await committedFunctions(seed, 'steady'))];
+  const afterCut = [...(await committedOrders(seed, 'cut')), ...(await committedFunctions(seed, 'cut'))];
   const aborted = undisturbed.filter((gid) => !afterCut.includes(gid));
   return [...aborted.map((gid) => `${gid} has aborted only because of a short cut`), ...(await loseCommits(seed))];
 }
@@ -64,4 +66,38 @@ async function committedOrders(seed: number, connection: 'steady' | 'cut'): Prom
   store.reconnect();
   await world.allFinal([...failures.keys()]);
   return [...failures.keys()].filter((gid) => world.statusOf(gid) === 'committed');
+}
+
+/** The ways in which a saga function limits the time for its payment. */
+const LIMITS: Readonly<Record<string, object>> = {
+  timeout: { pay: step('pay', { timeoutMs: 1_500 }) },
+  race: { pay: step('pay'), late: { sleepMs: 1_500 } },
+  siblings: { pay: step('pay', { timeoutMs: 1_500 }), stock: step('stock') },
+  parent: { pay: { child: 'order.checkout', payload: { limit: 'timeout' }, timeoutMs: 1_800 } },
+};
+
+function payInTime({ payload, journal, steps, open }: History): Reply {
+  if (journal.length === 0) return names(LIMITS[String(payload.limit)]);
+  if (journal[0] === 'late' || 'failed' in (steps.pay ?? {})) return refuses('TOO_LATE');
+  return Object.keys(open).length > 0 ? names() : returns();
+}
+
+/** The first call of each payment fails just before the cut, and the stock replies near the end of the cut. */
+async function committedFunctions(seed: number, connection: 'steady' | 'cut'): Promise<readonly string[]> {
+  const random = new SimRandom(seed);
+  const world = new FailoverWorld(seed);
+  const { engine, store } = await world.start('node');
+  world.branches.otherwise(({ op, branch, attempt, payload }) => {
+    if (op === 'next') return payInTime(JSON.parse(payload) as History);
+    if (branch === 'stock') return { ...returns(), afterMs: random.int(1_600, 1_900) };
+    return { kind: attempt === 1 ? 'fails' : 'succeeds' };
+  });
+  const limit = random.pick(Object.keys(LIMITS));
+  await world.clock.settled(engine.begin(codeSaga(limit, JSON.stringify({ limit }))));
+  await world.clock.until('the payment is called', () => world.branches.sent.some((call) => call.endsWith(' pay action 1')));
+  if (connection === 'cut') store.cut();
+  await world.clock.advance(CUT_MS);
+  store.reconnect();
+  await world.allFinal([limit]);
+  return world.statusOf(limit) === 'committed' ? [limit] : [];
 }

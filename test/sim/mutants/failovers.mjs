@@ -27,4 +27,22 @@ export const failoverMutants = [
     original: "kind: 'stalled', forMs,",
     mutated: "kind: 'stalled', forMs: 0,",
   },
+  {
+    name: 'counts the wait for a lost connection towards the timeouts',
+    file: 'libs/protocol/src/step/stall.ts',
+    original: 'momentAfter(one.untilMs, forMs)',
+    mutated: 'one.untilMs',
+  },
+  {
+    name: 'lets a reply end the timeouts of steps that wait for a lost connection',
+    file: `${engine}/driver/driver.ts`,
+    original: 'this.calls.stalled.excuse(active);',
+    mutated: ';',
+  },
+  {
+    name: "counts a child's wait for a lost connection against its parent",
+    file: `${engine}/driver/stalled-calls.ts`,
+    original: 'this.add(parent);',
+    mutated: ';',
+  },
 ];

@@ -44,6 +44,7 @@ export interface Relatives {
 
 /** The methods of `Driver` through which calls, child sagas and locks move a transaction on. */
 export interface DriverLoop {
+  find(gid: string): ActiveTransaction | undefined;
   stepOnly(active: ActiveTransaction, event: ProtocolEvent): boolean;
   advance(active: ActiveTransaction): void;
   planOf(active: ActiveTransaction): Plan;

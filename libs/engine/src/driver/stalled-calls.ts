@@ -1,10 +1,10 @@
 /**
  * The transactions whose due calls this node must not send at the moment. A stalled call uses no attempt.
  *
- * | cause | danger of a call | the deadline |
+ * | cause | danger of a call | the deadline and the timeouts |
  * |---|---|---|
- * | The lease has expired. | Another node may drive the transaction. | keeps running |
- * | The writer's connection has failed. | The database may have lost the branch or the decision. | moves by a short stall |
+ * | The lease has expired. | Another node may drive the transaction. | keep running |
+ * | The writer's connection has failed. | The database may have lost the branch or the decision. | move by a short stall |
  */
 import type { ActiveTransaction } from './active-transaction.js';
 import type { DriverLoop, DriverPorts } from './driver-ports.js';
@@ -14,9 +14,15 @@ const MAX_EXCUSED_MS = 5_000;
 /** How often a timer that is due looks whether its transaction is still stalled. */
 const RECHECK_MS = 100;
 
+/** A wait for the connection, in monotonic time. */
+interface Stall {
+  readonly sinceMs: number;
+  excusedUntilMs: number;
+}
+
 export class StalledCalls {
-  /** Since when each transaction has waited for the connection, in monotonic time; `null` if it waits for the lease. */
-  private readonly sinceMs = new Map<ActiveTransaction, number | null>();
+  /** `null` for a transaction that waits for the lease. */
+  private readonly stalls = new Map<ActiveTransaction, Stall | null>();
 
   constructor(
     private readonly ports: DriverPorts,
@@ -28,21 +34,35 @@ export class StalledCalls {
     return !this.ports.lease.isValid() || !this.ports.writer.continuity.isProven;
   }
 
+  /** The parent of a stalled saga loses the same time. */
   add(active: ActiveTransaction): void {
     const { lease, clock } = this.ports;
-    if (!this.sinceMs.has(active)) this.sinceMs.set(active, lease.isValid() ? clock.monotonicMs() : null);
+    if (this.stalls.has(active)) return;
+    const sinceMs = clock.monotonicMs();
+    this.stalls.set(active, lease.isValid() ? { sinceMs, excusedUntilMs: sinceMs } : null);
+    const link = active.current.definition.code?.parent;
+    const parent = link === undefined || link.isDetached ? undefined : this.host.find(link.gid);
+    if (parent?.owner === this.ports.self) this.add(parent);
   }
 
   /** How long a timer of this transaction must be put off, because its deadline may yet move. */
   wakeDelayMs(active: ActiveTransaction): number {
-    return this.excusedMs(active) === null ? 0 : RECHECK_MS;
+    return this.shortStallOf(active) === null ? 0 : RECHECK_MS;
   }
 
   /** Ends the stall of a transaction, if it has one. Returns true if its plan may have changed. */
   end(active: ActiveTransaction): boolean {
-    const forMs = this.excusedMs(active);
+    const isExcused = this.excuse(active);
     this.forget(active);
-    if (forMs === null) return false;
+    return isExcused;
+  }
+
+  /** Gives a transaction back the time that it has lost so far. Returns false unless it is in a short stall. */
+  excuse(active: ActiveTransaction): boolean {
+    const stall = this.shortStallOf(active);
+    if (stall === null) return false;
+    const forMs = Math.ceil(this.ports.clock.monotonicMs() - stall.excusedUntilMs);
+    stall.excusedUntilMs += forMs;
     this.host.stepOnly(active, { kind: 'stalled', forMs, atMs: this.ports.time.nowMs() });
     return true;
   }
@@ -51,27 +71,25 @@ export class StalledCalls {
   resume(max: number): boolean {
     if (this.mustWait) return false;
     let left = max;
-    for (const active of this.sinceMs.keys()) {
+    for (const active of this.stalls.keys()) {
       if (left <= 0) break;
       left -= 1;
       this.end(active);
       this.host.advance(active);
     }
-    return this.sinceMs.size > 0;
+    return this.stalls.size > 0;
   }
 
   forget(active: ActiveTransaction): void {
-    this.sinceMs.delete(active);
+    this.stalls.delete(active);
   }
 
   clear(): void {
-    this.sinceMs.clear();
+    this.stalls.clear();
   }
 
-  private excusedMs(active: ActiveTransaction): number | null {
-    const sinceMs = this.sinceMs.get(active) ?? null;
-    if (sinceMs === null) return null;
-    const stalledMs = Math.ceil(this.ports.clock.monotonicMs() - sinceMs);
-    return stalledMs <= MAX_EXCUSED_MS ? stalledMs : null;
+  private shortStallOf(active: ActiveTransaction): Stall | null {
+    const stall = this.stalls.get(active) ?? null;
+    return stall !== null && this.ports.clock.monotonicMs() - stall.sinceMs <= MAX_EXCUSED_MS ? stall : null;
   }
 }
