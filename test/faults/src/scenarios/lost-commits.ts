@@ -24,7 +24,7 @@ interface Case {
   /** The coordinator dies with the primary, so that only its check at the start can notice the loss. */
   readonly restarts?: true;
   /** Returns the output in which half-done orders may be named. */
-  readonly runbook: (shop: FailoverShop, customers: FailoverCustomers) => Promise<string>;
+  readonly runbook: (shop: FailoverShop, customers: FailoverCustomers, failedAtMs: number) => Promise<string>;
 }
 
 /** A request that fails during a failover only means that the condition does not hold yet. */
@@ -87,9 +87,11 @@ async function recoverCoordinator(shop: FailoverShop): Promise<string> {
   return recoverAndList(shop);
 }
 
-async function repairNothing(shop: FailoverShop, customers: FailoverCustomers): Promise<string> {
+async function recoverAll(shop: FailoverShop, customers: FailoverCustomers, failedAtMs: number): Promise<string> {
   await untilAlarm(shop, 'lost_commits');
   await customers.leave();
+  const since = new Date(failedAtMs - 60_000).toISOString();
+  await until('the outbox resends', async () => (await shop.request('order', '/assent/outbox/resend', { since })) !== null, POLLING);
   // A payment that the shop has forgotten is still due, and its checkout rightly waits for it.
   for (const { gid } of await shop.read('order', "SELECT DISTINCT gid FROM effect WHERE gid LIKE 'function%'")) {
     await shop.request('order', `/orders/${String(gid)}/pay`, {});
@@ -143,7 +145,7 @@ async function run(server: PairServer, lossCase: Case): Promise<Findings> {
     if (lossCase.losers.includes('coordinator')) await expectDoctorsNotice(shop);
     customers.arrive();
     await loseCommits(shop, customers, lossCase);
-    const named = await lossCase.runbook(shop, customers);
+    const named = await lossCase.runbook(shop, customers, Date.now());
     await customers.leave();
     await untilAlarmsEnd(shop);
     const leftAtMs = performance.now();
@@ -175,7 +177,7 @@ const cases: readonly Case[] = [
   { name: 'service', who: 'one service', losers: ['inventory'], runbook: recoverService },
   { name: 'coordinator', who: 'a running coordinator', losers: ['coordinator'], runbook: recoverCoordinator },
   { name: 'restart', who: 'a coordinator that restarts', losers: ['coordinator'], restarts: true, runbook: recoverCoordinator },
-  { name: 'all', who: 'the coordinator and all services', losers: ['coordinator', ...failoverServices], runbook: repairNothing },
+  { name: 'all', who: 'the coordinator and all services', losers: ['coordinator', ...failoverServices], runbook: recoverAll },
 ];
 
 export const pairServers = [

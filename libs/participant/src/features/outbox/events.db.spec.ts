@@ -87,6 +87,15 @@ describeOnEachDialect('events in an outbox', (open) => {
   };
   const areSent = async () => (await states()).every((state) => state.endsWith(' 1'));
 
+  it('keep waiting if a failover has given them the number of an event in flight', async () => {
+    await append(event('lost'));
+    const rows = new EventRows(transactions, Date.now);
+    const [inFlight] = await rows.read(1);
+    await dataSource.query("UPDATE outbox_message SET id = 'new'");
+    await rows.storeOutcomes([{ event: inFlight!, delivery: { kind: 'sent' } }]);
+    expect(await states()).toEqual(['new 0']);
+  });
+
   it('leave other writes alone when a known id refuses them, even those that are sent at the same time', async () => {
     await transactions.run((manager) => outbox.publishAll(manager, [event('known'), event('purged')]));
     await dataSource.query("DELETE FROM outbox_message WHERE id = 'purged'");

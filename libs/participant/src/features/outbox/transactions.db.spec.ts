@@ -86,6 +86,17 @@ describeOnEachDialect('transactions in an outbox', (open) => {
     expect([gids(), JSON.parse(asked[0]?.payload ?? '')]).toEqual([['g1'], { gid: 'g1', pattern: 'saga', branches: [] }]);
   });
 
+  it('are still sent if a failover has given them the number of a message in flight', async () => {
+    await transactions.run((manager) => outbox.begin(manager, built('lost')));
+    answer = async () => {
+      await dataSource.query("UPDATE outbox_message SET id = 'new'");
+      return { kind: 'sent' };
+    };
+    startRelay({ lateAfterMs: 0 });
+    await until('it is marked', async () => (await states()).includes('new 1'));
+    expect(gids()).toEqual(['lost', 'new']);
+  });
+
   it('do not begin if the local transaction rolls back', async () => {
     startRelay();
     const failing = transactions.run(async (manager) => {

@@ -19,7 +19,8 @@ import { ReconciledParticipants } from '../runs.js';
 import { LossMarks, lastHeartbeatMs, OWN_DATABASE } from './loss-marks.js';
 
 export const OWN_LOSS_REMEDY =
-  'If all databases are on one server, run "assent recover --reason TEXT", which lists the calls that have outlived their transactions. ' +
+  'If all databases are on one server, run "assent recover --reason TEXT", which lists the calls that have outlived their transactions, ' +
+  'and let each outbox resend from a minute before the failover (POST /assent/outbox/resend). ' +
   'Otherwise stop the coordinators, run "assent restored --keep", and follow its output.';
 
 /** Another coordinator's transactions leave the same records as lost ones, so the check at the start cannot tell them apart. */
