@@ -2,6 +2,7 @@
 
 const UNIT = '(?<!\\.db|\\.system)\\.spec\\.ts$';
 const UNIT_AND_DATABASE = '(?<!\\.system)\\.spec\\.ts$';
+const CLIENT = 'libs/client/src';
 const PARTICIPANT = 'libs/participant/src';
 
 /**
@@ -29,5 +30,14 @@ export const parts = {
     },
     programs: ['nats'],
     floor: 55,
+  },
+  global: {
+    sources: [
+      `${CLIENT}/{choose-scope,global-transaction,idempotency,initiator,propagation,registration,scope}.ts`,
+      `${CLIENT}/{units,nest/propagation}/**/*.ts`,
+    ],
+    suites: { folders: ['libs/client', 'test/propagation'], pattern: UNIT_AND_DATABASE },
+    programs: [],
+    floor: 60,
   },
 };
