@@ -17,6 +17,9 @@ it.each<unknown>([
   { _tag: 'Failure' },
   { __typename: 'StockError' },
   { __typename: 'Declined', errorCode: 'NO' },
+  { status: 409, error: ['Stock too low'], id: null },
+  { statusCode: 404, error: 'Not Found' },
+  { assigned: false, error: 'No rider is free' },
 ])('doubts %p, unless the application has chosen otherwise', (result) => {
   expect(judgeResult(result, ASKING)).toBe('doubtful');
   expect(judgeResult(result, {})).toBe('success');
@@ -33,6 +36,11 @@ it.each<unknown>([
   { isErr: () => false },
   { isFailure: fail },
   { __typename: 'Order', errorCode: null },
+  { status: 200, error: null },
+  { status: 404, error: [] },
+  { isGift: false, error: '' },
+  { status: 'failed', error: 'The card was declined' },
+  { id: 7, status: 500, isRetried: false, error: 'The webhook has failed' },
 ])('does not doubt %p', (result) => {
   expect(judgeResult(result, ASKING)).toBe('success');
 });
@@ -49,6 +57,15 @@ it.each([
   [false, 'FAILED'],
 ])('gives %j the code %s', (result, code) => {
   expect(rejectionOfResult(result).code).toBe(code);
+});
+
+it.each([
+  [{ message: 'Sold out', error: 'Conflict' }, 'Sold out'],
+  [{ error: 'Sold out' }, 'Sold out'],
+  [{ error: ['No tea', 'No milk'] }, 'No tea; No milk'],
+  [{ error: { sql: 'secret' } }, 'A failure was returned'],
+])('gives %j the message "%s"', (result, message) => {
+  expect(rejectionOfResult(result).message).toBe(message);
 });
 
 it.each<[string, unknown]>([

@@ -67,7 +67,21 @@ function looksLikeFailure(result: unknown): boolean {
   if (member('_tag') === 'Left' || member('_tag') === 'Failure') return true;
   const typeName = member('__typename');
   if (typeof typeName === 'string' && (typeName.endsWith('Error') || Boolean(member('errorCode')))) return true;
-  return ['isErr', 'isLeft', 'isFailure'].some((name) => affirms(result, name));
+  return ['isErr', 'isLeft', 'isFailure'].some((name) => affirms(result, name)) || reportsError(result);
+}
+
+/** Recognizes `{ status: 409, error }` and `{ reserved: false, error }`. With an id, it may be a row that records a failure. */
+function reportsError(result: unknown): boolean {
+  const member = (name: string) => memberOf(result, name);
+  if (errorTextOf(result) === undefined || member('id') || member('_id')) return false;
+  const hasErrorStatus = [member('status'), member('statusCode')].some((one) => typeof one === 'number' && one >= 400 && one < 600);
+  return hasErrorStatus || Object.keys(result as object).some((name) => member(name) === false);
+}
+
+/** The member `error`, if it is a text or a list of texts. */
+function errorTextOf(result: unknown): string | undefined {
+  const texts = [memberOf(result, 'error')].flat().filter((one) => typeof one === 'string' && one !== '');
+  return texts.length === 0 ? undefined : texts.join('; ');
 }
 
 /** The getters of some result classes throw for the side that the result does not have. */
@@ -97,7 +111,7 @@ export function rejectionOfResult(result: unknown): BusinessRejection {
   const codes = [memberOf(result, 'code'), memberOf(result, 'errorCode')];
   const code = codes.find((one): one is string => typeof one === 'string' && CODE.test(one));
   const message = memberOf(result, 'message');
-  return new BusinessRejection(code ?? 'FAILED', typeof message === 'string' ? message : 'A failure was returned');
+  return new BusinessRejection(code ?? 'FAILED', typeof message === 'string' ? message : (errorTextOf(result) ?? 'A failure was returned'));
 }
 
 /** Returns the rejection that a handler's result stands for, or `undefined` for a success. `warn` is told of a doubtful result. */
