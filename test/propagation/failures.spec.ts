@@ -48,6 +48,12 @@ describe('a rejection in a message handler', () => {
     await expect(ask(job(declined))).rejects.toMatchObject({ statusCode: 409, code: 'DECLINED', message: 'The card was declined' });
   });
 
+  it('says that a repeated order has already committed', async () => {
+    const buy = (item: string) => job((assent) => assent.globalTransaction('buy', () => reserve(assent, item), { idempotencyKey: 7 }));
+    await ask(buy('tea'));
+    await expect(ask(buy('milk'))).rejects.toMatchObject({ statusCode: 409, code: 'already_decided' });
+  });
+
   it.each([
     [BranchRejectedError, soldOut, { name: 'BranchRejectedError', code: 'SOLD_OUT', branch: 'stock.soldOut' }],
     [Declined, declined, { advice: 'DECLINED: use another card' }],

@@ -117,6 +117,12 @@ describe.each([10, 11, 12])('on Nest %i', (major) => {
     await expect(ask(soldOut)).rejects.toMatchObject({ code: 9, details: (error as Error).message });
   });
 
+  it('tells the sender of a changed repeat that its order has committed', async () => {
+    const buy = (item: string) => job((assent) => assent.globalTransaction('buy', () => reserve(assent, item), { idempotencyKey: 7 }));
+    await ask(buy('tea'));
+    await expect(ask(buy('milk'))).rejects.toMatchObject({ code: 6, details: expect.stringContaining('already committed') });
+  });
+
   it("continues the caller's trace", async () => {
     const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
     const traceOfCall = job(() => ({ items: [currentContext()?.traceparent] }));

@@ -11,6 +11,7 @@ import {
   BranchUndecidedError,
   EARLIER_RUN_UNFINISHED,
 } from '../errors.js';
+import { hasCommitted } from '../responses.js';
 import { serverCallOf } from './grpc-js.js';
 import { markAsMapped } from './refusal-filter.js';
 
@@ -33,9 +34,10 @@ export interface ErrorStatusOptions {
 
 type Settings = ErrorStatusOptions & Partial<Pick<ServiceSettings, 'propagation' | 'mapsRpcRejections'>>;
 type Rejection = BranchRejectedError | BusinessRejection;
+/** An error whose reason the sender of a message must know: a rejection, or the final outcome of a repeated order. */
+type Refusal = Rejection | AssentRequestError;
 
-/** The gRPC status of a rejection. */
-const FAILED_PRECONDITION = 9;
+const grpcStatus = { alreadyExists: 6, failedPrecondition: 9 } as const;
 const INVALID = 400;
 const REJECTED = 409;
 const UNAVAILABLE = 503;
@@ -94,7 +96,7 @@ function isRejection(error: unknown): error is Rejection {
   return isErrorOf(BranchRejectedError, error) || isErrorOf(BusinessRejection, error);
 }
 
-function statusOfRejection({ code }: Rejection, { rejectionStatus = {} }: Settings): number {
+function statusOfRejection({ code }: Refusal, { rejectionStatus = {} }: Settings): number {
   return Object.hasOwn(rejectionStatus, code) ? (rejectionStatus[code] ?? REJECTED) : REJECTED;
 }
 
@@ -121,23 +123,32 @@ function asHttpException(error: AssentError, statusCode: number): HttpException 
   return exception;
 }
 
-/** Lets the sender of a message read the reason of a rejection, for which Nest would reply with "Internal server error". */
+/** Lets the sender of a message read the reason of a refusal, for which Nest would reply with "Internal server error". */
 export function withRpcRejections(execution: ExecutionContext, responses: Observable<unknown>, settings: Settings): Observable<unknown> {
   // Nest does not log an `RpcException`, and nobody would receive that of an event.
   if (!settings.mapsRpcRejections || execution.getType() !== 'rpc' || isEventHandler(execution.getHandler())) return responses;
-  const rethrow = async (thrown: Rejection) => {
-    const rejection = settings.errorMessage === 'code' ? (withCodeAsMessage(thrown) as Rejection) : thrown;
+  const rethrow = async (thrown: Refusal) => {
+    const rejection = settings.errorMessage === 'code' ? (withCodeAsMessage(thrown) as Refusal) : thrown;
     const { code, message } = rejection;
     const ofMessage = { status: 'error', statusCode: statusOfRejection(rejection, settings), code, message };
     const isGrpc = serverCallOf(execution) !== undefined;
-    throw await asRpcException(rejection, isGrpc ? { code: FAILED_PRECONDITION, message } : ofMessage);
+    throw await asRpcException(rejection, isGrpc ? { code: grpcStatusOf(thrown), message } : ofMessage);
   };
-  const isUnmapped = (error: unknown): error is Rejection => isRejection(error) && !originalErrors.has(error);
+  const isUnmapped = (error: unknown): error is Refusal => isRefusal(error) && !originalErrors.has(error);
   return responses.pipe(catchError((error: unknown) => (isUnmapped(error) ? rethrow(error) : throwError(() => error))));
 }
 
+function isRefusal(error: unknown): error is Refusal {
+  return isRejection(error) || (isErrorOf(AssentRequestError, error) && error.isFinal === true && gidConflicts.has(error.code));
+}
+
+function grpcStatusOf(refusal: Refusal): number {
+  const transaction = isErrorOf(AssentRequestError, refusal) ? refusal.transaction : undefined;
+  return transaction !== undefined && hasCommitted(transaction) ? grpcStatus.alreadyExists : grpcStatus.failedPrecondition;
+}
+
 /** The result is an instance of both classes, and has the members of the rejection, including those of an application's subclass. */
-async function asRpcException(rejection: Rejection, reply: object): Promise<Error> {
+async function asRpcException(rejection: Refusal, reply: object): Promise<Error> {
   try {
     const { RpcException } = await import('@nestjs/microservices');
     const own = new RpcException(reply);
