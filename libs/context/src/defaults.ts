@@ -16,6 +16,8 @@ const WITHOUT_DEFAULTS = {
   extendsSlowTries: false,
   /** The initiator's `send` fails if it has no reply by the transaction's deadline. */
   limitsReplyWait: false,
+  /** A client that closes lets its running global transactions end first. */
+  finishesTransactions: false,
   /** A modifying HTTP request in a `try` or `action` logs a warning. */
   warnsOfOutsideRequests: false,
   /** A request that leaves its transaction behind says so in a header. */
@@ -54,6 +56,7 @@ const DEFAULTS = {
     mapsRpcRejections: true,
     extendsSlowTries: true,
     limitsReplyWait: true,
+    finishesTransactions: true,
     warnsOfOutsideRequests: true,
     marksUncarried: true,
     carriesGrpc: true,

@@ -53,6 +53,7 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
     private readonly modules: ModulesContainer,
     private readonly options: PropagationOptions,
     readonly settings: ServiceSettings,
+    private readonly client: Partial<AssentClient>,
   ) {}
 
   prepareClients(): void {
@@ -77,7 +78,9 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
     prepareProxies(this.modules);
   }
 
-  onApplicationShutdown(): void {
+  async onApplicationShutdown(): Promise<void> {
+    // The requests of the transactions that are still running must carry them to the end.
+    if (this.settings.finishesTransactions) await this.client.close?.();
     for (const remove of this.removals.splice(0)) remove();
     runningApplications.delete(this);
   }
@@ -117,9 +120,10 @@ function applicationOf(settings: ServiceSettings, client: object, config?: Appli
   if (!propagation) return {};
   if (modules === undefined)
     throw new OptionError('The option propagation needs the same copy of Nest as the application. Install Assent instead of linking it.');
-  const application = new PropagatingApplication(modules, propagation, settings);
   // A test may have replaced the client with any value.
-  applicationsByClient.set(Object(client) as object, application);
+  const provided = Object(client) as object;
+  const application = new PropagatingApplication(modules, propagation, settings, provided);
+  applicationsByClient.set(provided, application);
   // In early versions of Nest 10, an application context has no configuration. It serves no controllers either.
   if (config !== undefined) joinInControllers(config, modules, application);
   warnOfCustomServers(modules);
