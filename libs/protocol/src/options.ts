@@ -50,7 +50,7 @@ export function required(rule: OptionRule): OptionRule {
 export function listOf(rule: OptionRule, min: number): OptionRule {
   return {
     ...rule,
-    allowed: `a list of at least ${min}, each ${rule.allowed}`,
+    allowed: `a list${min === 0 ? '' : ` of at least ${min}`}, each ${rule.allowed}`,
     accepts: (value) => Array.isArray(value) && value.length >= min && value.every(rule.accepts),
   };
 }

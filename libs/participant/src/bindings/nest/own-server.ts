@@ -25,7 +25,7 @@ const openPorts = shared('own-ports.v1', () => new Set<number>());
 
 const OTHER_PROCESS = 'Each process needs a free port of its own; a script that shares the module can omit the option.';
 const SAME_PROCESS =
-  'Another Nest application in this same process holds it, such as an application context that was opened to read the configuration. Close that one first, or create it from a module without ParticipantModule.';
+  'Another Nest application in this same process holds it, such as an application context that was opened to read the configuration. Close that one first, or create it from a module without ParticipantModule. For several transports, create one application and call connectMicroservice.';
 
 export class OwnServer {
   readonly server = createServer((request, response) => void this.serve(request, response));
