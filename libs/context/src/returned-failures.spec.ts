@@ -36,6 +36,8 @@ it.each<unknown>([
   { isErr: () => false },
   { isFailure: fail },
   { __typename: 'Order', errorCode: null },
+  { success: true, emailSent: false, error: 'The mail server is down' },
+  { status: 201, isGift: false, error: 'none' },
   { status: 200, error: null },
   { status: 404, error: [] },
   { isGift: false, error: '' },

@@ -74,8 +74,10 @@ function looksLikeFailure(result: unknown): boolean {
 function reportsError(result: unknown): boolean {
   const member = (name: string) => memberOf(result, name);
   if (errorTextOf(result) === undefined || member('id') || member('_id')) return false;
-  const hasErrorStatus = [member('status'), member('statusCode')].some((one) => typeof one === 'number' && one >= 400 && one < 600);
-  return hasErrorStatus || Object.keys(result as object).some((name) => member(name) === false);
+  if (member('success') === true || member('ok') === true) return false;
+  const status = member('statusCode') ?? member('status');
+  if (typeof status === 'number' && status >= 200 && status < 600) return status >= 400;
+  return Object.keys(result as object).some((name) => member(name) === false);
 }
 
 /** The member `error`, if it is a text or a list of texts. */
