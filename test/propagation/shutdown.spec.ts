@@ -1,62 +1,64 @@
 /** What becomes of the global transactions of an application that shuts down, although no HTTP request is waiting for them. */
+import type { GlobalTransactionOptions } from '@assent/client';
 import { lastValueFrom } from 'rxjs';
+import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
-import { job, reserve, type Service, Services } from './support/services.js';
+import { decorated, job, reserve, type Service, Services } from './support/services.js';
 
 let services: Services;
 let shop: Service;
-let payment: Service;
+/** It serves the shop's messages, and also sends it orders. */
+let other: Service;
+let isStopping: boolean;
 
-async function start(defaults: '0.6' | '0.7'): Promise<void> {
+const tcp = async () => ({ options: { host: '127.0.0.1', port: await freePort() } });
+
+async function start(defaults: '0.6' | '0.7' = '0.7'): Promise<void> {
   services = new Services(defaults);
-  payment = await services.start();
-  shop = await services.start({ assent: { propagation: { hosts: [payment.url] } } });
+  isStopping = false;
+  const [toShop, toOther] = [await tcp(), await tcp()];
+  const providers = [{ provide: 'hook', useValue: { onModuleDestroy: () => (isStopping = true) } }];
+  other = await services.start({ listens: toOther, sends: toShop });
+  shop = await services.start({ listens: toShop, sends: toOther, providers });
 }
 afterEach(() => services.stop());
 
-/** Reserves tea, and runs `rest` once the shutdown has reached the client. */
-async function orderDuringShutdown(rest: () => Promise<unknown>) {
-  const close = jest.spyOn(shop.assent, 'close');
-  const order = shop.assent.globalTransaction('order', async () => {
-    await reserve(shop.assent);
-    await until('the client is closing', () => close.mock.calls.length > 0);
-    await rest();
+/** Starts an order that reserves tea and then hangs, and returns its gid. */
+function hangingOrder(options: GlobalTransactionOptions = {}): Promise<string> {
+  return new Promise((reserved) => {
+    const work = ({ gid }: { readonly gid: string }) => reserve(shop.assent).then(() => new Promise(() => reserved(gid)));
+    void shop.assent.globalTransaction('order', work, options);
   });
-  const told = order.then(({ transaction }) => transaction.decision?.kind, String);
-  await until('the tea is reserved', () => services.items('try').length > 0);
-  await shop.app.close();
-  return { told };
 }
 
-it('finishes a running order, whose requests still carry it', async () => {
-  await start('0.7');
-  const money = job((assent) => reserve(assent, 'money'));
-  const { told } = await orderDuringShutdown(() => lastValueFrom(shop.http.post(payment.url, money)));
-  expect(await told).toBe('commit');
-  await until('both are confirmed', () => services.items('confirm').join() === 'money,tea');
+it("finishes a message's order while its own message is on its way, and replies", async () => {
+  await start();
+  const money = job((assent) => reserve(assent, 'money').then(() => until('the shop stops', () => isStopping).then(() => 'paid')));
+  const order = job((assent) => decorated(assent, () => lastValueFrom(shop.proxy.send('run', money))));
+  const reply = lastValueFrom(other.proxy.send('run', order)).catch(String);
+  await until('the money is reserved', () => services.items('try').length > 0);
+  await shop.app.close();
+  expect([await reply, services.items('confirm')]).toEqual(['paid', ['money']]);
 });
 
-it('refuses a new order only when the client has closed, but runs one that a running order needs', async () => {
-  await start('0.7');
-  const ends: unknown[] = [];
-  const place = (item: string) => shop.assent.globalTransaction(item, () => reserve(shop.assent, item));
-  await orderDuringShutdown(async () => {
-    shop.assent.outsideTransaction(() => place('new')).catch(({ code }: { readonly code: string }) => ends.push(code));
-    await place('nested');
-    ends.push('nested');
-  });
-  expect(ends).toEqual(['nested', 'closed']);
-  expect(services.items('try')).toEqual(['nested', 'tea']);
+it('aborts an order that hangs, but not one that another instance can resume by its gid', async () => {
+  await start();
+  const gids = [await hangingOrder({ idempotencyKey: 7 }), await hangingOrder({ gid: 'order-8' })];
+  await shop.app.close();
+  const states = await Promise.all(gids.map((gid) => other.assent.get(gid)));
+  expect(states).toMatchObject([{ cause: { kind: 'error' } }, { status: 'active' }]);
 });
 
-it('does not wait forever for an order that hangs', async () => {
-  await start('0.7');
-  await orderDuringShutdown(() => new Promise(() => undefined));
-  await expect(shop.assent.get('any')).rejects.toMatchObject({ code: 'closed' });
+it('neither commits nor starts an order while the client closes', async () => {
+  await start();
+  const place = () => shop.assent.globalTransaction('order', async () => 'placed').catch((error: unknown) => error);
+  const [starting, , later] = await Promise.all([place(), shop.assent.close(), place()]);
+  expect([starting, later]).toMatchObject([{ code: 'closed' }, { code: 'closed' }]);
 });
 
-it('closes at once under the earlier defaults', async () => {
+it('leaves an order to its deadline under the earlier defaults', async () => {
   await start('0.6');
-  const { told } = await orderDuringShutdown(() => reserve(shop.assent, 'money'));
-  expect(await told).toContain('unavailable (closed)');
+  const gid = await hangingOrder();
+  await shop.app.close();
+  expect(await other.assent.get(gid)).toMatchObject({ status: 'active' });
 });

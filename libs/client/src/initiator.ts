@@ -18,7 +18,7 @@ import { checkOptions, OptionError } from '@assent/protocol';
 import { abortAfter } from './abort-cause.js';
 import { commonOptions, type TransactionOptions } from './builders.js';
 import { startScope } from './choose-scope.js';
-import { AssentError, AssentRequestError } from './errors.js';
+import { AssentError, AssentRequestError, AssentUnavailableError } from './errors.js';
 import { beginRun, type IdempotencyKey, isFinal, markFinality, textOfKey } from './idempotency.js';
 import { type AbortOptions, type BeginRequest, type Commands, checkWaiting, type Waiting } from './requests.js';
 import { hasCommitted } from './responses.js';
@@ -102,6 +102,8 @@ function keyTextOf(key: unknown, gid: string | undefined, { propagation }: Servi
 }
 
 export class Initiator {
+  private phase: 'working' | 'committing' | 'abandoned' = 'working';
+
   private constructor(
     private readonly client: Commands,
     private readonly plan: Plan,
@@ -132,8 +134,17 @@ export class Initiator {
     return { value, transaction: this.begun.resumed === true ? { ...transaction, resumed: true } : transaction };
   }
 
+  /** Aborts the transaction of a client that closes. One with a given gid is left for another instance to resume. */
+  async abandon(): Promise<void> {
+    if (this.phase !== 'working' || this.plan.request.gid !== undefined || this.begun.status !== 'active') return;
+    this.phase = 'abandoned';
+    await this.abort('its service has shut down', { kind: 'error' });
+  }
+
   private commit(): Promise<TransactionResult> {
     const { client, begun, scope, plan } = this;
+    if (this.phase === 'abandoned') throw new AssentUnavailableError(begun.gid, 'closed', null);
+    this.phase = 'committing';
     return client.submit(begun.gid, [...scope.context.branches], plan.waiting).catch((error: unknown) => {
       // Only a refusal calls for an abort. After an unknown outcome, the request may have succeeded.
       if (error instanceof AssentRequestError) return this.abortAndThrow(error);
@@ -143,6 +154,8 @@ export class Initiator {
   }
 
   private async abortAndThrow(error: unknown): Promise<never> {
+    // The error of a try after that abort would look like a refusal of the order.
+    if (this.phase === 'abandoned') throw new AssentUnavailableError(this.begun.gid, 'closed', null, { cause: error });
     const state = (await this.abort(...abortAfter(error, this.begun, this.plan.settings))) ?? this.begun;
     throw this.marked(this.scope.explain(error, state), state);
   }

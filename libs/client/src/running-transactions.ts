@@ -1,35 +1,53 @@
-/** Lets a client's global transactions end before it closes. Nest waits for no message handler, and they would last until their deadlines. */
+/** Ends a client's global transactions at a shutdown. Nest waits for no message handler, so they would last until their deadlines. */
 import { clearTimeout, setTimeout } from 'node:timers';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { shared } from '@assent/context';
 import { AssentUnavailableError } from './errors.js';
+import type { Initiator } from './initiator.js';
 import { newGid } from './requests.js';
-import { currentUnit } from './units/index.js';
 
 /** Half of the time after which Docker kills a container. */
 const FINISH_WITHIN_MS = 5_000;
+const ABORT_WITHIN_MS = 1_000;
+/** Gives a consumer time to close. After an immediate error, its broker would redeliver the event up to its limit, or drop it. */
+const CLOSED_ERROR_DELAY_MS = 1_000;
+
+export const transactionsByClient = shared('running-transactions.v1', () => new WeakMap<object, RunningTransactions>());
 
 export class RunningTransactions {
-  private count = 0;
-  private onIdle: (() => void) | undefined;
+  /** The end of each transaction, by its start. */
+  private readonly ends = new Map<Promise<Initiator>, Promise<unknown>>();
   private closing: Promise<void> | undefined;
 
-  async run<T>(gid: string | undefined, transaction: () => Promise<T>): Promise<T> {
-    // A running transaction may be waiting for one that it has started itself.
-    if (this.closing !== undefined && currentUnit() === undefined) {
-      // After an immediate error, a broker would redeliver its event again and again.
-      await this.closing;
-      throw new AssentUnavailableError(gid ?? newGid(), 'closed', null);
-    }
-    this.count += 1;
+  async run<T>(gid: string | undefined, start: () => Promise<Initiator>, work: (initiator: Initiator) => Promise<T>): Promise<T> {
     try {
-      return await transaction();
-    } finally {
-      this.count -= 1;
-      if (this.count === 0) this.onIdle?.();
+      if (this.closing !== undefined) throw new AssentUnavailableError(gid ?? newGid(), 'closed', null);
+      const started = start();
+      const ended = started.then(work).finally(() => this.ends.delete(started));
+      this.ends.set(started, ended);
+      return await ended;
+    } catch (error) {
+      if (error instanceof AssentUnavailableError && error.code === 'closed') {
+        await this.closing;
+        await pause(CLOSED_ERROR_DELAY_MS);
+      }
+      throw error;
     }
   }
 
-  closeWhenEnded(close: () => Promise<void>): Promise<void> {
-    this.closing ??= this.untilIdle()
+  /** Waits only for the transactions that have already begun, so that a busy service is not held up. */
+  async finish(): Promise<void> {
+    if (this.ends.size === 0) return;
+    await settledWithin(FINISH_WITHIN_MS, this.ends.values());
+    // Their handlers have yet to reply.
+    await nextTurn();
+  }
+
+  /** The remaining transactions must not commit, because their replies could no longer be sent. */
+  abortAndClose(close: () => Promise<void>): Promise<void> {
+    if (this.closing !== undefined || this.ends.size === 0) return this.closing ?? close();
+    const aborts = [...this.ends.keys()].map(async (started) => (await started).abandon());
+    this.closing = settledWithin(ABORT_WITHIN_MS, aborts)
       .then(close)
       .finally(() => {
         // The client of a coordinator in the same process still works after it has been closed.
@@ -37,16 +55,10 @@ export class RunningTransactions {
       });
     return this.closing;
   }
+}
 
-  /** Only the first call waits, because several modules close the same client. */
-  private async untilIdle(): Promise<void> {
-    if (this.count === 0 || this.onIdle !== undefined) return;
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, FINISH_WITHIN_MS);
-      this.onIdle = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
-  }
+async function settledWithin(limitMs: number, promises: Iterable<Promise<unknown>>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  await Promise.race([Promise.allSettled(promises), new Promise((resolve) => (timer = setTimeout(resolve, limitMs)))]);
+  clearTimeout(timer);
 }

@@ -16,7 +16,7 @@ const WITHOUT_DEFAULTS = {
   extendsSlowTries: false,
   /** The initiator's `send` fails if it has no reply by the transaction's deadline. */
   limitsReplyWait: false,
-  /** A client that closes lets its running global transactions end first. */
+  /** A shutdown waits for the running global transactions, and a client that closes aborts the rest. */
   finishesTransactions: false,
   /** A modifying HTTP request in a `try` or `action` logs a warning. */
   warnsOfOutsideRequests: false,

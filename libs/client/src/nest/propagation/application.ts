@@ -3,6 +3,7 @@ import { checkPropagation, type PropagationOptions, type ServiceSettings } from 
 import { OptionError } from '@assent/protocol';
 import { isClientProxy } from '@assent/runtime/nest-internals';
 import {
+  type BeforeApplicationShutdown,
   type FactoryProvider,
   type InjectionToken,
   Logger,
@@ -12,6 +13,7 @@ import {
 } from '@nestjs/common';
 import { ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { AssentClient } from '../../assent-client.js';
+import { transactionsByClient } from '../../running-transactions.js';
 import { type Application, applicationsByClient } from '../../units/index.js';
 import { ErrorStatusInterceptor } from '../error-status.js';
 import { carryThroughAxios } from './axios.js';
@@ -43,7 +45,9 @@ export function propagate<Client extends object>(client: Client, options: Propag
   return client;
 }
 
-class PropagatingApplication implements Application, OnModuleInit, OnApplicationBootstrap, OnApplicationShutdown {
+class PropagatingApplication
+  implements Application, OnModuleInit, OnApplicationBootstrap, BeforeApplicationShutdown, OnApplicationShutdown
+{
   private readonly removals: (() => void)[] = [];
   private isPrepared = false;
   private hasWarned = false;
@@ -53,7 +57,7 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
     private readonly modules: ModulesContainer,
     private readonly options: PropagationOptions,
     readonly settings: ServiceSettings,
-    private readonly client: Partial<AssentClient>,
+    private readonly client: object,
   ) {}
 
   prepareClients(): void {
@@ -78,9 +82,12 @@ class PropagatingApplication implements Application, OnModuleInit, OnApplication
     prepareProxies(this.modules);
   }
 
-  async onApplicationShutdown(): Promise<void> {
-    // The requests of the transactions that are still running must carry them to the end.
-    if (this.settings.finishesTransactions) await this.client.close?.();
+  /** Nest closes its servers, its clients and TypeORM only after this hook. */
+  async beforeApplicationShutdown(): Promise<void> {
+    await transactionsByClient.get(this.client)?.finish();
+  }
+
+  onApplicationShutdown(): void {
     for (const remove of this.removals.splice(0)) remove();
     runningApplications.delete(this);
   }
