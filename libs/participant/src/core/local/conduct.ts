@@ -29,6 +29,8 @@ export class Conduct implements AttemptWatcher {
   busy: Error | undefined;
   /** True once the handler's function has returned or thrown. */
   hasEnded = false;
+  /** True while the handler's latest statement is the rollback of a transaction of its own. */
+  hasJustRolledBack = false;
   private readonly refusals: Refusal[] = [];
   private hasOwnLimit = false;
   private firstLateWriteAtMs: number | undefined;
@@ -101,6 +103,7 @@ export class Conduct implements AttemptWatcher {
 
   /** Call this for each of the handler's statements that its transaction sends. One statement makes good one refusal. */
   noteSent(sql: string, values: unknown): void {
+    this.hasJustRolledBack = false;
     this.hasOwnLimit ||= limitSetBy(sql, values) === 'transaction';
     const index = this.refusals.findIndex(({ statement }) => isDeepStrictEqual(statement, [sql, values ?? []]));
     if (index < 0) return;

@@ -15,6 +15,8 @@ const WARNINGS = {
     'code that it started tried to write after the rollback, and was refused. If that work is independent of the transaction, wrap it in outsideHandler().',
   longLived:
     'code that it started has kept writing since the rollback, so it counts as independent and is no longer refused. Start it in outsideHandler().',
+  swallowedRollback:
+    'it has rolled back its own transaction and returned nothing, which counts as a success. Let the catch block rethrow its error, or return a value if the rollback is intended.',
   secondPool:
     'a write or transaction on a second pool is not rolled back, and is repeated by a retry. Use tx, or wrap it in outsideHandler() if that is intended.',
 };

@@ -9,7 +9,7 @@ import {
   ResultError,
   resultText,
 } from '../../core/barrier/index.js';
-import { bothNames, nameHandler, type Oversight, settleResult, type Transactions } from '../../core/local/index.js';
+import { bothNames, conductOf, nameHandler, type Oversight, settleResult, type Transactions } from '../../core/local/index.js';
 import type { Branch, BranchOp, Handler } from '../contract/declarations.js';
 import type { CheckedPayload } from '../contract/payload.js';
 import type { BranchContract } from '../contract/registry.js';
@@ -106,6 +106,8 @@ export class HandlerCalls {
   /** Applies the option `isFailure`. The handler may have caught a passing error of its database, which takes precedence. */
   private requireSuccess(result: unknown, { contract, op }: VerifiedCall, fields: CallFields): void {
     const { settings, transactions, warn } = this.parts;
+    const conduct = result === undefined && settings.doubtsResults ? conductOf(currentAttempt()) : undefined;
+    if (conduct?.hasJustRolledBack) conduct.report('swallowedRollback', '');
     let rejection: BusinessRejection | undefined;
     try {
       rejection = rejectionIn(result, settings, (message) => warn(`${contract} ${op}: ${message}`, fields));

@@ -6,7 +6,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { noteRefusal, Scope, withoutScopes } from '@assent/context';
 import { connectionOf, markReleased, setTransactionDepth, transactionDepthOf } from '@assent/database/typeorm';
 import { type QueryRunner, QueryRunnerAlreadyReleasedError } from 'typeorm';
-import { StatementForbiddenError } from '../../../core/local/index.js';
+import { conductOf, StatementForbiddenError } from '../../../core/local/index.js';
 import { requireNestedLevel } from '../isolation.js';
 import { bypassHooks, isOwnRunner, type Statement } from '../query-runners.js';
 import { type InnerTransaction, joinableOn, type SharedTransaction } from './shared-transaction.js';
@@ -126,6 +126,8 @@ class JoinedRunner {
     await runner.broadcaster.broadcast('BeforeTransactionRollback');
     await this.transaction.rollBack(inner);
     this.setInner(undefined);
+    const conduct = conductOf(this.transaction.attempt);
+    if (conduct !== undefined) conduct.hasJustRolledBack = true;
     this.isSpent = this.call !== undefined;
     await notified.withLabel(runner, () => runner.broadcaster.broadcast('AfterTransactionRollback'));
   }

@@ -1,0 +1,39 @@
+/** A service whose `catch` block rolls its query runner back, and does not rethrow. */
+import { openSqlite } from '../../../../test/support/data-sources.js';
+import {
+  fail,
+  Note,
+  reject,
+  type ScriptedService,
+  startScriptedService,
+  TRANSACTIONAL,
+} from '../../../../test/support/scripted-service.js';
+
+let service: ScriptedService;
+afterEach(() => service.close());
+
+async function save(check?: () => Promise<unknown>): Promise<void> {
+  const runner = service.dataSource.createQueryRunner();
+  await runner.startTransaction();
+  try {
+    await runner.manager.insert(Note, { name: 'order' });
+    await check?.();
+    await runner.commitTransaction();
+  } catch {
+    await runner.rollbackTransaction();
+  } finally {
+    await runner.release();
+  }
+}
+
+it.each([
+  ['warns of a step that ends with it', '0.7', () => save(fail), 'succeeded', true],
+  ['does not warn of a commit', '0.7', () => save(), 'succeeded', false],
+  ['does not warn of a step that tries again', '0.7', () => save(fail).then(() => save()), 'succeeded', false],
+  ['does not warn of a step that then rejects', '0.7', () => save(fail).then(reject), 'SOLD_OUT', false],
+  ['does not warn under the earlier defaults', '0.6', () => save(fail), 'succeeded', false],
+] as const)('%s', async (_name, defaults, script, outcome, warns) => {
+  service = await startScriptedService(openSqlite(), { ...TRANSACTIONAL, defaults });
+  expect(await service.step(script)).toBe(outcome);
+  expect(service.logged().includes('has rolled back its own transaction')).toBe(warns);
+});
