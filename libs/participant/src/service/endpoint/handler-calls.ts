@@ -107,7 +107,8 @@ export class HandlerCalls {
   private requireSuccess(result: unknown, { contract, op }: VerifiedCall, fields: CallFields): void {
     const { settings, transactions, warn } = this.parts;
     const conduct = result === undefined && settings.doubtsResults ? conductOf(currentAttempt()) : undefined;
-    if (conduct?.hasJustRolledBack) conduct.report('swallowedRollback', '');
+    // After a failure of the database, the call is retried instead.
+    if (conduct?.hasJustRolledBack && currentAttempt()?.failure === undefined) conduct.report('swallowedRollback', '');
     let rejection: BusinessRejection | undefined;
     try {
       rejection = rejectionIn(result, settings, (message) => warn(`${contract} ${op}: ${message}`, fields));

@@ -1,4 +1,5 @@
 /** A service whose `catch` block rolls its query runner back, and does not rethrow. */
+import { noteFailure } from '@assent/context';
 import { openSqlite } from '../../../../test/support/data-sources.js';
 import {
   fail,
@@ -26,11 +27,17 @@ async function save(check?: () => Promise<unknown>): Promise<void> {
   }
 }
 
+function loseDatabase(): Promise<never> {
+  noteFailure(new Error('The database has failed.'));
+  return fail();
+}
+
 it.each([
   ['warns of a step that ends with it', '0.7', () => save(fail), 'succeeded', true],
   ['does not warn of a commit', '0.7', () => save(), 'succeeded', false],
   ['does not warn of a step that tries again', '0.7', () => save(fail).then(() => save()), 'succeeded', false],
   ['does not warn of a step that then rejects', '0.7', () => save(fail).then(reject), 'SOLD_OUT', false],
+  ['does not warn of a step that will be retried', '0.7', () => save(loseDatabase), 'failed', false],
   ['does not warn under the earlier defaults', '0.6', () => save(fail), 'succeeded', false],
 ] as const)('%s', async (_name, defaults, script, outcome, warns) => {
   service = await startScriptedService(openSqlite(), { ...TRANSACTIONAL, defaults });
