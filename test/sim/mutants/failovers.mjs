@@ -45,4 +45,16 @@ export const failoverMutants = [
     original: 'this.add(parent);',
     mutated: ';',
   },
+  {
+    name: "counts a child's wait for a lost connection against a parent that is elsewhere",
+    file: `${engine}/driver/stall-notices.ts`,
+    original: 'this.tell(code.parent.gid, forMs);',
+    mutated: ';',
+  },
+  {
+    name: "counts a holder's wait for a lost connection against the waiters for its lock",
+    file: `${engine}/driver/stall-notices.ts`,
+    original: 'of waiters) this.tell(gid, forMs);',
+    mutated: 'of waiters);',
+  },
 ];

@@ -1,5 +1,6 @@
 import { FailoverWorld } from '../../test/failover-world.js';
-import { initiatorTcc, tcc, withDeadline } from '../../test/requests.js';
+import { codeSaga, initiatorTcc, tcc, under, withDeadline } from '../../test/requests.js';
+import { names, step } from '../../test/sagas.js';
 import type { FlushResult } from '../transaction-store.js';
 
 /** An order with a deadline of one second, whose first call of `op` has just failed. */
@@ -71,4 +72,26 @@ it.each<[string, FlushResult]>([
   await world.clock.advance(500);
   expect(world.branches.sent.at(-1)).toBe(lastCall);
   await world.clock.settled(begun);
+});
+
+it('gives an idle parent the time of a cut only once, however many of its children have lost it', async () => {
+  const world = new FailoverWorld();
+  const { engine, store } = await world.start('a');
+  const child = { child: 'order.checkout', payload: {} };
+  world.branches.otherwise(({ gid, op, payload }) => {
+    if (op !== 'next') return { kind: op === 'action' ? 'fails' : 'succeeds' };
+    if (gid === 'g') return names({ one: child, two: child, three: child });
+    return names(JSON.parse(payload).journal.length === 0 ? { nap: { sleepMs: 45_000 } } : { pay: step('pay') });
+  });
+  await world.clock.settled(engine.begin(withDeadline(60_000, under('patient', codeSaga('g')))));
+  await world.clock.advance(44_000);
+  await world.clock.until('all pay', () => world.branches.sent.filter((call) => call.endsWith('pay action 1')).length === 3);
+  expect(world.row('g').owner).toBeNull();
+  store.cut();
+  await world.clock.advance(3_000);
+  store.reconnect();
+  await world.clock.advance(13_000);
+  expect(world.statusOf('g')).toBe('active');
+  await world.clock.advance(4_000);
+  expect(world.statusOf('g')).toMatch(/^abort/);
 });

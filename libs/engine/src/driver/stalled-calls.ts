@@ -8,6 +8,7 @@
  */
 import type { ActiveTransaction } from './active-transaction.js';
 import type { DriverLoop, DriverPorts } from './driver-ports.js';
+import { StallNotices } from './stall-notices.js';
 
 /** A longer stall is an outage, which counts towards deadlines. This covers a cut of three seconds and the writer's backoff after it. */
 const MAX_EXCUSED_MS = 5_000;
@@ -23,11 +24,17 @@ interface Stall {
 export class StalledCalls {
   /** `null` for a transaction that waits for the lease. */
   private readonly stalls = new Map<ActiveTransaction, Stall | null>();
+  private readonly notices: StallNotices;
 
   constructor(
     private readonly ports: DriverPorts,
     private readonly host: DriverLoop,
-  ) {}
+  ) {
+    this.notices = new StallNotices(ports, (gid) => {
+      const active = host.find(gid);
+      return active !== undefined && this.stalls.has(active);
+    });
+  }
 
   /** True while no call may be sent. */
   get mustWait(): boolean {
@@ -38,6 +45,7 @@ export class StalledCalls {
   add(active: ActiveTransaction): void {
     const { lease, clock } = this.ports;
     if (this.stalls.has(active)) return;
+    if (this.stalls.size === 0) this.notices.stallBegins();
     const sinceMs = clock.monotonicMs();
     this.stalls.set(active, lease.isValid() ? { sinceMs, excusedUntilMs: sinceMs } : null);
     const link = active.current.definition.code?.parent;
@@ -52,8 +60,10 @@ export class StalledCalls {
 
   /** Ends the stall of a transaction, if it has one. Returns true if its plan may have changed. */
   end(active: ActiveTransaction): boolean {
+    const stall = this.stalls.get(active);
     const isExcused = this.excuse(active);
     this.forget(active);
+    if (stall && isExcused) this.notices.passOn(active.current, Math.round(stall.excusedUntilMs - stall.sinceMs));
     return isExcused;
   }
 
