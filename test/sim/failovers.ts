@@ -5,7 +5,7 @@ import { type History, names, refuses, returns, step } from '../../libs/engine/t
 import type { Reply } from '../../libs/engine/test/scripted-branches.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
 import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
-import { abortedWaiters } from './stall-waiters.js';
+import { abortedCallers, abortedWaiters } from './stall-waiters.js';
 
 const CUT_MS = 2_000;
 const AFTERMATH_MS = 40_000;
@@ -14,7 +14,11 @@ const AFTERMATH_MS = 40_000;
 export async function runFailoverWorlds(seed: number): Promise<readonly string[]> {
   const undisturbed = [...(await committedOrders(seed, 'steady')), ...(await committedFunctions(seed, 'steady'))];
   const afterCut = [...(await committedOrders(seed, 'cut')), ...(await committedFunctions(seed, 'cut'))];
-  const aborted = [...undisturbed.filter((gid) => !afterCut.includes(gid)), ...(await abortedWaiters(seed))];
+  const aborted = [
+    ...undisturbed.filter((gid) => !afterCut.includes(gid)),
+    ...(await abortedWaiters(seed)),
+    ...(await abortedCallers(seed)),
+  ];
   return [...aborted.map((gid) => `${gid} has aborted only because of a short cut`), ...(await loseCommits(seed))];
 }
 

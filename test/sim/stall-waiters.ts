@@ -1,8 +1,8 @@
-/** A world in which orders wait for a payment that a short cut delays: behind its lock, or as its parent on another node. */
+/** Worlds in which orders wait for a payment that a short cut delays: behind its lock, as its parent on another node, or as its caller. */
 import { childGidOf, lockOf } from '@assent/protocol';
 import type { BeginRequest } from '../../libs/engine/src/api.js';
 import { FailoverWorld } from '../../libs/engine/test/failover-world.js';
-import { codeSaga, saga, under, withDeadline } from '../../libs/engine/test/requests.js';
+import { branch, codeSaga, initiatorTcc, saga, under, withDeadline } from '../../libs/engine/test/requests.js';
 import { type History, names, refuses, returns, step } from '../../libs/engine/test/sagas.js';
 import type { Reply } from '../../libs/engine/test/scripted-branches.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
@@ -20,9 +20,9 @@ export async function abortedWaiters(seed: number): Promise<readonly string[]> {
   const [payer, other] = [await world.start('payer'), await world.start('other')];
   // After the longer time, the parent has left its node's memory.
   const approvalMs = random.pick([1_500, 45_000]);
-  world.branches.otherwise(({ op, branch, attempt, payload }) => {
+  world.branches.otherwise(({ op, branch: id, attempt, payload }) => {
     if (op === 'next') return payAfterApproval(JSON.parse(payload) as History, approvalMs + LIMIT_MS);
-    if (branch !== 'pay' || op !== 'action') return returns();
+    if (id !== 'pay' || op !== 'action') return returns();
     return attempt === 1 ? { kind: 'fails' } : { ...returns(), afterMs: PAYMENT_MS };
   });
   await world.clock.settled(other.engine.begin(under('patient', codeSaga('parent'))));
@@ -48,6 +48,24 @@ export async function abortedWaiters(seed: number): Promise<readonly string[]> {
   const gids = ['parent', 'holder', ...waiters];
   await world.allFinal(gids);
   return gids.filter((gid) => world.statusOf(gid) !== 'committed');
+}
+
+/** Returns the caller if it gives up on its try. Like the client, it may split its wait, and keeps the time on its own clock. */
+export async function abortedCallers(seed: number): Promise<readonly string[]> {
+  const random = new SimRandom(seed);
+  const world = new FailoverWorld(seed);
+  const { engine, store } = await world.start('node');
+  world.branches.otherwise(({ attempt }) => (attempt === 1 ? { kind: 'fails' } : { ...returns(), afterMs: PAYMENT_MS }));
+  await world.clock.settled(engine.begin(initiatorTcc('caller')));
+  const register = (waitMs: number) => engine.register('caller', { branch: branch('pay', { hash: 'pay' }), waitMs });
+  const endMs = world.clock.monotonicMs() + LIMIT_MS;
+  const registered = register(random.pick([1_000, LIMIT_MS])).then(() => register(Math.max(0, endMs - world.clock.monotonicMs())));
+  await world.clock.until('the payment is called', () => world.branches.sent.length > 0);
+  store.cut();
+  await world.clock.advance(CUT_MS);
+  store.reconnect();
+  const { forward } = await world.clock.settled(registered);
+  return forward?.outcome === 'succeeded' ? [] : ['caller'];
 }
 
 function payAfterApproval({ payload, journal, steps }: History, timeoutMs: number): Reply {

@@ -57,4 +57,10 @@ export const failoverMutants = [
     original: 'of waiters) this.tell(gid, forMs);',
     mutated: 'of waiters);',
   },
+  {
+    name: "counts a try's wait for a lost connection against its caller",
+    file: `${engine}/driver/registration.ts`,
+    original: 'driver.calls.stalled.lostMs(active, branch)',
+    mutated: '0',
+  },
 ];

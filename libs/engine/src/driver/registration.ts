@@ -5,9 +5,13 @@ import type { Scheduler, TimerTarget } from '../time.js';
 import type { ActiveTransaction, Watcher } from './active-transaction.js';
 import type { Driver } from './driver.js';
 
+/** Less than the five seconds by which the client's request timeout exceeds its wait by default. */
+const MAX_EXTENSION_MS = 4_000;
+
 /**
  * Waits for the try of a newly registered branch, because the response to the registration contains its outcome. Resolves when the try has
  * finished, when the transaction is decided, or after `waitMs`. If a rejected try aborts the transaction, the abort is durable by then.
+ * A short stall extends the wait, because a caller whose wait ends aborts its order.
  */
 export async function endOfTry(
   driver: Driver,
@@ -16,9 +20,15 @@ export async function endOfTry(
   branch: string,
   waitMs: number,
 ): Promise<void> {
-  const watch = new RegistrationWatch(branch, waitMs, scheduler);
-  if (!watch.observe(active.current)) active.watchers.push(watch);
-  await watch.ended;
+  let leftMs = waitMs;
+  let extendedMs = 0;
+  do {
+    const watch = new RegistrationWatch(branch, leftMs, scheduler);
+    if (!watch.observe(active.current)) active.watchers.push(watch);
+    await watch.ended;
+    leftMs = Math.min(driver.calls.stalled.lostMs(active, branch), MAX_EXTENSION_MS) - extendedMs;
+    extendedMs += leftMs;
+  } while (leftMs > 0 && waitMs > 0 && active.isInMemory && !hasOutcome(active.current, branch));
   if (active.isInMemory && active.current.status !== active.durable?.status) await driver.durablyRepeated(active);
 }
 

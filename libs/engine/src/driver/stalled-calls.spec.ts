@@ -1,5 +1,5 @@
 import { FailoverWorld } from '../../test/failover-world.js';
-import { codeSaga, initiatorTcc, tcc, under, withDeadline } from '../../test/requests.js';
+import { branch, codeSaga, initiatorTcc, tcc, under, withDeadline } from '../../test/requests.js';
 import { names, step } from '../../test/sagas.js';
 import type { FlushResult } from '../transaction-store.js';
 
@@ -94,4 +94,35 @@ it('gives an idle parent the time of a cut only once, however many of its childr
   expect(world.statusOf('g')).toBe('active');
   await world.clock.advance(4_000);
   expect(world.statusOf('g')).toMatch(/^abort/);
+});
+
+describe('the wait for a try that always fails', () => {
+  async function aWaitDuringCut(cutMs: number) {
+    const world = new FailoverWorld();
+    const { engine, store } = await world.start('a');
+    world.branches.otherwise(() => ({ kind: 'fails' }));
+    await world.clock.settled(engine.begin(initiatorTcc('g')));
+    const waitFor = async (id: string, waitMs: number) => {
+      const startMs = world.clock.monotonicMs();
+      await engine.register('g', { branch: branch(id, { hash: id }), waitMs });
+      return world.clock.monotonicMs() - startMs;
+    };
+    const waited = waitFor('pay', 2_000);
+    await world.clock.until('the try is sent', () => world.branches.sent.length > 0);
+    store.cut();
+    await world.clock.advance(cutMs);
+    store.reconnect();
+    return { world, waitFor, waitedMs: await world.clock.settled(waited) };
+  }
+
+  it('ends within four more seconds during a long outage', async () => {
+    expect((await aWaitDuringCut(8_000)).waitedMs).toBeLessThan(6_100);
+  });
+
+  it('is extended by a cut, unlike a mere look at it and the wait for a later try', async () => {
+    const { world, waitFor, waitedMs } = await aWaitDuringCut(2_000);
+    expect(waitedMs).toBeGreaterThan(2_500);
+    expect(await world.clock.settled(waitFor('pay', 0))).toBeLessThan(100);
+    expect(await world.clock.settled(waitFor('later', 1_000))).toBeLessThan(1_100);
+  });
 });

@@ -24,6 +24,8 @@ interface Stall {
 export class StalledCalls {
   /** `null` for a transaction that waits for the lease. */
   private readonly stalls = new Map<ActiveTransaction, Stall | null>();
+  /** By branch, the excused time since its registration. It outlasts the stall, because a wait for a try can take several requests. */
+  private readonly excusedMs = new WeakMap<ActiveTransaction, ReadonlyMap<string, number>>();
   private readonly notices: StallNotices;
 
   constructor(
@@ -58,6 +60,13 @@ export class StalledCalls {
     return this.shortStallOf(active) === null ? 0 : RECHECK_MS;
   }
 
+  /** The time that a branch has lost in short stalls, including one that has not ended. */
+  lostMs(active: ActiveTransaction, branch: string): number {
+    const stall = this.shortStallOf(active);
+    const runningMs = stall === null ? 0 : Math.ceil(this.ports.clock.monotonicMs() - stall.excusedUntilMs);
+    return runningMs + (this.excusedMs.get(active)?.get(branch) ?? 0);
+  }
+
   /** Ends the stall of a transaction, if it has one. Returns true if its plan may have changed. */
   end(active: ActiveTransaction): boolean {
     const stall = this.stalls.get(active);
@@ -73,6 +82,8 @@ export class StalledCalls {
     if (stall === null) return false;
     const forMs = Math.ceil(this.ports.clock.monotonicMs() - stall.excusedUntilMs);
     stall.excusedUntilMs += forMs;
+    const before = this.excusedMs.get(active);
+    this.excusedMs.set(active, new Map(active.current.definition.branches.map(({ id }) => [id, (before?.get(id) ?? 0) + forMs])));
     this.host.stepOnly(active, { kind: 'stalled', forMs, atMs: this.ports.time.nowMs() });
     return true;
   }
