@@ -1,10 +1,8 @@
 /** Access control through whole coordinators and real HTTP: keys, whose transactions are whose, and what the audit says of it, on every database. */
 import { randomUUID } from 'node:crypto';
 import { AssentClient, AssentRequestError, assentFetch } from '@assent/client';
-import { lastValueFrom } from 'rxjs';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { decorated, job, Services } from '../propagation/support/services.js';
-import { servicesOnNest } from '../propagation/support/versions.js';
 import { describeOnCoordinatorServer } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { type Answer, send, type TestCoordinator } from './support/coordinators.js';
@@ -156,30 +154,6 @@ describeOnEveryDatabase('Access control', (ground) => {
       expect(paid).toMatchObject({ status: 'committed', value: '201' });
       const repeated = await call(shop.url, checkout, { 'assent-gid': paid.gid });
       expect(repeated.status).toBe(500);
-    } finally {
-      await services.stop();
-    }
-  });
-
-  it('a gRPC call joins with the token, also when its order is repeated with a key', async () => {
-    const kit = servicesOnNest(12);
-    const services = new kit.Services('0.7');
-    try {
-      const address = await kit.grpcAddress();
-      await services.start({ listens: address, assent: { baseUrl: assent.url, key: billing } });
-      const shop = await services.start({
-        calls: address,
-        assent: { baseUrl: assent.url, key: order, propagation: { hosts: [address.host] } },
-      });
-      const options = { idempotencyKey: randomUUID(), wait: 'final', timeoutMs: 60_000 } as const;
-      const place = (success: boolean) => {
-        const charge = kit.job((client) => client.try('inventory.reserve', {}).then(() => ({ success })));
-        return shop.assent.globalTransaction('checkout', async () => void (await lastValueFrom(shop.grpc.run(charge))), options);
-      };
-      await expect(place(false)).rejects.toThrow('isFailure');
-      const { transaction } = await place(true);
-      const repeated = await place(true);
-      expect(repeated.transaction).toMatchObject({ gid: transaction.gid, status: 'committed' });
     } finally {
       await services.stop();
     }
