@@ -90,6 +90,22 @@ describe('a history above 1 MiB', () => {
     expect(tx.decision?.reason?.code).toBe('history_too_large');
   });
 
+  it('includes the details of a rejection', () => {
+    const details = JSON.stringify({ text: text(MAX_HISTORY_BYTES) });
+    const { tx } = saga({}, standard).request({ a: STEP }).call('a', { kind: 'rejected', refusal: REFUSED.refused, details });
+    expect(tx.decision?.reason?.code).toBe('history_too_large');
+  });
+
+  it('is measured to the byte', () => {
+    const after = (chars: number) =>
+      sagaWithoutJournal(standard)
+        .request({ a: STEP, b: STEP })
+        .call('a')
+        .call('b', withResult('x'.repeat(chars)));
+    const room = MAX_HISTORY_BYTES - historyOf(after(0).tx).length;
+    expect([after(room).tx.status, after(room + 1).tx.status]).toEqual(['active', 'aborting']);
+  });
+
   it('parks the function under a policy that parks, but not during its call', () => {
     const start = () => saga({ payload }).request({ a: STEP, b: STEP });
     expect(start().call('a', large).tx).toMatchObject({ status: 'active', next: { state: PARKED, calls: 1 } });
