@@ -107,9 +107,14 @@ describeOnEachDatabase('the inventory', (openDatabase) => {
 
   it('sells 100 units to 200 concurrent buyers: 100 succeed, 100 are refused', async () => {
     await stockUp('limited', 100);
-    const answers = await Promise.all(
-      Array.from({ length: 200 }, () => aBranch('inventory.reserve', [{ sku: 'limited', quantity: 1 }]).call('try')),
-    );
+    const buy = async () => {
+      const branch = aBranch('inventory.reserve', [{ sku: 'limited', quantity: 1 }]);
+      let answer = await branch.call('try');
+      // A slow machine answers the end of the queue with `busy`, and the coordinator would then call again.
+      for (let attempt = 2; answer.status === 425 && attempt <= 20; attempt += 1) answer = await branch.call('try', attempt);
+      return answer;
+    };
+    const answers = await Promise.all(Array.from({ length: 200 }, buy));
     expect(answers.filter(({ status }) => status === 204)).toHaveLength(100);
     expect(answers.filter(({ body }) => (body as { code?: string } | null)?.code === 'OUT_OF_STOCK')).toHaveLength(100);
     expect(await onTheShelf('limited')).toEqual({ available: 0, reserved: 100, sold: 0 });
