@@ -26,6 +26,7 @@ const WAIT_MS = 1_000;
 const SUSPICION_MS = 5_000;
 /** The limits on the number of traits (see `traitsOf`), per call and in total. */
 const MAX_TRAITS = { each: 100, all: 10_000 };
+const MAX_SLOW_CALLS = 1_000;
 
 /**
  * The result of a trial run of an `@OnMovement` handler. `alone` means that the handler is slow but not blocked, so the call runs
@@ -48,8 +49,10 @@ export class RecorderTrials {
   private isLookingAgain = false;
   private neededUntilMs = 0;
   private slowUntilMs = 0;
-  /** The results for the calls whose recorder was blocked or slow. */
-  private readonly found = new Map<string, 'locked' | 'alone'>();
+  /** The calls whose trial has timed out. */
+  private readonly blocked = new Set<string>();
+  /** The latest calls that were only slow. They outlast `SUSPICION_MS`, because a recheck and the wait for the retry can take longer. */
+  private readonly slowCalls = new Set<string>();
   /** For each trait, the time at which a call with that trait last passed a trial, or 0 if only blocked calls have had it. */
   private readonly freeAtMs = new Map<string, number>();
   /** Runs a trial outside any request's async context, because it belongs to no single request. */
@@ -64,7 +67,7 @@ export class RecorderTrials {
   /** Requires trials for all recorded calls, from now until recorders are no longer being blocked. */
   begin(): void {
     if (this.neededUntilMs < performance.now() || this.freeAtMs.size > MAX_TRAITS.all) {
-      this.found.clear();
+      this.blocked.clear();
       this.freeAtMs.clear();
     }
     this.neededUntilMs = performance.now() + SUSPICION_MS;
@@ -86,9 +89,11 @@ export class RecorderTrials {
 
   /** Returns the result of a call's trial, running one if necessary. Never rejects. */
   endOf(call: MovingCall): Promise<TrialEnd> {
-    const found = this.found.get(keyOf(call));
-    if (found === 'locked') void this.outside(() => this.lookAgain(call));
-    if (found !== undefined) return Promise.resolve(found);
+    if (this.slowCalls.has(keyOf(call))) return Promise.resolve('alone');
+    if (this.blocked.has(keyOf(call))) {
+      void this.outside(() => this.lookAgain(call));
+      return Promise.resolve('locked');
+    }
     return new Promise((settle) => {
       this.waiting.push({ call, traits: traitsOf(call), isAlone: false, sinceMs: performance.now(), settle });
       if (this.running < MAX_TRIALS) void this.outside(() => this.runAll());
@@ -138,7 +143,7 @@ export class RecorderTrials {
   /** Marks a call and its traits as blocked, except for traits of calls that have passed since this trial began. */
   private blame({ call, traits, settle }: Trial, beganMs: number): void {
     this.begin();
-    this.found.set(keyOf(call), 'locked');
+    this.blocked.add(keyOf(call));
     settle('locked');
     for (const trait of traits) if ((this.freeAtMs.get(trait) ?? 0) < beganMs) this.freeAtMs.set(trait, 0);
     if (this.kind === 'handler' && !this.isSlow) void this.lookAgain(call);
@@ -151,14 +156,18 @@ export class RecorderTrials {
     if ((await this.run([call], MAX_DURATION_MS)) === 'locked') this.begin();
     else if ((await this.run([call], PATIENCE_MS[this.kind])) !== 'free') this.setApart(call);
     // The other blocked calls were probably waiting for the same lock.
-    else for (const [key, end] of this.found) if (end === 'locked') this.found.delete(key);
+    else this.blocked.clear();
     this.isLookingAgain = false;
   }
 
   private setApart(call: MovingCall): void {
-    this.found.set(keyOf(call), 'alone');
+    this.slowCalls.add(keyOf(call));
+    const [oldest = ''] = this.slowCalls;
+    if (this.slowCalls.size > MAX_SLOW_CALLS) this.slowCalls.delete(oldest);
+    // Without this, the retry would join a group first, and hold it up.
+    this.neededUntilMs = performance.now() + SUSPICION_MS;
     // One slow call says little about the others, which would lose their protection against a locked row.
-    if (this.kind === 'handler' && this.found.size >= MAX_TRIALS) this.noteSlow();
+    if (this.kind === 'handler' && this.blocked.size >= MAX_TRIALS) this.noteSlow();
   }
 
   /** Runs one trial. Errors other than timeouts count as `free`, because the group will encounter and handle them itself. */

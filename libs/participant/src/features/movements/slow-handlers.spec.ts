@@ -30,3 +30,14 @@ it.each([
   await until('the first call is known to be slow', async () => (await trials.endOf(callOf('a'))) === 'alone');
   expect(trials.isNeededFor(callOf('next'))).toBe(isNeeded);
 });
+
+it.each(['handler', 'movements'] as const)('runs a slow call of %s alone, however late its retry is', async (kind) => {
+  const clock = jest.spyOn(performance, 'now').mockReturnValue(1);
+  const trials = new RecorderTrials({ isRecorded: () => true, record: async () => undefined }, slowDatabase as never, kind);
+  trials.begin();
+  await until('the call is known to be slow', async () => (await trials.endOf(callOf('a'))) === 'alone');
+  clock.mockReturnValue(60_000);
+  trials.begin();
+  expect(await trials.endOf(callOf('a'))).toBe('alone');
+  expect(await trials.endOf(callOf('b'))).toBe('locked');
+});
