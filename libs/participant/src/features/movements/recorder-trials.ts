@@ -49,6 +49,7 @@ export class RecorderTrials {
   private isLookingAgain = false;
   private neededUntilMs = 0;
   private slowUntilMs = 0;
+  private maybeSlowUntilMs = 0;
   /** The calls whose trial has timed out. */
   private readonly blocked = new Set<string>();
   /** The latest calls that were only slow. They outlast `SUSPICION_MS`, because a recheck and the wait for the retry can take longer. */
@@ -166,8 +167,12 @@ export class RecorderTrials {
     if (this.slowCalls.size > MAX_SLOW_CALLS) this.slowCalls.delete(oldest);
     // Without this, the retry would join a group first, and hold it up.
     this.neededUntilMs = performance.now() + SUSPICION_MS;
-    // One slow call says little about the others, which would lose their protection against a locked row.
-    if (this.kind === 'handler' && this.blocked.size >= MAX_TRIALS) this.noteSlow();
+    if (this.kind === 'handler' && this.blocked.size >= MAX_TRIALS) {
+      // One slow call says little about the others, which may wait for a locked row. The next recheck tells.
+      if (this.maybeSlowUntilMs > performance.now()) this.noteSlow();
+      this.maybeSlowUntilMs = performance.now() + MAX_DURATION_MS + SUSPICION_MS;
+    }
+    this.blocked.delete(keyOf(call));
   }
 
   /** Runs one trial. Errors other than timeouts count as `free`, because the group will encounter and handle them itself. */

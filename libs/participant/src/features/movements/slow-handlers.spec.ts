@@ -20,14 +20,16 @@ const callOf = (gid: string) => ({ cause: { gid, branch: 'a', op: 'try', payload
 afterEach(() => jest.restoreAllMocks());
 
 it.each([
-  [['a'], true],
-  [['a', 'b', 'c'], false],
-])('after the slow calls %j, the next call needs a trial: %s', async (gids, isNeeded) => {
+  ['one slow call', ['a'], ['a'], true],
+  ['slow calls one after another', [], ['a', 'b', 'c', 'd'], true],
+  ['one slow call among blocked ones', ['a', 'b', 'c', 'd'], ['a'], true],
+  ['two slow calls among blocked ones', ['a', 'b', 'c', 'd'], ['a', 'b'], false],
+])('decides whether trials go on after %s', async (_, gids, rechecked, isNeeded) => {
   jest.spyOn(performance, 'now').mockReturnValue(1);
   const trials = new RecorderTrials({ isRecorded: () => true, record: async () => undefined }, slowDatabase as never, 'handler');
   trials.begin();
   await Promise.all(gids.map((gid) => trials.endOf(callOf(gid))));
-  await until('the first call is known to be slow', async () => (await trials.endOf(callOf('a'))) === 'alone');
+  for (const gid of rechecked) await until(`${gid} is known to be slow`, async () => (await trials.endOf(callOf(gid))) === 'alone');
   expect(trials.isNeededFor(callOf('next'))).toBe(isNeeded);
 });
 
