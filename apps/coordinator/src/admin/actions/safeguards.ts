@@ -65,7 +65,7 @@ export function effectHash({ before, after, effect, payloads }: ActionPreview): 
 export function refuseLocalCommitInJob(view: TransactionView): void {
   const local = localTransactionOf(view, commitBranch);
   if (local === undefined || view.decision !== null) return;
-  const detail = `A job cannot resolve the ${local}. Look for each gid in the initiator's branch_barrier, and resolve it singly.`;
+  const detail = `A job cannot resolve the ${local}. Resolve each transaction singly; its preview says what to look for.`;
   throw new ApiError('past_pivot', detail, { gid: view.gid });
 }
 

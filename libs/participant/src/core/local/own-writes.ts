@@ -22,7 +22,8 @@ const PROBLEMS: Readonly<Record<ReturnType<Writer['role']>, string>> = {
     'outsideTransaction if it must stay. Call commitWith last and only on success, move all your writes into it, each with its check, ' +
     'and delete the compensations of calls that are now branches. A pending or failed mark goes into outsideTransaction, ' +
     'but a pending row that commitWith does not update needs a branch. On a failure, throw or set isFailure, because a method that ' +
-    'returns commits. Make every call that the order needs a branch, and publish events after commitWith or through the outbox.',
+    'returns commits. Make every call that the order needs a branch, and publish events after commitWith or through the outbox. ' +
+    'If a broker can deliver the order again, set idempotencyKey.',
   committed:
     'after commitWith, so a crash can lose that write although the transaction has committed. Move it into commitWith, or into ' +
     'outsideTransaction if it may be lost.',
