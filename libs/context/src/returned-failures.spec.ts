@@ -1,5 +1,5 @@
 /** Which results are failures, which are doubtful, and which functions a service may give as `isFailure`. */
-import { type IsFailure, judgeResult, rejectionOfResult, serviceFailureRule } from './returned-failures.js';
+import { type IsFailure, judgeRefusable, judgeResult, rejectionOfResult, serviceFailureRule } from './returned-failures.js';
 
 const ASKING = { doubtsResults: true };
 const fail = () => {
@@ -45,6 +45,17 @@ it.each<unknown>([
   { id: 7, status: 500, isRetried: false, error: 'The webhook has failed' },
 ])('does not doubt %p', (result) => {
   expect(judgeResult(result, ASKING)).toBe('success');
+});
+
+it('doubts false only from code that may refuse, unless the application has chosen otherwise', () => {
+  const settings = { ...ASKING, doubtsFalse: true };
+  expect(judgeRefusable(false, settings)).toBe('doubtful');
+  expect(judgeResult(false, settings)).toBe('success');
+  expect(judgeRefusable(false, ASKING)).toBe('success');
+  expect(judgeRefusable(false, { ...settings, isFailure: false })).toBe('success');
+  expect(judgeRefusable(false, { ...settings, isFailure: () => false })).toBe('success');
+  expect([0, '', null, true].map((result) => judgeRefusable(result, settings))).toEqual(Array(4).fill('success'));
+  expect(judgeRefusable({ ok: false }, settings)).toBe('doubtful');
 });
 
 it('passes primitives to isFailure, but neither undefined nor null', () => {
