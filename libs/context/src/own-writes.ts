@@ -3,10 +3,11 @@
  * (docs/internals/participants.md#own-writes). A test coordinator uses the same places to inject its faults.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { ProductionSettings } from './production.js';
 import { type OpenScope, Scope, shared } from './scope.js';
 
 /** The method that has started a global transaction, or the handler with which a called service has joined it. */
-export interface Writer {
+export interface Writer extends ProductionSettings {
   readonly name: string;
   /** An initiator is `committed` once its `commitWith` has committed. */
   role(): 'initiator' | 'committed' | 'joined';

@@ -26,6 +26,7 @@ export function watchingWrites<T>({ method: name, settings }: Plan, local: Local
     name,
     role: () => (local.hasCommitted ? 'committed' : 'initiator'),
     fail: refuses ? (error) => local.fail(error) : undefined,
+    toleratesProductionSpellings: settings.toleratesProductionSpellings,
   });
   const result = writes.enter(method);
   result.then(writes.close, writes.close);

@@ -1,11 +1,11 @@
 /** Chooses the database of an embedded coordinator for which the application names none, as with `coordinator: true`. */
 import { readFileSync } from 'node:fs';
+import { isProduction, type ProductionSettings } from '@assent/context';
 import type { ApplicationLogin, EmbeddedOptions } from '@assent/embedded';
 import { OptionError } from '@assent/protocol';
 import type { DefaultCoordinator } from './options.js';
 import { loginOf } from './pool-login.js';
 import type { Storage } from './ports.js';
-import { isProduction } from './settings.js';
 
 const FILE = '.assent/coordinator.sqlite';
 const REMEDY = "Set coordinator: { database: 'postgres://user:password@host/database' }";
@@ -15,7 +15,12 @@ interface ChosenDatabase extends EmbeddedOptions {
 }
 
 /** Throws `OptionError` if there is no safe default. */
-export function withDefaultDatabase(given: DefaultCoordinator, storage: Pick<Storage, 'postgresPool'>, owner: string): ChosenDatabase {
+export function withDefaultDatabase(
+  given: DefaultCoordinator,
+  storage: Pick<Storage, 'postgresPool'>,
+  owner: string,
+  service: ProductionSettings = {},
+): ChosenDatabase {
   const options = given === true ? {} : given;
   const { variables = {} } = options;
   if (variables.ASSENT_DATABASE_URL) return { ...options, database: variables.ASSENT_DATABASE_URL };
@@ -28,7 +33,7 @@ export function withDefaultDatabase(given: DefaultCoordinator, storage: Pick<Sto
       `${owner}: the coordinator cannot use the application's PostgreSQL settings, because the pool does not reveal them. ${REMEDY}.`,
     );
   }
-  if (isProduction() || isProduction(variables))
+  if (isProduction(service) || isProduction(service, variables))
     throw new OptionError(
       `${owner}: in production, the coordinator does not default to the file ${FILE}, which a deployment may discard with its unfinished transactions. ${REMEDY}, or a mysql: URL, or sqlite:<path> on a persistent disk.`,
     );

@@ -4,7 +4,9 @@ import {
   addressOptions,
   inheritedFrom,
   isPlain,
+  isProduction,
   type OptionTable,
+  type ProductionSettings,
   resolveOptions,
   type ServiceOptions,
   type Settings,
@@ -29,7 +31,6 @@ import { announceOptions } from '../core/coordinator/announcer.js';
 import { defaultLimits, localTransactionRules } from '../core/local/index.js';
 import { participantNats } from '../core/nats-options.js';
 import { commonRows } from '../core/option-rows.js';
-import { isProduction } from '../core/production.js';
 import type { DefaultCoordinator, ListenOptions, ParticipantSetup } from './options.js';
 import { requireIsolationLevel, type TypeOrmOptions, typeOrmOptions } from './typeorm-options.js';
 
@@ -129,7 +130,7 @@ export function requireKey(settings: ParticipantSettings, owner: string): void {
   if (!lacksKey(settings)) return;
   const { name, keys } = settings;
   const variable = `${name.toUpperCase().replaceAll('-', '_')}_KEY`;
-  const source = isProduction()
+  const source = isProduction(settings)
     ? `the coordinator has for ${name} in ASSENT_PARTICIPANT_KEYS or ASSENT_KEYS_FILE. NODE_ENV or ASSENT_MODE is "production", where no service connects to "assent dev" by itself`
     : `"assent dev" prints for ${name} when you run "assent dev ${name}=URL" (it is also in .assent/keys.json)`;
   throw new OptionError(
@@ -152,8 +153,6 @@ export function keysOf({ keys = [] }: ParticipantSettings): readonly string[] {
   return [keys].flat().filter((key) => key !== '');
 }
 
-export { isProduction };
-
-export function createsTables({ createTables }: Pick<ParticipantSetup, 'createTables'>): boolean {
-  return createTables === true && !isProduction();
+export function createsTables(settings: Pick<ParticipantSetup, 'createTables'> & ProductionSettings): boolean {
+  return settings.createTables === true && !isProduction(settings);
 }

@@ -1,8 +1,8 @@
 /** Decides whether a service connects by itself, and to which project it belongs. */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { CoordinatorAccess } from '@assent/context';
-import { isProduction, keysOf, lacksKey, type ParticipantSettings } from '../settings.js';
+import { type CoordinatorAccess, isProduction } from '@assent/context';
+import { keysOf, lacksKey, type ParticipantSettings } from '../settings.js';
 
 const LOOPBACK = /^(?:localhost|127(?:\.[0-9]{1,3}){3}|\[::1\])$/;
 
@@ -11,7 +11,7 @@ export function developmentCoordinatorOf(settings: ParticipantSettings): Coordin
   const { formerly, announce, http } = settings;
   const hasNoKey = lacksKey(settings) && keysOf(settings).length === 0;
   const needsConfiguration = formerly.length > 0 || announce !== undefined || http === 'off';
-  if (!hasNoKey || needsConfiguration || isProduction()) return undefined;
+  if (!hasNoKey || needsConfiguration || isProduction(settings)) return undefined;
   const coordinator = settings.coordinator as CoordinatorAccess | undefined;
   return coordinator?.key === undefined && coordinator?.urls.every(isOnLoopback) ? coordinator : undefined;
 }
