@@ -1,4 +1,4 @@
-/** The code blocks of `docs/start/getting-started.md`: source files and shell commands. */
+/** The code blocks of `docs/start/getting-started.md` and of the first lessons in `docs/guides/standalone.md`: source files and shell commands. */
 import { readFileSync } from 'node:fs';
 
 /** A block of source code whose first line is a comment with its path. */
@@ -15,7 +15,8 @@ export interface Step {
 
 const text = readFileSync('docs/start/getting-started.md', 'utf8');
 
-const [tcc = '', saga = '', test = '', plain = ''] = text.split(/^## (?:6\. Run it as a saga|7\. Test it .*|A saga without NestJS)$/m);
+const [tcc = '', saga = '', test = ''] = text.split(/^## (?:6\. Run it as a saga|7\. Test it .*)$/m);
+const [plain = ''] = readFileSync('docs/guides/standalone.md', 'utf8').split(/^## Express with Prisma$/m);
 
 /** The files and commands of the parts without a framework. */
 export const withoutNest = { files: filesIn(plain), steps: stepsIn(plain) };

@@ -1,4 +1,4 @@
-/** Follows the parts of `docs/start/getting-started.md` that need no framework, in a folder that has installed the package. */
+/** Follows the first lessons of `docs/guides/standalone.md`, in a folder that has installed the package. */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { postgres } from '../../support/databases.js';
