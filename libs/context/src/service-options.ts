@@ -8,7 +8,7 @@ import { type IsFailure, serviceFailureRule } from './returned-failures.js';
 export interface PropagationOptions {
   /**
    * The URLs of the services to which Nest's `HttpService` carries the transaction, such as `http://payment:3001`. Only origins count.
-   * With `defaults: '0.7'`, gRPC clients carry it to these addresses too.
+   * gRPC clients carry it to these addresses too.
    */
   readonly hosts?: readonly string[] | undefined;
 }

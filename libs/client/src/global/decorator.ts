@@ -36,7 +36,7 @@ export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOp
   /**
    * Returns the result for a call whose `idempotencyKey` has already committed. It receives the method's `this` and arguments, and runs
    * outside any transaction. The method's checks do not run, so read the order by account and id, and compare it with the request.
-   * With `'run'`, the method runs again instead. Defaults to `'run'`, or to the final error `already_decided` with `defaults: '0.8'`.
+   * With `'run'`, the method runs again instead. By default, the call gets the final error `already_decided`.
    */
   readonly onRepeat?: ((this: never, ...parameters: never[]) => unknown) | 'run' | undefined;
   /** The name of the class property that holds the client. It can be omitted if exactly one property holds an `AssentClient`. */

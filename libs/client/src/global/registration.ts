@@ -14,8 +14,8 @@ export interface TryOptions {
    */
   readonly id?: string;
   /**
-   * How long to wait for the outcome of the `try`. Defaults to 5,000 ms. With `defaults: '0.7'`, the default is extended while the `try` is
-   * merely slow, or the other tries of its contract are making progress.
+   * How long to wait for the outcome of the `try`. Defaults to 5,000 ms, which is extended while the `try` is merely slow, or the
+   * other tries of its contract are making progress.
    */
   readonly timeoutMs?: number;
 }

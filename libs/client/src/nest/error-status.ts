@@ -18,7 +18,7 @@ import { markAsMapped } from './refusal-filter.js';
 export interface ErrorStatusOptions {
   /**
    * The HTTP status for each rejection code, such as `{ INSUFFICIENT_FUNDS: 402 }`. The application's exception filters take precedence.
-   * Under `defaults: '0.7'`, it is also the `statusCode` of a rejection that leaves a message handler. The default statuses are:
+   * It is also the `statusCode` of a rejection that leaves a message handler. The default statuses are:
    * - 409 for a rejection, which is a `BranchRejectedError` or a `BusinessRejection` from a local transaction.
    * - 503 for `AssentUnavailableError` and `BranchUndecidedError`.
    * - 400 for an invalid gid, and 409 for a gid that belongs to another transaction or to one that has finished.

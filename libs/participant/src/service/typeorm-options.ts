@@ -17,7 +17,7 @@ export interface TypeOrmOptions {
   readonly isolationLevel?: IsolationLevel | undefined;
   /**
    * The size of a separate pool for the library, which then leaves the application's database sessions alone. `true` gives it as many
-   * connections as the data source's pool has. It has no effect on SQLite. Defaults to `false`, or to `true` with `defaults: '0.6'`.
+   * connections as the data source's pool has. It has no effect on SQLite. Defaults to `true`.
    */
   readonly ownConnections?: number | boolean | undefined;
 }

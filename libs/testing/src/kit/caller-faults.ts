@@ -2,7 +2,7 @@
 import { checkOptions, textLike, wholeNumberFrom } from '@assent/protocol';
 
 /**
- * The kinds of fault that a test can inject into a global transaction's method, in an application with `defaults: '0.8'`:
+ * The kinds of fault that a test can inject into a global transaction's method:
  * - `commit_refused`: the transaction is aborted just before its commit.
  * - `write_failed`: one of the method's own writes fails, together with its local transaction.
  * - `commit_rolled_back`: the local transaction of `commitWith` rolls back after the coordinator has stored its pivot.
