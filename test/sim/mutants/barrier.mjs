@@ -20,7 +20,7 @@ export const barrierMutants = [
     name: 'does not store a refusal',
     seed: 3082,
     file: `${barrier}/barrier.ts`,
-    original: 'return this.inTransaction((rows) => this.storeRefusal(rows, call, error));',
+    original: 'return this.inTransaction(this.store.ahead?.() ?? this.store, (rows) => this.storeRefusal(rows, call, error));',
     mutated: "return { kind: 'rejected', code: error.code, message: error.message };",
   },
   {
@@ -128,8 +128,8 @@ export const barrierMutants = [
     name: 'keeps no row when it answers no to a check-back',
     seed: 216,
     file: 'libs/participant/src/core/barrier/barrier.ts',
-    original: 'return this.inTransaction((rows) => this.storeRefusal(rows, call, error));',
+    original: 'return this.inTransaction(this.store.ahead?.() ?? this.store, (rows) => this.storeRefusal(rows, call, error));',
     mutated:
-      "if (call.op === CHECK) return { kind: 'rejected', code: error.code, message: '' };\n      return this.inTransaction((rows) => this.storeRefusal(rows, call, error));",
+      "if (call.op === 'check') return { kind: 'rejected', code: error.code, message: '' };\n      return this.inTransaction(this.store.ahead?.() ?? this.store, (rows) => this.storeRefusal(rows, call, error));",
   },
 ];

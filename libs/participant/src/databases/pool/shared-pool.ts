@@ -1,7 +1,7 @@
 /** The state of a guarded pool, and the library's connection checkout, in which every wait and every queue is bounded. */
 import { type Attempt, Scope, withoutScopes } from '@assent/context';
 import { MAX_TIMER_MS } from '@assent/protocol';
-import { type LocalTransactionLimits, LockWaitError, OwnWrites, TooManyWaitingError, withinMs } from '../../core/local/index.js';
+import { type LocalTransactionLimits, noConnectionWithin, OwnWrites, Slots, type Turn, withinMs } from '../../core/local/index.js';
 import { type Connection, type Connections, type Driver, endingOnce } from './driver.js';
 
 /** The pool's state for the local transaction or saga function to which the calling code belongs. */
@@ -59,14 +59,12 @@ export class SharedPool {
   readonly handlers = new Set<Attempt | undefined>();
   /** One connection is reserved, or handlers that read through the global client would deadlock. */
   private readonly maxSlots: number;
-  /** Less than `maxSlots` after a deadlock, which shows that the application keeps some connections for itself. */
-  private slots: number;
-  private takenSlots = 0;
+  /** Fewer than `maxSlots` after a deadlock, which shows that the application keeps some connections for itself. */
+  private readonly slots: Slots;
   private loweredAtMs = 0;
   private readonly waitingReads = new Set<WaitingRead>();
   private runningReads = 0;
   private stallTimer: NodeJS.Timeout | undefined;
-  private readonly waiting = new Set<() => void>();
   /** The checkout timeout, which allows for a connection being in use for a whole transaction before it becomes free. */
   private readonly checkoutMs: number;
 
@@ -76,8 +74,8 @@ export class SharedPool {
   ) {
     this.connections = guard.driver.open(limits);
     this.maxSlots = Math.max(1, guard.size - 1);
-    this.slots = this.maxSlots;
     this.checkoutMs = Math.min(limits.workMs + 2 * limits.answerMs, MAX_TIMER_MS);
+    this.slots = new Slots(this.maxSlots, { maxWaiting: limits.maxWaiting, waitMs: this.checkoutMs });
   }
 
   /** Checks out a connection. If it arrives only after the timeout `limitMs`, it is returned to the pool. */
@@ -109,43 +107,26 @@ export class SharedPool {
     });
   }
 
-  /** Waits for a concurrency slot for a local transaction. Returns `undefined` if one is free immediately. */
-  takeSlot(): Promise<void> | undefined {
-    this.wakeWaiting();
-    if (this.takenSlots < this.slots) {
-      this.takenSlots += 1;
-      return undefined;
-    }
-    if (this.waiting.size >= this.limits.maxWaiting) throw new TooManyWaitingError(this.waiting.size);
-    let wake = () => {};
-    const woken = new Promise<void>((resolve) => (wake = resolve));
-    this.waiting.add(wake);
-    return withinMs(this.checkoutMs, woken, () => {
-      this.waiting.delete(wake);
-      return noConnectionWithin(this.checkoutMs);
-    });
+  get areSlotsTaken(): boolean {
+    return this.slots.areAllTaken;
   }
 
-  returnSlot(): void {
-    this.takenSlots -= 1;
-    this.wakeWaiting();
+  /** Waits for a concurrency slot for a local transaction. */
+  takeSlot(turn: Turn | undefined): Promise<void> {
+    this.raiseSlots();
+    return this.slots.acquire(turn);
   }
 
-  private wakeWaiting(): void {
-    if (this.slots < this.maxSlots) this.raiseSlots();
-    if (this.waiting.size === 0) return;
-    for (const wake of this.waiting) {
-      if (this.takenSlots >= this.slots) return;
-      this.takenSlots += 1;
-      this.waiting.delete(wake);
-      wake();
-    }
+  returnSlot(turn: Turn | undefined): void {
+    this.slots.release(turn);
+    this.raiseSlots();
   }
 
   private raiseSlots(): void {
+    if (this.slots.size === this.maxSlots) return;
     const { size, driver } = this.guard;
     const available = performance.now() - this.loweredAtMs > LOWERED_MS ? size : this.sessions + size - (driver.inUse() ?? size);
-    this.slots = Math.min(this.maxSlots, Math.max(this.slots, available - 1));
+    this.slots.resize(Math.min(this.maxSlots, Math.max(this.slots.size, available - 1)));
   }
 
   private countedAsRead(connection: Connection): Connection {
@@ -168,9 +149,9 @@ export class SharedPool {
     const { size, driver } = this.guard;
     const stuck = new Set([...this.waitingReads].map(({ attempt }) => attempt).filter((attempt) => this.handlers.has(attempt)));
     if (stuck.size === 0 || this.sessions < 2 || this.runningReads > 0 || (driver.inUse() ?? size) < size) return;
-    this.slots = this.sessions - 1;
+    this.slots.resize(this.sessions - 1);
     this.loweredAtMs = performance.now();
-    const victims = [...stuck].slice(this.slots - this.takenSlots);
+    const victims = [...stuck].slice(this.slots.size - this.slots.taken);
     for (const read of this.waitingReads) {
       if (!victims.includes(read.attempt)) continue;
       this.waitingReads.delete(read);
@@ -181,8 +162,4 @@ export class SharedPool {
 
 function noConnectionForRead(limitMs: number): Error {
   return new Error(`No connection became available for a read through the global client within ${limitMs} ms. ${READ_ADVICE}`);
-}
-
-function noConnectionWithin(limitMs: number): Error {
-  return new LockWaitError(`No connection of the database pool became available within ${limitMs} ms`);
 }

@@ -6,11 +6,11 @@ import { defaultLimits, localTransactionRules, Transactions } from '../../core/l
 import { requireIsolationLevel, typeOrmOptions } from '../../service/typeorm-options.js';
 import { type TransactionSettings, withNestedLevelCheck } from './isolation.js';
 import { openMysql } from './mysql.js';
+import { withSlots } from './pool-slots.js';
 import { openPostgres } from './postgres.js';
 import type { TypeOrmDialect } from './query-runners.js';
 import { joinableOn, withTransactionalRepositories } from './repositories/index.js';
 import { dialectOf } from './runner-session.js';
-import { withSpareConnection } from './spare-connection.js';
 import { openSqlite } from './sqlite.js';
 import { databaseOf } from './tables.js';
 
@@ -82,7 +82,7 @@ const transactionOptions = {
 function openDialect(dataSource: DataSource, settings: TransactionSettings): TypeOrmDialect {
   const dialect = dialectOf(dataSource, openers[databaseOf(dataSource)](dataSource, settings));
   const checked = withNestedLevelCheck({ ...dialect }, dataSource, settings.isolationLevel);
-  const pooled = withSpareConnection(checked, dataSource, settings);
+  const pooled = withSlots(checked, dataSource, settings);
   const complete = settings.repositories === 'transactional' ? withTransactionalRepositories(pooled, dataSource, settings) : pooled;
   // The sessions refer to the first object.
   return Object.assign(dialect, complete);

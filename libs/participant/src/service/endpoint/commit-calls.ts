@@ -32,7 +32,7 @@ export async function answerCommitCall(barrier: Barrier, call: CommitCall, setti
   };
   // The confirm needs no statement. It still passes the barrier, which learns from each call what it may purge.
   const atOnce = async () => (call.requestedOp === 'confirm' ? SUCCEEDED : null);
-  const answer = await barrier.answer(call, withoutRecords, atOnce);
+  const answer = await barrier.answer({ ...call, runsNoHandler: true }, withoutRecords, atOnce);
   if (isQuestion && answer.kind === 'rejected' && answer.code === 'barrier_expired')
     throw new Error(`It is unknown whether the local transaction of ${call.gid} has committed: ${answer.message}`);
   // The stored result only identifies the call that has written it.

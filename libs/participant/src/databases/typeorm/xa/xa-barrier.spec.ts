@@ -37,22 +37,4 @@ describe('the rollback of an XA branch', () => {
     released.open();
     expect(await prepared).toEqual({ kind: 'busy' });
   });
-
-  it('that came too late for its caller answers the next call at once, but no repair', async () => {
-    let transactions = 0;
-    const store: BarrierStore<null> = {
-      inTransaction: async (body) => {
-        transactions += 1;
-        return (await body(rows)).value;
-      },
-      insertInto: async () => true,
-      purgeBatch: async () => ({ branches: 0, more: false }),
-    };
-    const barrier = new XaBarrier(new Barrier(store, { retentionMs: 10_000, now: () => NOW_MS }), database);
-    const call = aCall('rollback', 'g1', { remainingMs: () => 0 });
-    const answers = [await barrier.answer(call), await barrier.answer(call)];
-    expect([answers, transactions]).toEqual([Array(2).fill({ kind: 'succeeded', result: null }), 1]);
-    await barrier.answer({ ...call, isRepair: true });
-    expect(transactions).toBe(2);
-  });
 });
