@@ -9,6 +9,7 @@ import { type BranchContext, BusinessRejection, outsideHandler, type Participant
 const isFailure: IsFailure = (result) => result.success === false;
 const DECLINED = { success: false, errorCode: 'DECLINED', message: 'The card has expired' };
 const ASKING = { defaults: '0.7' } as const;
+const NEWEST = { defaults: '0.9' } as const;
 
 let database: OpenedDatabase;
 let shop: Shop;
@@ -36,6 +37,11 @@ function itRejects(op: 'try' | 'action' | 'prepare'): void {
     expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'handler_invalid' } });
     expect(shop.warnings).toEqual([expect.stringContaining('isFailure')]);
   });
+
+  it('is refused if it is false', async () => {
+    await start(NEWEST, { [op]: () => false });
+    expect(await shop.reach(op)).toMatchObject({ effects: [], rejection: { code: 'handler_invalid' } });
+  });
 }
 
 describeOnMysql('the result of an XA handler', (server) => {
@@ -59,6 +65,21 @@ describeOnMariadb('the result of a handler', () => {
       expect(effects).toHaveLength(2);
       expect(shop.warnings.filter((line) => line.includes('isFailure'))).toHaveLength(warnings);
     });
+
+    it('may be false', async () => {
+      const handler = jest.fn().mockReturnValueOnce(false);
+      await start(NEWEST, { [op]: handler });
+      await shop.reach(op);
+      expect(handler).toHaveBeenCalledTimes(1);
+    });
+  });
+
+  it('may be false for a message, which cannot be rejected', async () => {
+    const deliver = jest.fn().mockReturnValueOnce(false);
+    await start(NEWEST, { deliver });
+    const ended = await shop.assent.message('order').step('shop.take', {}).run({ wait: 'final', timeoutMs: 60_000 });
+    expect(ended.status).toBe('committed');
+    expect(deliver).toHaveBeenCalledTimes(1);
   });
 
   it.each([
@@ -67,6 +88,9 @@ describeOnMariadb('the result of a handler', () => {
     [{ ...ASKING, isFailure: false }, DECLINED],
     [{ ...ASKING, isFailure }, { ok: false }],
     [ASKING, { orderId: 7, errorCode: '00' }],
+    [{ defaults: '0.8' }, false],
+    [{ ...NEWEST, isFailure: false }, false],
+    [{ ...NEWEST, isFailure }, false],
   ] as const)('commits with %p if it is %j', async (options, result) => {
     await start(options, { try: () => result });
     expect(await shop.reach('try')).toMatchObject({ status: 'committed' });
