@@ -47,6 +47,8 @@ export interface MovingCall {
   readonly isForward: boolean;
   /** @internal True if a grouped handler does the work of this call. Its `changes` are then empty. */
   readonly needsHandler?: boolean;
+  /** @internal Returns the cause with a payload that no earlier run of the application's code has received. */
+  readonly nextCause?: () => Promise<Cause>;
 }
 
 /** A service's movement declarations. They are read at startup, once all of them are known. */
@@ -219,8 +221,10 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
 
   /** Passes the movements of these calls to the `@OnMovement` handlers of the tables that they change. */
   async record(calls: readonly MovingCall[], tx: Tx): Promise<void> {
+    if (this.recorders.length === 0) return;
+    const fresh = await Promise.all(calls.map(async (call) => ({ ...call, cause: (await call.nextCause?.()) ?? call.cause })));
     for (const { by, entity, record } of this.recorders) {
-      const movements = calls.flatMap((call) => movementOf(entity, call) ?? []);
+      const movements = fresh.flatMap((call) => movementOf(entity, call) ?? []);
       if (movements.length > 0) await settleResult(await record(movements, tx), by, this.transactions.dialect);
     }
   }

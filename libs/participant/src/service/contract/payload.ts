@@ -14,6 +14,21 @@ export type CheckedPayload =
   /** The schema could not tell. Only a call that needs its handler fails, so that an empty rollback still succeeds. */
   | { readonly kind: 'failed'; readonly error: Error; readonly value: unknown };
 
+/** Returns the payload for one run of the application's code. */
+export type NextPayload = () => CheckedPayload | Promise<CheckedPayload>;
+
+/** Gives each run its own payload. A run that was rolled back may have changed the last one, for example by multiplying a quantity. */
+export function freshPayloads(first: CheckedPayload, parseAgain: () => Promise<CheckedPayload>): NextPayload {
+  const unused = [first];
+  return () => unused.pop() ?? parseAgain();
+}
+
+/** Returns the value of a payload that fits its schema, and throws for any other. */
+export function fittingValue(payload: CheckedPayload): unknown {
+  if (payload.kind === 'fits') return payload.value;
+  throw payload.kind === 'failed' ? payload.error : payload.rejection;
+}
+
 /** True if the text may contain the key `__proto__`, literally or with JSON escapes. Other payloads need not be searched for it. */
 const isSuspicious = (text: string) => text.includes('__proto__') || text.includes('\\u00');
 

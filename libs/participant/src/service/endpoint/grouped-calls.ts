@@ -3,12 +3,12 @@
  * that hands it back, the barrier runs the same handler with a list of one, and only this run can reject the call or report its error.
  */
 import { noteRefusal } from '@assent/context';
-import { type Barrier, type BarrierAnswer, type BarrierCall, type BranchWork, roleOf } from '../../core/barrier/index.js';
+import { type Barrier, type BarrierAnswer, type BarrierCall, roleOf } from '../../core/barrier/index.js';
 import { bothNames, settleResult, type Transactions } from '../../core/local/index.js';
 import type { Groups, MovingCall, RunHandler } from '../../features/movements/index.js';
 import type { BranchOp, Handler } from '../contract/declarations.js';
 import type { GroupedCall, GroupedHandler } from '../contract/grouped.js';
-import type { CheckedPayload } from '../contract/payload.js';
+import { type CheckedPayload, fittingValue, type NextPayload } from '../contract/payload.js';
 import { type BranchContract, type ContractRegistry, refusePendingForward } from '../contract/registry.js';
 import type { CallDetails, CallFields, HandlerCalls } from './handler-calls.js';
 import { GroupedHandlerError } from './handler-errors.js';
@@ -48,7 +48,7 @@ interface ReceivedCall {
   readonly call: VerifiedCall;
   readonly details: CallDetails;
   readonly payload: CheckedPayload;
-  readonly parseAgain: () => Promise<CheckedPayload>;
+  readonly nextPayload: NextPayload;
   readonly hasRequestContext: boolean;
 }
 
@@ -78,29 +78,20 @@ export class GroupedCalls {
   }
 
   answer(contract: BranchContract, barrierCall: BarrierCall, received: ReceivedCall): Promise<BarrierAnswer> {
-    const { call, details } = received;
-    const nextPayload = freshPayloads(received);
+    const { call, details, nextPayload } = received;
     const cause = causeOf(contract, received);
     const withListOfOne: Handler = (payload, branch) => {
       refusePendingForward(branch);
       return runList(contract, [{ ...cause, payload }], branch.tx);
     };
-    const alone: BranchWork<unknown> = async (tx, forward) => {
-      const work = this.handlers.workOf(contract, withListOfOne, call, await nextPayload(), details);
-      return work(tx, forward);
-    };
+    const alone = this.handlers.workOf(contract, withListOfOne, call, nextPayload, details);
     if (details.isDryRun) return this.parts.dryRuns.answer(barrierCall, alone);
 
     const queue = this.queues.get(contract);
     const staysSingle = queue === undefined || received.hasRequestContext || received.payload.kind !== 'fits';
     if (staysSingle) return this.parts.barrier.answer(barrierCall, alone);
     const member: MovingCall = { cause, changes: new Map(), isForward: roleOf(call.op)?.kind === 'forward', needsHandler: true };
-    this.elements.set(member, async () => {
-      const payload = await nextPayload();
-      if (payload.kind === 'failed') throw payload.error;
-      if (payload.kind !== 'fits') throw payload.rejection;
-      return { ...cause, payload: payload.value };
-    });
+    this.elements.set(member, async () => ({ ...cause, payload: fittingValue(await nextPayload()) }));
     const answer = this.parts.barrier.answer(barrierCall, alone, () => queue.answer(barrierCall, member, call.attempt));
     return answer.catch((error: unknown) => this.busyIfLocked(error));
   }
@@ -123,12 +114,6 @@ function causeOf({ name: contract }: BranchContract, { call, details, payload }:
   const { gid, branch, attempt } = call;
   const begunAt = new Date(call.begunAtMs);
   return { gid, branch, contract, op: call.op as BranchOp, attempt, begunAt, traceparent: details.traceparent, payload: payload.value };
-}
-
-/** Gives each run its own payload. A run that was rolled back may have changed the last one, for example by adding up quantities in it. */
-function freshPayloads({ payload, parseAgain }: ReceivedCall): () => CheckedPayload | Promise<CheckedPayload> {
-  const unused = [payload];
-  return () => unused.pop() ?? parseAgain();
 }
 
 async function runList({ name, grouped }: BranchContract, calls: GroupedCall[], tx: unknown): Promise<void> {
