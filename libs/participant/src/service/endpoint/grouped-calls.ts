@@ -10,8 +10,9 @@ import type { BranchOp, Handler } from '../contract/declarations.js';
 import type { GroupedCall, GroupedHandler } from '../contract/grouped.js';
 import { type CheckedPayload, fittingValue, type NextPayload } from '../contract/payload.js';
 import { type BranchContract, type ContractRegistry, refusePendingForward } from '../contract/registry.js';
+import { CallList } from './call-list.js';
 import type { CallDetails, CallFields, HandlerCalls } from './handler-calls.js';
-import { GroupedHandlerError } from './handler-errors.js';
+import { GroupedHandlerError, hasDatabaseFailed } from './handler-errors.js';
 import type { VerifiedCall } from './signature.js';
 
 const HAS_HOOK = 'The option "grouped" has no effect, because database.beforeHandler prepares each transaction for a single call.';
@@ -19,7 +20,7 @@ const HAS_RESULT =
   'A grouped handler has no result, but this one returned a value. Await its last statement instead of returning it, and throw to reject a call.';
 
 /** Decorators cannot check a method's parameters, so a handler that was written for one call would otherwise read `undefined` here. */
-const MEMBERS_OF_ONE_CALL = refusedMembers('context', [
+const MEMBERS_OF_ONE_CALL = refusedMembers([
   'gid',
   'branch',
   'attempt',
@@ -30,9 +31,6 @@ const MEMBERS_OF_ONE_CALL = refusedMembers('context', [
   'pending',
   'remainingMs',
 ]);
-
-/** The indexes of an array, and the names that `await` and `JSON.stringify` look up in any object. */
-const ALWAYS_READABLE = /^(?:\d+|then|toJSON)$/;
 
 export interface GroupedParts {
   readonly registry: ContractRegistry;
@@ -120,25 +118,26 @@ async function runList({ name, grouped }: BranchContract, calls: GroupedCall[], 
   const { op } = calls[0]!;
   const handler: (...given: Parameters<GroupedHandler>) => unknown = grouped!.get(op)!;
   const group = Object.defineProperties({ contract: name, op, ...bothNames(tx) }, MEMBERS_OF_ONE_CALL);
-  const payloads = calls.map(({ payload }) => payload);
-  refuseMembersOf(payloads, calls);
-  // If the payload is a list too, a handler in its single form takes each call for one of its elements.
-  for (const call of calls) if (Array.isArray(call.payload)) refuseMembersOf(call.payload, call);
-  const result = await settleResult(await handler(calls, group));
+  const list = new CallList(calls);
+  let result: unknown;
+  try {
+    result = await settleResult(await handler(list.calls, group));
+  } catch (error) {
+    // After a failure of the database, the handler may not have reached its calls yet.
+    if (list.mistakenMember === undefined || hasDatabaseFailed()) throw error;
+  }
+  if (list.mistakenMember !== undefined) throw lackOf('list', list.mistakenMember);
   if (result !== undefined) throw new GroupedHandlerError(HAS_RESULT);
 }
 
-/** A handler that takes its list for a payload would read `undefined`, which TypeORM 0.3 accepts in a condition. */
-function refuseMembersOf(values: readonly unknown[], target: object): void {
-  const names = new Set(values.flatMap((value) => (typeof value === 'object' ? Object.keys(value ?? {}) : [])));
-  const missing = [...names].filter((name) => !(name in target || ALWAYS_READABLE.test(name)));
-  Object.defineProperties(target, refusedMembers('list', missing));
-}
-
-function refusedMembers(owner: 'context' | 'list', names: readonly string[]): PropertyDescriptorMap {
+function refusedMembers(names: readonly string[]): PropertyDescriptorMap {
   const refuse = (name: string) => {
-    const remedy = 'Use the list of calls in its first argument, or remove "grouped: true".';
-    throw noteRefusal(new GroupedHandlerError(`The ${owner} of a grouped handler has no "${name}". ${remedy}`));
+    throw lackOf('context', name);
   };
   return Object.fromEntries(names.map((name) => [name, { get: () => refuse(name) }]));
+}
+
+function lackOf(owner: 'context' | 'list', name: string): Error {
+  const remedy = 'Use the list of calls in its first argument, or remove "grouped: true".';
+  return noteRefusal(new GroupedHandlerError(`The ${owner} of a grouped handler has no "${name}". ${remedy}`));
 }

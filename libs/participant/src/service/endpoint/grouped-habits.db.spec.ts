@@ -1,11 +1,13 @@
 /** Code that is right for a single call must give the same results, or an error, when it is moved into a grouped handler. */
+import { inspect } from 'node:util';
+import { pino } from 'pino';
 import { DataSource } from 'typeorm';
 import { z } from 'zod';
 import { until } from '../../../../../test/support/until.js';
 import { describeOnEachDialect } from '../../../test/support/data-sources.js';
 import { groupedShelves, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { newGid } from '../../../test/support/running-service.js';
-import { ignore, Note, reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
+import { fail, ignore, Note, reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
 import { Action, Compensate, type GroupContext, type GroupedCall, SagaStep } from '../../index.js';
 
 type Calls = GroupedCall<{ readonly name: string }>[];
@@ -110,6 +112,34 @@ describeOnEachDialect('a grouped handler', (open, database) => {
       await call(booked);
       expect(await call({ ...booked, op: 'compensate' })).toBe('handler_invalid');
       expect(service.logged()).toMatch(/list of a grouped handler has no \W+name/);
+    });
+
+    const log = pino({}, { write: ignore });
+    const byCard = (name: string) => ({ ...booking(name), payload: { name, method: 'card' } });
+
+    it.each([
+      ['payloads', rowsOf],
+      ['gids', (calls: Calls) => calls.map(({ gid }) => ({ name: gid }))],
+    ])('may pass its list to a logger, and then use the %s', async (_what, rowsFor) => {
+      handle = (calls, manager) => {
+        log.info(calls);
+        return manager.insert(Note, rowsFor(calls));
+      };
+      expect(await together([byCard('a'), byCard('b')])).toEqual(['succeeded', 'succeeded']);
+      expect(await service.names()).toHaveLength(2);
+    });
+
+    it.each([ignore, reject, fail])('fails if it logs its list, takes it for a payload and ends with %p', async (end) => {
+      const shown: string[] = [];
+      handle = async (calls, manager) => {
+        log.info(calls);
+        shown.push(JSON.stringify(calls), inspect(calls, { depth: 3 }));
+        await manager.insert(Note, { name: String(Reflect.get(calls, 'name')) });
+        await end();
+      };
+      expect(await call(byCard('a'))).toBe('handler_invalid');
+      expect(await service.names()).toEqual([]);
+      expect(shown.filter((text) => !text.includes('card'))).toEqual([]);
     });
 
     it('fails if it takes its calls for the elements of a payload', async () => {

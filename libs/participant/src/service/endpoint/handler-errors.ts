@@ -33,6 +33,13 @@ export function mistakeBehind(error: unknown): string | undefined {
   return isForbidden(error) ? message : undefined;
 }
 
+/** True if the calling handler has met a failure that a retry may overcome, or has already been rolled back. */
+export function hasDatabaseFailed(): boolean {
+  const attempt = currentAttempt();
+  const conduct = conductOf(attempt);
+  return attempt?.state === 'undone' || (attempt?.failure ?? conduct?.trouble ?? conduct?.busy) !== undefined;
+}
+
 export type ToRejection = (error: unknown) => BusinessRejection | undefined;
 
 /** How many levels of `cause` are searched, because causes can form a cycle. */
