@@ -119,6 +119,28 @@ describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
     expect(toRejection).not.toHaveBeenCalled();
   });
 
+  it.each([
+    ['try', '', true],
+    ['action', '', true],
+    ['deliver', '', false],
+    ['cancel', 'try', false],
+  ])('logs a plain error of %s, and names BusinessRejection only where that would help', async (op, forward, isNamed) => {
+    const logged = jest.spyOn(Logger.prototype, 'error').mockClear();
+    if (forward !== '') await call(forward);
+    handler.mockRejectedValue(new Error('Out of stock'));
+    expect((await call(op)).status).toBe(500);
+    const { message } = logged.mock.lastCall![0] as { readonly message: string };
+    expect(message).toContain('failed: Error: Out of stock');
+    expect(message.includes('BusinessRejection')).toBe(isNamed);
+  });
+
+  it('does not recommend a rejection for a failure that passes', async () => {
+    const logged = jest.spyOn(Logger.prototype, 'error').mockClear();
+    handler.mockRejectedValue(new Error('Could not take the seat', { cause: new BarrierBusy('settling') }));
+    await call('action');
+    expect(logged.mock.lastCall![0]).toMatchObject({ message: expect.stringMatching(/Could not take the seat$/) });
+  });
+
   it('rejects with a 400 around a violated constraint', async () => {
     handler.mockImplementation(({ manager }) => manager.query("INSERT INTO seat VALUES ('twice'), ('twice')").catch(wrapIn400));
     expect((await call('action')).body.code).toBe('HTTP_400');

@@ -1,5 +1,5 @@
 /** Tells the errors of a handler apart: its mistakes, the failures that a retry may overcome, and those that `toRejection` converts. */
-import { BusinessRejection, currentAttempt, isErrorOf, RepeatableWorkError } from '@assent/context';
+import { BusinessRejection, currentAttempt, errorOf, isErrorOf, RepeatableWorkError } from '@assent/context';
 import { BarrierBusy } from '../../core/barrier/index.js';
 import {
   conductOf,
@@ -64,6 +64,20 @@ export function convertError(error: unknown, toRejection: ToRejection, dialect: 
   if (rejection === undefined || rejection === null) return error;
   if (isErrorOf(BusinessRejection, rejection)) return rejection;
   return new TypeError('toRejection must return a BusinessRejection or undefined, and cannot be async', { cause: error });
+}
+
+const REJECTION_ADVICE = ' (The call will be retried. To refuse it instead, throw a BusinessRejection.)';
+const possibleRefusals = new WeakSet<Error>();
+
+/** Remembers an error that the calling try or action may have meant as a refusal. */
+export function notePossibleRefusal(error: unknown, dialect: Dialect): void {
+  const isOfDatabase = hasDatabaseFailed() || causesOf(error).some((cause) => isTransient(cause, dialect));
+  if (!isOfDatabase) possibleRefusals.add(errorOf(error));
+}
+
+/** Returns what the log adds to an unexpected error. */
+export function adviceOn(error: Error): string {
+  return possibleRefusals.has(error) ? REJECTION_ADVICE : '';
 }
 
 function causesOf(error: unknown): unknown[] {
