@@ -53,6 +53,8 @@ interface AnnouncerParts {
   readonly options: AnnounceOptions;
   readonly coordinator: CoordinatorLink;
   readonly log: { log(text: string): void; warn(text: string): void };
+  /** Set if `participant` is a former name. The options do not say which of these keys belongs to it. */
+  readonly possibleKeys?: readonly string[];
 }
 
 interface AnnouncementResponse {
@@ -66,10 +68,15 @@ const route: SignedRoute = { path: '/v1/registry/announcements', subject: 'assen
 
 /** The registration interval after a failure, and until the coordinator has specified one, in milliseconds. */
 const RETRY_MS = 2_000;
+/** The interval after the coordinator has refused all keys for a former name, which it has probably forgotten. */
+const FORGOTTEN_MS = 60_000;
 /** The request timeouts for registering (`ANSWER_MS`) and for deregistering at shutdown (`LEAVE_MS`). */
 const ANSWER_MS = 3_000;
 const LEAVE_MS = 1_000;
 
+class KeyRefusedError extends Error {}
+
+/** Registers one name of the participant, because the coordinator keeps each name's contracts and key apart. */
 export class Announcer {
   private readonly instance: string;
   private waitMs = RETRY_MS;
@@ -77,6 +84,8 @@ export class Announcer {
   /** The most recently logged message. */
   private logged = '';
   private conflicts: AnnouncementResponse['contracts'] = [];
+  /** The key that the coordinator has last accepted for a former name. */
+  private formerKey: string | undefined;
 
   constructor(private readonly parts: AnnouncerParts) {
     this.instance = parts.options.instance ?? randomUUID();
@@ -90,7 +99,8 @@ export class Announcer {
   /** Deregisters with a one-second timeout. First waits for any registration in flight, which could otherwise arrive later and undo it. */
   async stop(): Promise<void> {
     await this.task.stop();
-    await this.send('leaving', LEAVE_MS).catch(() => undefined);
+    if (this.parts.possibleKeys !== undefined && this.formerKey === undefined) return;
+    await this.send('leaving', LEAVE_MS, this.formerKey).catch(() => undefined);
   }
 
   /** Returns why this instance gets no calls for the contract, according to the latest response. */
@@ -101,19 +111,38 @@ export class Announcer {
 
   private async beat(): Promise<void> {
     this.waitMs = RETRY_MS;
+    const { participant, possibleKeys } = this.parts;
+    const under = possibleKeys === undefined ? '' : ` under the former name "${participant}"`;
     try {
-      const response = await this.send('up', ANSWER_MS);
+      const response = await (possibleKeys === undefined ? this.send('up', ANSWER_MS) : this.sendWithAnyOf(possibleKeys));
       this.waitMs = response.heartbeatMs;
       const conflicts = response.contracts.filter(({ state }) => state === 'in_conflict');
       this.conflicts = conflicts;
       this.logOnce(
         conflicts.length === 0
-          ? 'Announced to the coordinator'
+          ? `Announced to the coordinator${under}`
           : `No calls because of conflicts: ${conflicts.map(({ name, detail }) => `${name} (${detail})`).join('; ')}`,
       );
     } catch (error) {
-      this.logOnce(`Announcement failed, retrying: ${error instanceof Error ? error.message : String(error)}`);
+      if (possibleKeys !== undefined && error instanceof KeyRefusedError) this.waitMs = FORGOTTEN_MS;
+      this.logOnce(`Announcement${under} failed, retrying: ${error instanceof Error ? error.message : String(error)}`);
     }
+  }
+
+  private async sendWithAnyOf(keys: readonly string[]): Promise<AnnouncementResponse> {
+    let refusal = new KeyRefusedError('the participant has no keys');
+    // The first of the keys belongs to the present name.
+    for (const key of new Set([this.formerKey ?? [], [...keys].reverse()].flat())) {
+      try {
+        const response = await this.send('up', ANSWER_MS, key);
+        this.formerKey = key;
+        return response;
+      } catch (error) {
+        if (!(error instanceof KeyRefusedError)) throw error;
+        refusal = error;
+      }
+    }
+    throw refusal;
   }
 
   /** Logs a message unless it repeats the last one. */
@@ -124,19 +153,29 @@ export class Announcer {
     else this.parts.log.warn(text);
   }
 
-  private send(state: 'up' | 'leaving', timeoutMs: number): Promise<AnnouncementResponse> {
+  private send(state: 'up' | 'leaving', timeoutMs: number, key?: string): Promise<AnnouncementResponse> {
     const { participant, contracts, options, coordinator } = this.parts;
     const { service = participant, version = '0', endpoints } = options;
     const body = { participant, service, instance: this.instance, version, state, contracts, endpoints };
-    return coordinator.sendSigned(route, body, timeoutMs, responseOf);
+    return coordinator.sendSigned(route, body, timeoutMs, responseOf, key);
   }
+}
+
+/** Returns the announcers of the present name and of each former one, in that order. */
+export function announcersOf(present: AnnouncerParts, formerly: readonly string[], keys: readonly string[]): Announcer[] {
+  const under = (participant: string) => {
+    const contracts = present.contracts.map((one) => ({ ...one, name: participant + one.name.slice(present.participant.length) }));
+    return new Announcer({ ...present, participant, contracts, possibleKeys: keys });
+  };
+  return [new Announcer(present), ...formerly.map(under)];
 }
 
 function responseOf({ status, body }: CoordinatorAnswer): AnnouncementResponse {
   const answer = (body ?? {}) as AnnouncementResponse & { readonly code?: string; readonly detail?: string };
   // A different server at this address may also respond with 200. Without an interval, registration would become a busy loop.
   if (status === 200 && answer.heartbeatMs > 0) return answer;
-  throw new Error(`${status} ${answer.code ?? ''} ${answer.detail ?? ''}`.trim());
+  const problem = `${status} ${answer.code ?? ''} ${answer.detail ?? ''}`.trim();
+  throw status === 401 ? new KeyRefusedError(problem) : new Error(problem);
 }
 
 /** Returns the SHA-256 hash of the payload's JSON Schema, or `null` if there is none. The coordinator uses it to detect mismatches. */

@@ -6,7 +6,7 @@ import { type CallWords, newGid } from '../../../test/support/running-service.js
 import { fail } from '../../../test/support/scripted-service.js';
 
 describeOnEachDatabaseInMatrix('the question about a local transaction', (open) => {
-  const { order, ends, service } = useCheckout(open, { lockWaitMs: 200 });
+  const { order, ends, service } = useCheckout(open, { lockWaitMs: 200, formerly: ['opera'] });
   let gid: string;
 
   beforeEach(() => {
@@ -56,6 +56,10 @@ describeOnEachDatabaseInMatrix('the question about a local transaction', (open) 
 
   it('is rejected by the service that it names', async () => {
     expect(await ask('try', { payload: { untilMs: 0, service: 'theatre' } })).toBe('rolled_back');
+  });
+
+  it('is rejected by that service after it has been renamed', async () => {
+    expect(await ask('try', { contract: 'opera.check', payload: { untilMs: 0, service: 'opera' } })).toBe('rolled_back');
   });
 
   it('is not rejected if the records may have been purged', async () => {

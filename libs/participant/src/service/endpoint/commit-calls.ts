@@ -16,14 +16,16 @@ export function notCommitted(): BusinessRejection {
 }
 
 export async function answerCommitCall(barrier: Barrier, call: CommitCall, settings: ParticipantSettings): Promise<BarrierAnswer> {
-  const { now, announce, name } = settings;
+  const { now, announce, name, formerly } = settings;
   const ownService = announce?.service ?? name;
+  // Without a name of its own, the service was announced under each name that its participant has had.
+  const ownServices = announce?.service === undefined ? [name, ...formerly] : [ownService];
   const isQuestion = call.requestedOp === 'try';
   const { untilMs = 0, service = ownService } = Object(call.payload) as { readonly untilMs?: number; readonly service?: string };
   const withoutRecords = async () => {
     // The initiator may be between two runs after a refused COMMIT. If it gives up, it stores the rejection itself.
     if (isQuestion && now() < untilMs) throw new BarrierBusy('the initiator may still commit');
-    if (isQuestion && service !== ownService)
+    if (isQuestion && !ownServices.includes(service))
       throw new Error(
         `Only the service "${service}" knows whether the local transaction of ${call.gid} has committed, but "${ownService}" is asked. ` +
           'Give each service its own participant name.',
