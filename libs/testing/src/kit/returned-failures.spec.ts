@@ -89,6 +89,30 @@ describe.each<[string, Play]>([
     });
   });
 
+  it.each([
+    ['0.9', 'aborted'],
+    ['0.8', 'committed'],
+  ] as const)('under %s, ends a saga whose stub returns false as %s', async (defaults, status) => {
+    const checkout: Code = (_order, saga) => saga.step('bank.charge', {}).then(nothing);
+    expect(await play(checkout, { defaults }, () => false)).toMatchObject({ status });
+  });
+
+  it('accepts false from inline steps, compensations and steps after the pivot', async () => {
+    const [undo, compensate, deliver] = [jest.fn(() => false), jest.fn(() => false), jest.fn(() => false)];
+    const aborting: Code = async (_order, saga) => {
+      await saga.run('pay', () => false, { undo });
+      await saga.step('bank.charge', {}).then(abort);
+    };
+    await play(aborting, { defaults: '0.9' }, { action: nothing, compensate });
+    const pivoting: Code = async (_order, saga) => {
+      await saga.run('pay', () => false, { pivot: true });
+      return saga.step('bank.charge', {});
+    };
+    expect(await play(pivoting, { defaults: '0.9' }, { deliver })).toMatchObject({ status: 'committed' });
+    expect([undo, compensate, deliver].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1]);
+    expect(warnings).toEqual([]);
+  });
+
   it('does not repeat an inline action because isFailure throws', async () => {
     const charge = jest.fn(() => 'receipt');
     await play((_order, saga) => saga.run('pay', charge, { undo: nothing }).then(nothing), { isFailure: (result) => 'error' in result });

@@ -104,6 +104,18 @@ describeOnEachDialect('a consumer of events', (open, database) => {
     expect(await effects()).toEqual(['a v1']);
   });
 
+  if (database === 'postgres')
+    it('gives a handler the original event when it runs again after a conflict', async () => {
+      const seen: string[] = [];
+      const handle = async (event: TransactionEvent, { manager }: OutcomeContext) => {
+        seen.push(Object.assign(event, { gid: `${event.gid}!` }).gid);
+        if (seen.length === 1) await manager.query("DO $$ BEGIN RAISE EXCEPTION 'in the way' USING ERRCODE = '40001'; END $$");
+      };
+      const books = { ...aHandler(), handle } as OutcomeHandler;
+      for (const attempt of [1, 2]) await processor.process(books, deliveryOf(anEvent('a'), attempt));
+      expect(seen).toEqual(['a!', 'a!']);
+    });
+
   it('handles an event once when it is delivered twice at the same time', async () => {
     const books = aHandler();
     const twice = await Promise.all([1, 2].map(() => processor.process(books, deliveryOf(anEvent('a')))));

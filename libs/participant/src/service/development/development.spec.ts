@@ -39,6 +39,12 @@ describe('a service', () => {
     jest.replaceProperty(process, 'env', { [variable]: 'production' });
     expect(connects({})).toBe(false);
   });
+
+  it('does not under the newest defaults if NODE_ENV is Production', () => {
+    jest.replaceProperty(process, 'env', { NODE_ENV: 'Production' });
+    expect(connects({ defaults: '0.9' })).toBe(false);
+    expect(connects({ defaults: '0.8' })).toBe(true);
+  });
 });
 
 describe('a connection', () => {
