@@ -22,6 +22,8 @@ export interface CallProbe {
   /** True if the local transaction of `commitWith` must roll back after its pivot. */
   losesCommit(): boolean;
   noteRefusal(error: Error): void;
+  /** The method has returned without `commitWith`. A test kit of an older copy of the library lacks this member. */
+  noteMissingCommit?(error: Error): void;
 }
 
 /** Runs a whole call of an initiator under a test's faults. */

@@ -8,7 +8,7 @@ import {
   reportUnknownOptions,
   unknownOptionsOf,
 } from '@assent/context';
-import { checkOptions, type OptionRule } from '@assent/protocol';
+import { checkOptions, type OptionRule, trueOrFalse } from '@assent/protocol';
 import { AssentClient } from '../assent-client.js';
 import { refuseUnknownOptions } from '../client-options.js';
 import { checkWaiting } from '../requests.js';
@@ -58,8 +58,8 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
 
 /**
  * Runs the decorated method in a TCC transaction, with this service as the initiator. The transaction is started before the method runs,
- * and the coordinator is asked to commit it when the method returns, or to abort it if the method throws or returns a failure (see
- * `isFailure`). If the method is called inside another global transaction, it joins that transaction instead.
+ * and commits with the method's `commitWith`, or under `commitsOnReturn` when it returns. It aborts if the method first throws or returns
+ * a failure (see `isFailure`). If the method is called inside another global transaction, it joins that transaction instead.
  *
  * Add branches with `client.try`, either in the method or in the services that it calls. The transaction travels with `assentFetch`, and
  * under the option `propagation` also with `HttpService` and `ClientProxy.send`. Do not decorate what other services call: if their
@@ -74,7 +74,7 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  * class Transfers {
  *   constructor(private readonly assent: AssentClient) {}
  *
- *   @GlobalTransaction({ wait: 'final' })
+ *   @GlobalTransaction({ commitsOnReturn: true, wait: 'final' })
  *   async transfer(from: string, to: string, amount: number) {
  *     await this.assent.try('bank-a.debit', { account: from, amount });
  *     await this.assent.try('bank-b.credit', { account: to, amount });
@@ -86,7 +86,7 @@ export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}):
   return (_prototype, methodName, descriptor) => {
     const given: GlobalTransactionMethodOptions = { ...options, ...readOptions(methodOptions, options) };
     const { name, client: property, idempotencyKey, onRepeat, ...passedOn } = given;
-    const { isFailure } = passedOn;
+    const { isFailure, commitsOnReturn } = passedOn;
     const joiner = { name: String(methodName), isFailure };
     const owner = `@GlobalTransaction() on ${joiner.name}`;
     const unknownOptions = unknownOptionsOf(owner, methodOptions, options);
@@ -94,8 +94,8 @@ export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}):
     checkWaiting(passedOn);
     checkOptions(
       owner,
-      { idempotencyKey, onRepeat, isFailure },
-      { idempotencyKey: keyFunction, onRepeat: repeatRule(idempotencyKey), isFailure: failureRule },
+      { idempotencyKey, onRepeat, isFailure, commitsOnReturn },
+      { idempotencyKey: keyFunction, onRepeat: repeatRule(idempotencyKey), isFailure: failureRule, commitsOnReturn: trueOrFalse },
     );
     const method = descriptor.value as Method | undefined;
     if (typeof method !== 'function')

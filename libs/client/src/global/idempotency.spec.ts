@@ -1,9 +1,13 @@
 /** Repeated and simultaneous orders with one `idempotencyKey`, on the real engine and a virtual clock. */
+
 import { createHash } from 'node:crypto';
 import { FakeCoordinator } from '@assent/testing';
 import { SeededRandom } from '../../../../test/support/random.js';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { TestShop } from '../../test/test-shop.js';
 import { AssentClient, type AssentError, type GlobalTransactionMethodOptions, type GlobalTransactionOptions, NoAnswer } from '../index.js';
+
+captureWarnings('PropagationError');
 
 let shop: TestShop;
 

@@ -8,7 +8,7 @@ import { currentContext, type GlobalTransactionOptions, NoAnswer, NoGlobalTransa
 
 let shop: TestShop;
 
-captureWarnings('has no database that Assent can see');
+captureWarnings('PropagationError', 'OptionError', 'has no database that Assent can see');
 beforeEach(() => {
   shop = new TestShop({ defaults: '0.8' });
 });

@@ -1,6 +1,10 @@
 /** Under which options the database clients learn of the method that has started a transaction. */
+
 import { currentWriter, noteWatchedDatabase } from '@assent/context';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { TestShop } from '../../test/test-shop.js';
+
+captureWarnings('OptionError');
 
 beforeAll(noteWatchedDatabase);
 

@@ -7,7 +7,7 @@ import { currentContext, GlobalTransaction, type GlobalTransactionOptions } from
 
 let shop: TestShop;
 
-captureWarnings('has no database that Assent can see');
+captureWarnings('OptionError', 'has no database that Assent can see');
 beforeEach(() => {
   shop = new TestShop({ defaults: '0.8' });
 });

@@ -1,6 +1,10 @@
 /** What happens to a global transaction whose methods return their failures instead of throwing them. */
+
 import type { IsFailure } from '@assent/context';
+import { captureWarnings } from '../../../../test/support/warnings.js';
 import { TestShop } from '../../test/test-shop.js';
+
+captureWarnings('PropagationError');
 
 const declined = { success: false };
 const isFailure: IsFailure = (result) => result.success === false;

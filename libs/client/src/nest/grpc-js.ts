@@ -1,7 +1,7 @@
 /** The parts of the optional package grpc-js that propagation uses, and the accessors for its two private members. */
 import type { EventEmitter } from 'node:events';
 import type { ExecutionContext } from '@nestjs/common';
-import { PropagationError } from '../global/units/index.js';
+import { propagationError } from '../global/units/index.js';
 
 export const OK = 0;
 export const INTERNAL = 13;
@@ -76,8 +76,8 @@ export function editStatus(serverCall: ServerCall, edit: (status: Status, traile
   };
 }
 
-function unsupported(member: string): PropagationError {
-  return new PropagationError(
+function unsupported(member: string): Error {
+  return propagationError(
     `This version of @grpc/grpc-js cannot carry a global transaction, because it lacks ${member}. Use version 1.14, or make the call ` +
       'inside assent.outsideTransaction if it adds no branch.',
   );

@@ -1,4 +1,4 @@
-/** Follows the methods that start global transactions under `defaults: '0.8'`, records where a fault can hit them, and injects it there. */
+/** Follows the methods that start global transactions in a test, records where a fault can hit them, and injects it there. */
 import { type AroundCall, apartFromWriter, type CallProbe, callProbes } from '@assent/context';
 import type { LocalRequest, LocalResponse } from '@assent/embedded';
 import { type CallerFault, type CallerFaultKind, checkCallerFault } from './caller-faults.js';
@@ -21,8 +21,10 @@ type Send = () => Promise<LocalResponse>;
 
 export class Callers {
   readonly log: Occasion[] = [];
-  /** The errors with which the library has refused a method's own writes. */
+  /** The errors with which the library has refused a method's own writes and early events. */
   readonly refusals: Error[] = [];
+  /** The errors of the methods that have returned without `commitWith`. */
+  readonly missingCommits: Error[] = [];
   private readonly faults: (CallerFault & { seen: number })[] = [];
   private readonly counts = new Map<string, number>();
 
@@ -42,6 +44,7 @@ export class Callers {
   forget(): void {
     this.log.length = 0;
     this.refusals.length = 0;
+    this.missingCommits.length = 0;
     this.counts.clear();
   }
 
@@ -56,6 +59,12 @@ export class Callers {
       return first;
     });
   };
+
+  /** Throws what the library has refused in a run. After a fault, a method may give up by returning, because that aborts its order. */
+  requireNoRefusal(faults: readonly unknown[]): void {
+    const [refusal] = faults.length === 0 ? [...this.refusals, ...this.missingCommits] : this.refusals;
+    if (refusal !== undefined) throw refusal;
+  }
 
   /** Passes on a client's request, unless a fault hits it. */
   send(request: LocalRequest, send: Send): Promise<LocalResponse> {
@@ -104,6 +113,10 @@ class MethodCall implements CallProbe {
 
   noteRefusal(error: Error): void {
     this.callers.refusals.push(error);
+  }
+
+  noteMissingCommit(error: Error): void {
+    this.callers.missingCommits.push(error);
   }
 
   send({ path, body }: LocalRequest, send: Send): Promise<LocalResponse> {

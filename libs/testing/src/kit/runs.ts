@@ -161,8 +161,7 @@ export class Runs<Result = unknown> {
     const calls = stage.services.log.slice(from);
     run.views = await stage.views();
     const [first, ...others] = endedTransactionsOf(run.views);
-    const [refusal] = stage.services.callers.refusals;
-    if (refusal !== undefined) throw refusal;
+    stage.services.callers.requireNoRefusal(run.faults);
     const hasFailedEarly = calls.length === 0 && error !== undefined && !run.faults.some(isCallerFault);
     if (first === undefined || hasFailedEarly)
       throw new Error(`"run" did not make the coordinator call a branch.${threw}`, { cause: error });

@@ -9,6 +9,7 @@ export {
   currentUnit,
   isPropagating,
   PropagationError,
+  propagationError,
   runWithoutUnit,
   type Terms,
   Unit,

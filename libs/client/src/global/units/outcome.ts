@@ -1,8 +1,14 @@
 /** Chooses the error with which a failed transaction ends, so that it does not hide what the coordinator knows of the outcome. */
+import { latestLog } from '@assent/context';
 import { AssentRequestError, BranchRejectedError } from '../../errors.js';
 import { hasCommitted } from '../../http/responses.js';
 import type { TransactionResult } from '../../transaction-result.js';
 import { LISTENER_ADVICE, PropagationError, type Unit } from './unit.js';
+
+const UNREPORTED_BRANCH =
+  'A method or request has added a branch without reporting its success, and its caller has continued. Do not catch its error or ' +
+  'ignore a returned failure (see the option isFailure). A handler may also have responded through @Res(), or added other ' +
+  `branches when its message was delivered again. ${LISTENER_ADVICE}`;
 
 /** `cause` has ended the outermost unit or its commit, and `state` is the transaction after the request to abort it. */
 export function explained(cause: unknown, state: TransactionResult, unit: Unit): unknown {
@@ -12,13 +18,11 @@ export function explained(cause: unknown, state: TransactionResult, unit: Unit):
   // Only an error of the client can tell a consumer that repeating the order is futile.
   if (unit.hasKey && isOfRequest && state.cause?.kind === 'operator') return alreadyDecided(state, cause);
   const refusalCode = cause instanceof AssentRequestError && cause.gid === gid ? cause.code : undefined;
-  if (cause instanceof AssentRequestError && refusalCode === 'branches_differ')
-    return new PropagationError(
-      'A method or request has added a branch without reporting its success, and its caller has continued. Do not catch its error or ' +
-        'ignore a returned failure (see the option isFailure). A handler may also have responded through @Res(), or added other ' +
-        `branches when its message was delivered again. ${LISTENER_ADVICE} ${cause.detail}`,
-      { cause },
-    );
+  if (cause instanceof AssentRequestError && refusalCode === 'branches_differ') {
+    const error = new PropagationError(`${UNREPORTED_BRANCH} ${cause.detail}`, { cause });
+    // The detail differs from order to order.
+    return (unit.log ?? latestLog()).report(error, UNREPORTED_BRANCH);
+  }
   const isRejected = rejection !== undefined && state.cause?.kind === 'rejection';
   // If a handler has caught the rejection and replied normally, only the commit fails.
   const hidesRejection = refusalCode === 'already_aborting' || isOfRequest;

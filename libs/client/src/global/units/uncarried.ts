@@ -1,7 +1,7 @@
 /** What code sends and is refused if it works for a transaction that has been left behind. */
 import { type UncarriedReason, uncarriedReason } from '@assent/context';
 import { header } from '@assent/protocol';
-import { PropagationError } from './unit.js';
+import { propagationError } from './unit.js';
 
 const CAUSES: Readonly<Record<UncarriedReason, string>> = {
   branch: 'A try or action has called this code, and cannot pass its transaction on. Make the call before or after that branch.',
@@ -12,7 +12,7 @@ const CAUSES: Readonly<Record<UncarriedReason, string>> = {
 export function refuseIfUncarried(): void {
   const reason = uncarriedReason();
   if (reason !== undefined)
-    throw new PropagationError(`${CAUSES[reason]} If this work may commit separately, call it inside assent.outsideTransaction.`);
+    throw propagationError(`${CAUSES[reason]} If this work may commit separately, call it inside assent.outsideTransaction.`);
 }
 
 /** Returns the header for the requests of such code, and `undefined` in any other code. */

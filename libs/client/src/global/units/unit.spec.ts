@@ -1,11 +1,15 @@
 /** The rules of a unit, of the requests that carry it, and of the error with which it ends. */
+
 import { Attempt, CallNumbers, RepeatableWorkError, runRepeatable } from '@assent/context';
 import { header } from '@assent/protocol';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { anApplication, aUnit } from '../../../test/units.js';
 import { AssentRequestError } from '../../errors.js';
 import type { TransactionResult } from '../../transaction-result.js';
 import { CarriedRequest, contentOf, isCarriedByHand, type Unit, UnitScope } from './index.js';
 import { explained } from './outcome.js';
+
+captureWarnings('PropagationError');
 
 describe('a unit', () => {
   it('lets the coordinator check the token only of a transaction that it has joined', () => {

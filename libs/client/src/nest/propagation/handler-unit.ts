@@ -3,7 +3,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { currentContext, runInContext } from '@assent/context';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
 import { Observable } from 'rxjs';
-import { PropagationError, type Unit } from '../../global/units/index.js';
+import { propagationError, type Unit } from '../../global/units/index.js';
 import { serverCallOf } from '../grpc-js.js';
 import { payloadOf } from './envelope.js';
 
@@ -60,8 +60,8 @@ export function asUnit(
   });
 }
 
-function tooManyResponses(): PropagationError {
-  return new PropagationError(
+function tooManyResponses(): Error {
+  return propagationError(
     `A handler with branches responds only when it has finished, and this one has more than ${MAX_HELD_RESPONSES} responses. Stream ` +
       'them from a handler without branches.',
   );
