@@ -55,8 +55,6 @@ describe('A saga that is written as code', () => {
     coordinator = await startCoordinator(folder, {
       ASSENT_PARTICIPANTS: [`order=${await service.app.getUrl()}`, ...others.map((name) => `${name}=${participant.url}`)].join(','),
       ASSENT_PARTICIPANT_KEYS: ['order', ...others].map((name) => `${name}=${KEY}`).join(','),
-      // The node shares its process with Jest, which a busy machine can stall for longer than the default lease.
-      ASSENT_LEASE_MS: '30000',
     });
     assent = new AssentClient({ baseUrl: coordinator.url });
   });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { StoreUnavailableError } from '@assent/engine';
 import { NatsLink } from '@assent/transport';
 import { Registry } from './calling/registry.js';
+import { STALL_PROOF_LEASE_MS } from '../../../test/support/lease.js';
 import { readConfiguration } from './configuration/index.js';
 import { Coordinator } from './coordinator.js';
 import { AccessControl } from './rest/access/index.js';
@@ -25,6 +26,7 @@ describe('A coordinator', () => {
       ASSENT_DATABASE_URL: `sqlite:${join(folder, 'a.sqlite')}`,
       ASSENT_KEYS_FILE: join(folder, 'keys.json'),
       ASSENT_LOG_LEVEL: 'silent',
+      ASSENT_LEASE_MS: STALL_PROOF_LEASE_MS,
       ...more,
     });
 

@@ -7,6 +7,7 @@ import { Agent, getGlobalDispatcher, request } from 'undici';
 import { readConfiguration } from '../../../apps/coordinator/src/configuration/index.js';
 import { Coordinator } from '../../../apps/coordinator/src/coordinator.js';
 import { differencesIn } from '../../support/answer-schemas.js';
+import { STALL_PROOF_LEASE_MS } from '../../support/lease.js';
 import { until } from '../../support/until.js';
 
 export interface Answer {
@@ -65,6 +66,7 @@ export async function startCoordinator(
     ASSENT_LOG_LEVEL: 'silent',
     ASSENT_DRAIN_MS: '2000',
     ASSENT_NODE_NAME: 'e2e',
+    ASSENT_LEASE_MS: STALL_PROOF_LEASE_MS,
     // A suite that runs at this time would see calls that it does not expect.
     ASSENT_RECONCILE_AT: 'off',
     ...environment,

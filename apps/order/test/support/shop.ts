@@ -8,6 +8,7 @@ import type { MicroserviceOptions } from '@nestjs/microservices';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { STALL_PROOF_LEASE_MS } from '../../../../test/support/lease.js';
 import { freePort } from '../../../../test/support/ports.js';
 import { startTcpProxy, type TcpProxy } from '../../../../test/support/tcp-proxy.js';
 import { until } from '../../../../test/support/until.js';
@@ -71,6 +72,7 @@ export class Shop {
         ASSENT_HTTP_PORT: String(coordinatorPort),
         ASSENT_LOG_LEVEL: 'silent',
         ASSENT_DATABASE_URL: state,
+        ASSENT_LEASE_MS: STALL_PROOF_LEASE_MS,
         ASSENT_KEYS_FILE: join(tmpdir(), `assent-shop-${process.pid}-${Date.now()}.json`),
         ...(this.natsUrl === null
           ? { ASSENT_PARTICIPANTS: `inventory=${this.urls.inventory},payment=${this.urls.payment},${local.join()}` }
