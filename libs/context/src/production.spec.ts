@@ -18,10 +18,13 @@ describe.each(['NODE_ENV', 'ASSENT_MODE'])('%s', (name) => {
     },
   );
 
-  it.each([undefined, '', 'test', 'development # not production', 'preproduction', 'production-copy'])('takes %j for development', (value) => {
-    expect(isProduction(NEWEST, { [name]: value })).toBe(false);
-    expect(productionWarnings(NEWEST, { [name]: value })).toEqual([]);
-  });
+  it.each([undefined, '', 'test', 'development # not production', 'preproduction', 'production-copy'])(
+    'takes %j for development',
+    (value) => {
+      expect(isProduction(NEWEST, { [name]: value })).toBe(false);
+      expect(productionWarnings(NEWEST, { [name]: value })).toEqual([]);
+    },
+  );
 
   it('accepts the exact value without a warning', () => {
     expect(isProduction(OLDER, { [name]: 'production' })).toBe(true);

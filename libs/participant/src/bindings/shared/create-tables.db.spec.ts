@@ -1,5 +1,6 @@
 /** The option `createTables`, on a pool and with TypeORM. */
 import { TestCoordinator } from '@assent/testing';
+import { Logger } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { createPool } from 'mysql2/promise';
@@ -8,13 +9,13 @@ import { DataSource, type DataSourceOptions } from 'typeorm';
 import { describeOnEachServer, describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
 import { describeOnEachDatabase } from '../../../test/support/data-sources.js';
 import { keptLog, type Sql } from '../../../test/support/plain-pools.js';
-import { OutboxModule, OutcomesModule, ParticipantModule } from '../../index.js';
+import { OutboxModule, OutcomesModule, ParticipantModule, type ParticipantSetup } from '../../index.js';
 import { createParticipant, guardPool, poolDatabase } from '../standalone/index.js';
 
 const setup = () => ({ name: 'shop', coordinator: new TestCoordinator({}, { handlerTimeoutMs: 60_000 }), createTables: true });
 
-async function expectRefusalInProduction(start: () => Promise<unknown>): Promise<void> {
-  const replaced = jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production' });
+async function expectRefusalInProduction(start: () => Promise<unknown>, NODE_ENV = 'production'): Promise<void> {
+  const replaced = jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV });
   await expect(start().finally(() => replaced.restore())).rejects.toThrow(/branch_barrier is missing.*migrations/);
 }
 
@@ -43,8 +44,12 @@ function onPool(server: TestServer): void {
 describeOnEachServer('createTables on a pool', onPool);
 describeOnPostgres('createTables on a pool', onPool);
 
-async function startAndStop(options: DataSourceOptions): Promise<void> {
-  const ours = [ParticipantModule.forRoot(setup()), OutboxModule.forRoot(), OutcomesModule.forRoot({ name: 'shop', nats: null })];
+async function startAndStop(options: DataSourceOptions, more: Pick<ParticipantSetup, 'defaults'> = {}): Promise<void> {
+  const ours = [
+    ParticipantModule.forRoot({ ...setup(), ...more }),
+    OutboxModule.forRoot(),
+    OutcomesModule.forRoot({ name: 'shop', nats: null }),
+  ];
   const app = await Test.createTestingModule({ imports: [TypeOrmModule.forRoot(options), ...ours] }).compile();
   await app.init().catch(async (error: unknown) => {
     await app.get(DataSource).destroy();
@@ -57,6 +62,9 @@ describeOnEachDatabase('createTables with TypeORM', (open, database) => {
   it("runs and records the library's migrations, and none of the application's", async () => {
     const { options, drop } = await open({ migrationsRun: false });
     await expectRefusalInProduction(() => startAndStop(options));
+    const warn = jest.spyOn(Logger.prototype, 'warn');
+    await expectRefusalInProduction(() => startAndStop(options, { defaults: '0.9' }), 'Production');
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('NODE_ENV is "Production"'));
     // Two SQLite connections of one process would block each other.
     await Promise.all(Array.from({ length: database === 'sqlite' ? 1 : 2 }, () => startAndStop(options)));
     const dataSource = await new DataSource(options).initialize();

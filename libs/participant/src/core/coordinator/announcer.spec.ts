@@ -56,7 +56,9 @@ describe('a renamed service', () => {
   const coordinator = createServer((request, response) => {
     void textOf(request).then((text) => {
       const { participant, service, state, contracts } = JSON.parse(text) as Record<string, string> & { contracts: { name: string }[] };
-      const [id = '', timestamp = '', signature = ''] = ['id', 'timestamp', 'signature'].map((one) => String(request.headers[`webhook-${one}`]));
+      const [id = '', timestamp = '', signature = ''] = ['id', 'timestamp', 'signature'].map((one) =>
+        String(request.headers[`webhook-${one}`]),
+      );
       const isAccepted = isSigned([readSigningKey(keyOf(participant!))], { id, timestamp }, text, signature);
       if (isAccepted) heard.push(`${service} ${state} ${contracts.map(({ name }) => name).join()}`);
       response.writeHead(isAccepted ? 200 : 401, { connection: 'close' }).end(JSON.stringify({ heartbeatMs: 60_000, contracts: [] }));

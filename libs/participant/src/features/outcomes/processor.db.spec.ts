@@ -111,7 +111,7 @@ describeOnEachDialect('a consumer of events', (open, database) => {
         seen.push(Object.assign(event, { gid: `${event.gid}!` }).gid);
         if (seen.length === 1) await manager.query("DO $$ BEGIN RAISE EXCEPTION 'in the way' USING ERRCODE = '40001'; END $$");
       };
-      const books = { ...aHandler(), handle } as OutcomeHandler;
+      const books = { ...aHandler(), handle } as unknown as OutcomeHandler;
       for (const attempt of [1, 2]) await processor.process(books, deliveryOf(anEvent('a'), attempt));
       expect(seen).toEqual(['a!', 'a!']);
     });

@@ -35,7 +35,8 @@ export class CallList {
         this.hasUsedCall = true;
         return plain[name];
       };
-      Object.defineProperty(call, name, { get, set: (value: unknown) => void Reflect.set(plain, name, value) });
+      const set = (value: unknown) => void Reflect.set(plain, name, value);
+      Object.defineProperty(call, name, { get, set });
     }
     const unwatched = { value: () => withValuesOf(call, plain), writable: true, configurable: true };
     Object.defineProperties(call, { toJSON: unwatched, [inspect.custom]: unwatched });

@@ -127,7 +127,7 @@ describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
   ])('logs a plain error of %s, and names BusinessRejection only where that would help', async (op, forward, isNamed) => {
     const logged = jest.spyOn(Logger.prototype, 'error').mockClear();
     if (forward !== '') await call(forward);
-    handler.mockRejectedValue(new Error('Out of stock'));
+    handler.mockImplementation(() => Promise.reject(new Error('Out of stock')));
     expect((await call(op)).status).toBe(500);
     const { message } = logged.mock.lastCall![0] as { readonly message: string };
     expect(message).toContain('failed: Error: Out of stock');
@@ -136,7 +136,7 @@ describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
 
   it('does not recommend a rejection for a failure that passes', async () => {
     const logged = jest.spyOn(Logger.prototype, 'error').mockClear();
-    handler.mockRejectedValue(new Error('Could not take the seat', { cause: new BarrierBusy('settling') }));
+    handler.mockImplementation(() => Promise.reject(new Error('Could not take the seat', { cause: new BarrierBusy('settling') })));
     await call('action');
     expect(logged.mock.lastCall![0]).toMatchObject({ message: expect.stringMatching(/Could not take the seat$/) });
   });

@@ -77,7 +77,7 @@ describeOnMariadb('the result of a handler', () => {
   it('may be false for a message, which cannot be rejected', async () => {
     const deliver = jest.fn().mockReturnValueOnce(false);
     await start(NEWEST, { deliver });
-    const ended = await shop.assent.message('order').step('shop.take', {}).run({ wait: 'final', timeoutMs: 60_000 });
+    const ended = await shop.assent.message('order').deliver('shop.take', {}).run({ wait: 'final', timeoutMs: 60_000 });
     expect(ended.status).toBe('committed');
     expect(deliver).toHaveBeenCalledTimes(1);
   });
