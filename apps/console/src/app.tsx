@@ -9,20 +9,23 @@ import { usePageTop } from './frame/page-top.js';
 import { Shortcuts } from './frame/shortcuts.js';
 import { SignIn } from './frame/sign-in.js';
 import { TopBar } from './frame/top-bar.js';
+import type * as OnDemand from './on-demand.js';
 import { ConfirmDialogHost } from './parts/open-dialog.js';
 import { NowScreen } from './screens/now/now.js';
-import { ParticipantsScreen } from './screens/participants/participants.js';
 import { TransactionScreen } from './screens/transaction/transaction.js';
 import { TransactionsScreen } from './screens/transactions/transactions.js';
 
 /** The script can be missing because the coordinator is down, or has been upgraded since the page was loaded. */
 const NotLoaded = () => <p className="panel note">This screen could not be loaded. Reload the page.</p>;
 
-const onDemand = (name: 'ActivityScreen' | 'FlowsScreen' | 'SettingsScreen' | 'PlaygroundScreen') =>
-  lazy<ComponentType<object>>(async () => ({ default: (await import('./on-demand.js').catch(() => null))?.[name] ?? NotLoaded }));
+const onDemand = (name: keyof typeof OnDemand) =>
+  lazy<ComponentType<{ readonly name?: string | undefined }>>(async () => ({
+    default: (await import('./on-demand.js').catch(() => null))?.[name] ?? NotLoaded,
+  }));
 
 const [ActivityScreen, FlowsScreen] = [onDemand('ActivityScreen'), onDemand('FlowsScreen')];
 const [SettingsScreen, PlaygroundScreen] = [onDemand('SettingsScreen'), onDemand('PlaygroundScreen')];
+const ParticipantsScreen = onDemand('ParticipantsScreen');
 
 export function App() {
   const isRefused = useShared(session) === 'refused';
@@ -49,13 +52,21 @@ function Screens() {
       <Suspense>
         <Switch>
           <Route path="/" component={NowScreen} />
-          <Route path="/flows" component={FlowsScreen} />
+          <Route path="/flows">
+            <FlowsScreen />
+          </Route>
           <Route path="/transactions" component={TransactionsScreen} />
           <Route path="/transactions/:gid">{({ gid }) => <TransactionScreen key={gid} gid={gid} />}</Route>
           <Route path="/participants/:name?">{({ name }) => <ParticipantsScreen name={name} />}</Route>
-          <Route path="/activity" component={ActivityScreen} />
-          <Route path="/settings" component={SettingsScreen} />
-          <Route path="/playground" component={PlaygroundScreen} />
+          <Route path="/activity">
+            <ActivityScreen />
+          </Route>
+          <Route path="/settings">
+            <SettingsScreen />
+          </Route>
+          <Route path="/playground">
+            <PlaygroundScreen />
+          </Route>
           <Route>
             <h1>Page not found</h1>
             <p>

@@ -15,7 +15,7 @@ import { Findings } from './findings.js';
 import { Orders } from './orders.js';
 import { Orphans } from './orphans.js';
 
-export function ParticipantsScreen({ name }: { readonly name: string | undefined }) {
+export function ParticipantsScreen({ name }: { readonly name?: string | undefined }) {
   const participants = useLive<Participants>('v1/participants');
   const now = useLive<Overview>('v1/now').data;
   return (
