@@ -1,7 +1,7 @@
 /** Maps the handles that the library has passed to handlers to their local transactions, for clients whose handles do not expose this. */
 
 import type { Dialect, Handles } from './dialect.js';
-import { type HandleName, NoLocalTransactionError } from './errors.js';
+import { NoLocalTransactionError } from './errors.js';
 import { lent } from './lent-handles.js';
 import type { LocalTransaction } from './local-transaction.js';
 
@@ -19,9 +19,4 @@ const lentHandles: Handles<unknown> = {
 
 export function handlesOf<Tx>(dialect: Dialect<Tx>): Handles<Tx> {
   return dialect.handles ?? lentHandles;
-}
-
-/** Returns the handle as both `tx` and `manager`. Contexts carry both names, but each entry point's types declare only one. */
-export function bothNames<Tx>(tx: Tx): Readonly<Record<HandleName, Tx>> {
-  return { tx, manager: tx };
 }

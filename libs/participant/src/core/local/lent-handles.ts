@@ -1,5 +1,6 @@
 /** Remembers which local transaction has lent each handle to the application. */
 import { shared } from '@assent/context';
+import type { HandleName } from './errors.js';
 
 interface Lender {
   readonly isOver: boolean;
@@ -14,4 +15,9 @@ export function lend(tx: unknown, transaction: Lender): void {
   if (lent.get(tx as object)?.isOver === false)
     throw new Error('database.transaction must pass a separate handle to each transaction, but has passed the same one twice');
   lent.set(tx as object, transaction);
+}
+
+/** Returns the handle as both `tx` and `manager`. Contexts carry both names, but each entry point's types declare only one. */
+export function bothNames<Tx>(tx: Tx): Readonly<Record<HandleName, Tx>> {
+  return { tx, manager: tx };
 }

@@ -1,11 +1,11 @@
 /** Which statements count as a method's own writes, and what their warnings name. */
 import { watchWrites } from '@assent/context';
 import type { DatabaseKind } from './dialect.js';
-import { OwnWrites } from './own-writes.js';
+import { ownWritesOn } from './written-tables.js';
 
 function subjectsOf(database: DatabaseKind, ...statements: string[]): (string | undefined)[] {
   const warnings: string[] = [];
-  const writes = new OwnWrites(database);
+  const writes = ownWritesOn(database);
   writes.logWith((warning) => warnings.push(warning));
   watchWrites({ name: 'checkout', role: () => 'initiator' }).enter(() => statements.map((sql) => writes.check(sql)));
   return warnings.map((warning) => /writes to the (.*) in a global/.exec(warning)?.[1]);

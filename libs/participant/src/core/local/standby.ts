@@ -4,8 +4,10 @@
  * read could otherwise be lost in a failover.
  */
 import { BusinessRejection, isErrorOf } from '@assent/context';
-import { driverErrorOf, type Ending, type Standby } from './dialect.js';
+import { driverErrorOf, type Standby } from './dialect.js';
+import type { Ending } from './engine.js';
 import { CommitFailedError } from './errors.js';
+import type { Confirming } from './open-transaction.js';
 import type { Statements } from './statements.js';
 
 const UNIQUE_VIOLATION = '23505';
@@ -16,7 +18,7 @@ class UnconfirmedError extends CommitFailedError {
 }
 
 /** Holds back the result of one local transaction until the standby has everything that the transaction has seen. */
-export class Confirmation {
+export class Confirmation implements Confirming {
   /** An error with which the body has answered, such as "this order exists already". */
   private verdict: unknown;
 
@@ -45,12 +47,11 @@ export class Confirmation {
     }
   }
 
-  /** Call this after the transaction has ended. A ROLLBACK that fails throws nothing by itself. */
+  /** A ROLLBACK that fails throws nothing by itself. */
   require(): void {
     if (this.standby.lacksProof) throw new UnconfirmedError(this.standby.failure);
   }
 
-  /** Returns the error to report for a transaction that has ended with `error`. */
   explain(error: unknown): unknown {
     if (!this.standby.lacksProof) return error;
     if (error === this.verdict) return new UnconfirmedError(this.standby.failure);

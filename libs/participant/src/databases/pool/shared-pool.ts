@@ -1,7 +1,15 @@
 /** The state of a guarded pool, and the library's connection checkout, in which every wait and every queue is bounded. */
 import { type Attempt, Scope, withoutScopes } from '@assent/context';
 import { MAX_TIMER_MS } from '@assent/protocol';
-import { type LocalTransactionLimits, noConnectionWithin, OwnWrites, Slots, type Turn, withinMs } from '../../core/local/index.js';
+import {
+  type LocalTransactionLimits,
+  noConnectionWithin,
+  type OwnWrites,
+  ownWritesOn,
+  Slots,
+  type Turn,
+  withinMs,
+} from '../../core/local/index.js';
 import { type Connection, type Connections, type Driver, endingOnce } from './driver.js';
 
 /** The pool's state for the local transaction or saga function to which the calling code belongs. */
@@ -25,7 +33,7 @@ export interface Guard {
 }
 
 export function newGuard(driver: Driver, size: number, schema: string | undefined): Guard {
-  return { driver, size, schema, inside: new Scope(), ownWrites: new OwnWrites(driver.database), opened: null, beforeEnd: [] };
+  return { driver, size, schema, inside: new Scope(), ownWrites: ownWritesOn(driver.database), opened: null, beforeEnd: [] };
 }
 
 /** Handlers count as deadlocked if their reads wait on a full pool that has served nobody for this long, in milliseconds. */

@@ -4,7 +4,7 @@
  */
 
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { type DatabaseKind, type OwnTables, OwnWrites, type Statements } from '../../core/local/index.js';
+import { type DatabaseKind, type OwnTables, type OwnWrites, ownWritesOn, type Statements } from '../../core/local/index.js';
 import { countReservations } from '../../core/sql/index.js';
 import { dataSourceOf, findSchemas, located, qualify, schemaOption, TABLE_NAMES } from '../migrations/table-schemas.migration.js';
 import { hasOwnPool, isOnOwnPool, queryOnOwnPool } from './own-driver.js';
@@ -31,7 +31,7 @@ const ownWrites = new WeakMap<DataSource, OwnWrites>();
 export function ownWritesOf(dataSource: DataSource): OwnWrites {
   const { cache } = dataSource.options;
   const cacheTable = (typeof cache === 'object' && cache?.tableName) || undefined;
-  if (!ownWrites.has(dataSource)) ownWrites.set(dataSource, new OwnWrites(databaseOf(dataSource), cacheTable));
+  if (!ownWrites.has(dataSource)) ownWrites.set(dataSource, ownWritesOn(databaseOf(dataSource), cacheTable));
   return ownWrites.get(dataSource)!;
 }
 

@@ -1,0 +1,20 @@
+/** Tells `OwnWrites` which of the application's tables a statement changes. */
+import type { DatabaseKind } from './dialect.js';
+import { OwnWrites } from './own-writes.js';
+import { targetsOfWrite } from './statement-filter.js';
+
+const LIBRARY_TABLE = /^(?:branch_barrier|outbox_(?:message|relay|used_id|key)|outcome_(?:inbox|newest)|dead_letter)$/;
+
+/** TypeORM fills this table during reads, also behind a guarded pool. */
+const DEFAULT_CACHE_TABLE = 'query-result-cache';
+
+export function ownWritesOn(database: DatabaseKind, cacheTable = DEFAULT_CACHE_TABLE): OwnWrites {
+  return new OwnWrites((sql) =>
+    targetsOfWrite(sql, database).flatMap(({ verb, table }) => {
+      if (table === undefined) return `the database (${verb})`;
+      const isMessage = table === 'outbox_message' && verb === 'INSERT';
+      const isBookkeeping = table === cacheTable || (LIBRARY_TABLE.test(table) && !isMessage);
+      return isBookkeeping ? [] : `the table "${table}"`;
+    }),
+  );
+}
