@@ -1,5 +1,6 @@
 /** Every adapter and recipe for PostgreSQL, on a primary whose synchronous standby lacks a commit. */
-import { defaultLimits, Transactions } from '../../libs/participant/src/core/local/index.js';
+import { defaultLimits } from '../../libs/participant/src/core/local/index.js';
+import { Transactions } from '../../libs/participant/src/core/sql/index.js';
 import { openPool } from '../../libs/participant/src/databases/pool/index.js';
 import { answersSuite, describeOnCluster } from '../../libs/participant/test/standby/index.js';
 import { postgres } from '../support/databases.js';

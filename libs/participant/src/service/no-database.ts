@@ -1,7 +1,7 @@
 /** Stands in for the database of a participant that only hosts saga functions. */
 
-import { type Dialect, defaultLimits, Transactions } from '../core/local/index.js';
-import type { TableGroup } from '../core/sql/index.js';
+import { defaultLimits } from '../core/local/index.js';
+import { type Dialect, type TableGroup, Transactions } from '../core/sql/index.js';
 import { LentCommits } from '../features/outbox/index.js';
 import type { Storage } from './ports.js';
 

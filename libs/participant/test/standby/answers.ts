@@ -2,8 +2,8 @@
 import { BusinessRejection } from '@assent/context';
 import { initiatorBranch } from '@assent/protocol';
 import { Barrier } from '../../src/core/barrier/index.js';
-import { CommitFailedError, type Transactions } from '../../src/core/local/index.js';
-import { SqlBarrierStore } from '../../src/core/sql/index.js';
+import { CommitFailedError } from '../../src/core/local/index.js';
+import { SqlBarrierStore, type Transactions } from '../../src/core/sql/index.js';
 import { aCall, DAY_MS, NOW_MS } from '../support/barriers.js';
 import { newGid } from '../support/running-service.js';
 import type { Cluster } from './cluster.js';

@@ -3,7 +3,7 @@
 import { resolveOptions } from '@assent/context';
 import type { DataSource, EntityManager } from 'typeorm';
 import type { CoordinatorLink } from '../../src/core/coordinator/link.js';
-import type { Statements, Transactions } from '../../src/core/local/index.js';
+import type { Statements, Transactions } from '../../src/core/sql/index.js';
 import { storageOf } from '../../src/databases/typeorm/storage.js';
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import {

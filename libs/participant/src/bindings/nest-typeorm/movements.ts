@@ -2,7 +2,7 @@
 
 import type { DiscoveryService } from '@nestjs/core';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import type { Statements } from '../../core/local/index.js';
+import type { Statements } from '../../core/sql/index.js';
 import type { MovementCause } from '../../databases/typeorm/contexts.js';
 import { modelsIn } from '../../databases/typeorm/entities.js';
 import type { LocalTransactions } from '../../databases/typeorm/local-transactions.js';

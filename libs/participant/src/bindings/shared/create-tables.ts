@@ -1,7 +1,6 @@
 /** Implements the option `createTables` on a pool, where there is no history of migrations. */
 import { driverCodeOf } from '@assent/database/mysql';
-import { type Dialect, queryOwn } from '../../core/local/index.js';
-import { hasTables, type TableGroup } from '../../core/sql/index.js';
+import { type Dialect, hasTables, queryOwn, type TableGroup } from '../../core/sql/index.js';
 import { createSchema, groupStatements } from '../../databases/schema/index.js';
 
 /** The errors of a statement whose work is already done. PostgreSQL reports a concurrent CREATE as a duplicate key in its catalog. */

@@ -1,7 +1,15 @@
 /** Checks tables that the application has created with its own migration tool. */
 
-import { queryOwn, type Statements, Transactions } from '../../core/local/index.js';
-import { findMissing, isInserted, probeTables, type TableGroup, tableProbes } from '../../core/sql/index.js';
+import {
+  findMissing,
+  isInserted,
+  probeTables,
+  queryOwn,
+  type Statements,
+  type TableGroup,
+  Transactions,
+  tableProbes,
+} from '../../core/sql/index.js';
 
 /** The id columns of each table group, which must be case-sensitive. */
 const ID_COLUMNS: Readonly<Record<TableGroup, readonly string[]>> = {

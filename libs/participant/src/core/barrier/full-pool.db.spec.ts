@@ -11,8 +11,8 @@ import { openPool } from '../../databases/pool/index.js';
 import { LocalTransactions } from '../../index.js';
 import { answerCommitCall } from '../../service/endpoint/commit-calls.js';
 import type { ParticipantSettings } from '../../service/settings.js';
-import { defaultLimits, LockWaitError, Transactions } from '../local/index.js';
-import { SqlBarrierStore } from '../sql/index.js';
+import { defaultLimits, LockWaitError } from '../local/index.js';
+import { SqlBarrierStore, Transactions } from '../sql/index.js';
 import { Barrier, type BarrierCall, BusinessRejection } from './index.js';
 
 const SUCCEEDED = { kind: 'succeeded', result: null };

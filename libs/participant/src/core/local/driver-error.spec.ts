@@ -1,5 +1,5 @@
 import { QueryFailedError } from 'typeorm';
-import { driverErrorOf } from './dialect.js';
+import { driverErrorOf } from '../sql/index.js';
 
 it('The error of a statement is recognized in every copy of TypeORM', async () => {
   const other = jest.requireActual<typeof import('typeorm')>('typeorm');

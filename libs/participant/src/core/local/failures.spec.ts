@@ -1,4 +1,4 @@
-import { failureOf, limitSetBy } from './failures.js';
+import { failureOf, limitSetBy } from '../sql/index.js';
 
 const failure = (driverError: object) => ({ driverError });
 

@@ -5,7 +5,7 @@ import { describeOnEachDatabase, openDataSource } from '../../../test/support/da
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { BusinessRejection, LocalTransactions, StatementForbiddenError, TransactionLostError } from '../../index.js';
-import { effectOfStatement } from './statement-filter.js';
+import { effectOfStatement } from '../sql/index.js';
 
 const forbidden = [
   'CREATE TABLE IF NOT EXISTS log_09 (id INT PRIMARY KEY)',

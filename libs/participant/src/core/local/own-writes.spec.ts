@@ -1,7 +1,6 @@
 /** Which statements count as a method's own writes, and what their warnings name. */
 import { watchWrites } from '@assent/context';
-import type { DatabaseKind } from './dialect.js';
-import { ownWritesOn } from './written-tables.js';
+import { type DatabaseKind, ownWritesOn } from '../sql/index.js';
 
 function subjectsOf(database: DatabaseKind, ...statements: string[]): (string | undefined)[] {
   const warnings: string[] = [];

@@ -11,7 +11,7 @@ import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { openXa, rollBackAll } from '../../../test/support/xa.js';
 import { BusinessRejection, CommitFailedError, LocalTransactions, TransactionLostError } from '../../index.js';
-import { isProgram } from './statement-filter.js';
+import { isProgram } from '../sql/index.js';
 
 const NOTE = "INSERT INTO effect VALUES (id, 'b', 'called')";
 const CARELESS = 'DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; UPDATE hot SET n = n + 1 WHERE hot.id = 2';

@@ -1,7 +1,9 @@
 /** The statements that delete old rows of the table `branch_barrier` (docs/internals/participants.md#retention-of-barrier-rows). */
 import { forwardOpsWithoutPhase2, type PurgeBounds, type PurgedBatch } from '../barrier/index.js';
-import { type DatabaseKind, queryOwn, type Statements, type Transactions } from '../local/index.js';
+import type { DatabaseKind } from './dialect.js';
+import { queryOwn, type Statements } from './own-statements.js';
 import { pairsOf } from './statements.js';
+import type { Transactions } from './transactions.js';
 
 /**
  * Finds the finished branches that are older than the purge cutoffs. A branch has finished if it has a commit or rollback row (phase 2), or

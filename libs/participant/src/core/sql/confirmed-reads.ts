@@ -1,5 +1,6 @@
 /** Reads outside a transaction on whose rows the library then acts (docs/internals/participants.md#synchronous-standbys). */
-import type { Statements, Transactions } from '../local/index.js';
+import type { Statements } from './own-statements.js';
+import type { Transactions } from './transactions.js';
 
 const STANDBYS = 'assent_standbys';
 

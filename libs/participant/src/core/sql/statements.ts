@@ -4,7 +4,8 @@
  */
 
 import { severalPrimariesIn } from '@assent/database/mysql';
-import { type DatabaseKind, type Dialect, queryOwn, type Statements } from '../local/index.js';
+import type { DatabaseKind, Dialect } from './dialect.js';
+import { queryOwn, type Statements } from './own-statements.js';
 
 interface Insert {
   readonly sql: string;

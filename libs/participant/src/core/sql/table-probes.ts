@@ -1,7 +1,8 @@
 /** Checks at startup that the library's tables exist, and that the database account has access to them. */
 
 import { driverCodeOf } from '@assent/database/mysql';
-import { type Dialect, queryOwn, type Statements } from '../local/index.js';
+import type { Dialect } from './dialect.js';
+import { queryOwn, type Statements } from './own-statements.js';
 
 /** The tables that one part of the library needs. `links` and `holds` are the additions for ordered events. */
 export type TableGroup = 'barrier' | 'outbox' | 'outcomes' | 'links' | 'holds';

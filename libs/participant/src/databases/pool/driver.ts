@@ -1,6 +1,7 @@
 /** The common interface for `pg`, `mysql2` and `mariadb`, and helpers for its implementations. None of these packages is imported. */
 
-import type { LocalTransactionLimits, MysqlLink, Standby } from '../../core/local/index.js';
+import type { LocalTransactionLimits } from '../../core/local/index.js';
+import type { MysqlLink, Standby } from '../../core/sql/index.js';
 
 export type Method = (...parameters: unknown[]) => unknown;
 export type Methods = Record<string, Method | undefined>;

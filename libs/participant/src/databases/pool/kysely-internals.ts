@@ -1,6 +1,7 @@
 /** The private members of Kysely that Assent uses. `test/clients/grouped.system.spec.ts` notices if a new version drops them. */
 import { currentAttempt } from '@assent/context';
-import { conductOf, isRead } from '../../core/local/index.js';
+import { conductOf } from '../../core/local/index.js';
+import { isRead } from '../../core/sql/index.js';
 
 interface Executor {
   executeQuery?: (query: { readonly sql: string }, ...rest: unknown[]) => Promise<unknown>;

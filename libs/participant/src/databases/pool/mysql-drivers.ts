@@ -12,7 +12,7 @@ import {
   usageOf,
 } from '@assent/database/mysql';
 import type { Pool, PoolConnection, QueryOptions } from 'mysql2';
-import { effectOfStatement, type MysqlLink } from '../../core/local/index.js';
+import { effectOfStatement, type MysqlLink } from '../../core/sql/index.js';
 import { lockWaitVariables, MariadbLink, Mysql2Link, NO_DIRTY_READS, prepareMysqlPools, sessionVariables } from '../servers/index.js';
 import {
   type Connection,

@@ -3,9 +3,8 @@
  * read-only transaction, so that the server also rejects a SELECT that calls a function that writes.
  */
 import { type Attempt, currentAttempt, noteFailure, withoutScopes } from '@assent/context';
+import { conductOf, defaultLimits, type SentStatement, withinMs } from '../../core/local/index.js';
 import {
-  conductOf,
-  defaultLimits,
   effectOfStatement,
   type Gate,
   isNotification,
@@ -13,9 +12,7 @@ import {
   RefusedTransaction,
   ROLLBACK,
   refuseStatement,
-  type SentStatement,
-  withinMs,
-} from '../../core/local/index.js';
+} from '../../core/sql/index.js';
 import { isLostConnection, isWriteInReadOnlyTransaction } from '../servers/index.js';
 import type { Connection, Driver } from './driver.js';
 import type { Guard } from './shared-pool.js';

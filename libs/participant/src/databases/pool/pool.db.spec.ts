@@ -4,7 +4,8 @@ import pg from 'pg';
 import { describeOnMariadb, describeOnPostgres, mariadb, type TestDatabase } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { Latch } from '../../../test/support/latch.js';
-import { defaultLimits, type LocalTransactionLimits, queryOwn, Transactions } from '../../core/local/index.js';
+import { defaultLimits, type LocalTransactionLimits } from '../../core/local/index.js';
+import { queryOwn, Transactions } from '../../core/sql/index.js';
 import { type Database, guardPool, openPool, poolDatabase } from './index.js';
 
 function transactionsOn<Tx>(database: Database<Tx>, given: Partial<LocalTransactionLimits> = {}) {

@@ -3,7 +3,8 @@
  * write as if it were a handler's, or let a handler's write pass. Prisma has no public hook at that point, so its batcher is patched.
  */
 import { captureScopes, currentAttempt, withoutScopes } from '@assent/context';
-import { conductOf, currentNesting } from '../../core/local/index.js';
+import { conductOf } from '../../core/local/index.js';
+import { currentNesting } from '../../core/sql/index.js';
 import { accessInTransaction, hookBatches, patched, prismaClientOf } from './prisma-internals.js';
 
 const scopesOf = new WeakMap<object, ReturnType<typeof captureScopes>>();

@@ -3,7 +3,7 @@
  * `test/clients/prisma-internals.system.spec.ts` notices that. The handles of other clients, including Prisma 8, have none of them.
  */
 import { shared } from '@assent/context';
-import { isRead } from '../../core/local/index.js';
+import { isRead } from '../../core/sql/index.js';
 
 interface Loaders {
   batchBy: (request: object) => string | undefined;

@@ -3,7 +3,7 @@
  * connection settings can reach the same database.
  */
 import { type Attempt, withoutScopes } from '@assent/context';
-import type { Dialect } from '../../core/local/index.js';
+import type { Dialect } from '../../core/sql/index.js';
 import type { Driver } from './driver.js';
 
 const IDENTITY = {

@@ -4,7 +4,8 @@
  * (docs/internals/participants.md#no-write-after-a-rollback).
  */
 import { type Attempt, currentAttempt } from '@assent/context';
-import { COMMIT, type Conduct, type Gate, ROLLBACK } from '../../core/local/index.js';
+import type { Conduct } from '../../core/local/index.js';
+import { COMMIT, type Gate, ROLLBACK } from '../../core/sql/index.js';
 import type { Driver } from './driver.js';
 import { isRead, openReader, type Reader } from './outside-reads.js';
 import type { Guard } from './shared-pool.js';

@@ -1,7 +1,8 @@
 /** A stand-in is a proxy for a driver connection, through which the library sees every statement and controls the connection's release. */
 
 import { noteRefusal } from '@assent/context';
-import { type Gate, StatementForbiddenError } from '../../core/local/index.js';
+import { StatementForbiddenError } from '../../core/local/index.js';
+import type { Gate } from '../../core/sql/index.js';
 import { type Connection, type Driver, type Method, type Methods, throwAsDriverError, viaCallback } from './driver.js';
 import { copyOf } from './parameters.js';
 import { judgedText } from './prisma-checkout.js';

@@ -1,6 +1,7 @@
 /** The rules for pooled connections that are the same on all database servers. */
 import { MAX_TIMER_MS } from '@assent/protocol';
-import { driverErrorOf, type LocalTransactionLimits } from '../../core/local/index.js';
+import type { LocalTransactionLimits } from '../../core/local/index.js';
+import { driverErrorOf } from '../../core/sql/index.js';
 
 /**
  * The maximum number of connections to try for one transaction. After a failure the pool replaces all of its connections, so the next

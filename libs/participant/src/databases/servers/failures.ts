@@ -1,5 +1,7 @@
 /** Tells failures of the infrastructure from errors that a statement has caused. */
-import { type DatabaseKind, NoAnswerError } from '../../core/local/index.js';
+
+import { NoAnswerError } from '../../core/local/index.js';
+import type { DatabaseKind } from '../../core/sql/index.js';
 import { kindOfMysqlError } from './mysql.js';
 import { kindOfPostgresError } from './postgres.js';
 

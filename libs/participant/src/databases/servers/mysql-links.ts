@@ -4,7 +4,7 @@
  */
 import { retireIfChanged, UNKNOWN_VARIABLE } from '@assent/database/mysql';
 import type { PoolConnection, ResultSetHeader } from 'mysql2';
-import { driverErrorOf, type MysqlLink, type MysqlServer } from '../../core/local/index.js';
+import { driverErrorOf, type MysqlLink, type MysqlServer } from '../../core/sql/index.js';
 
 /** The flag SERVER_STATUS_IN_TRANS, which the server sends with each OK, but not with an error. */
 const IN_TRANSACTION = 1;

@@ -1,7 +1,8 @@
 import { createPool, type PoolOptions } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
 import { describeOnEachServer } from '../../../../../test/support/databases.js';
-import { defaultLimits, Transactions } from '../../core/local/index.js';
+import { defaultLimits } from '../../core/local/index.js';
+import { Transactions } from '../../core/sql/index.js';
 import { LocalTransactions } from '../../index.js';
 import { guardPool, openPool, poolDatabase } from '../pool/index.js';
 

@@ -4,7 +4,8 @@
  * handler's own listener, so it is not refused.
  */
 import { type Attempt, originalAttempt } from '@assent/context';
-import { conductOf, type DatabaseKind, isWrite } from '../../core/local/index.js';
+import { conductOf } from '../../core/local/index.js';
+import { type DatabaseKind, isWrite } from '../../core/sql/index.js';
 
 const handlersOf = new WeakMap<Attempt, RunningHandlers>();
 

@@ -2,7 +2,8 @@
 import { type OptionTable, resolveOptions, shared } from '@assent/context';
 import { OptionError, withDefaults } from '@assent/protocol';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { defaultLimits, localTransactionRules, Transactions } from '../../core/local/index.js';
+import { defaultLimits, localTransactionRules } from '../../core/local/index.js';
+import { Transactions } from '../../core/sql/index.js';
 import { requireIsolationLevel, typeOrmOptions } from '../../service/typeorm-options.js';
 import { type TransactionSettings, withNestedLevelCheck } from './isolation.js';
 import { openMysql } from './mysql.js';

@@ -14,8 +14,7 @@ import {
 } from '@assent/database/mysql';
 import type { PoolConnection } from 'mysql2';
 import { DataSource, type DataSourceOptions, MigrationExecutor, type MigrationInterface, type QueryRunner } from 'typeorm';
-import type { DatabaseKind } from '../../core/local/index.js';
-import { findMissing, hasTables, probeTables, type TableGroup, withRemedy } from '../../core/sql/index.js';
+import { type DatabaseKind, findMissing, hasTables, probeTables, type TableGroup, withRemedy } from '../../core/sql/index.js';
 import { migrationsOf } from '../migrations/groups.js';
 import { noteMigrationSession } from './mysql-sessions.js';
 import { onOwnPool } from './own-driver.js';

@@ -8,16 +8,8 @@ import { currentAttempt, isErrorOf, noteFailure, noteOutsideRead } from '@assent
 import { clientClassOf } from '@assent/database/postgres';
 import { connectionOf, hasAskedForConnection, moveToDriver, withPoolsOf } from '@assent/database/typeorm';
 import { DataSource, type QueryRunner } from 'typeorm';
-import {
-  conductOf,
-  isNotification,
-  isPlainRead,
-  type LocalTransactionLimits,
-  refuseStatement,
-  showCallers,
-  withinMs,
-  XidInUseError,
-} from '../../core/local/index.js';
+import { conductOf, type LocalTransactionLimits, withinMs, XidInUseError } from '../../core/local/index.js';
+import { isNotification, isPlainRead, refuseStatement, showCallers } from '../../core/sql/index.js';
 import { isLostConnection, MAX_CONNECTIONS_TRIED, withHandshakeLimit } from '../servers/index.js';
 import { prepareSessions } from './mysql-sessions.js';
 import { postgresPoolsOf, surviveEarlyErrors } from './postgres-pools.js';

@@ -1,6 +1,6 @@
 /** The second connection to a SQLite file, which serves reads outside transactions (docs/internals/participants.md#sqlite-transactions). */
 import type { BetterSqlite3Driver } from 'typeorm/driver/better-sqlite3/BetterSqlite3Driver.js';
-import { occursInCode } from '../../core/local/index.js';
+import { occursInCode } from '../../core/sql/index.js';
 
 /** The part of better-sqlite3 that is used here. Alternative drivers that are passed in TypeORM's `driver` option provide it too. */
 export interface Connection {

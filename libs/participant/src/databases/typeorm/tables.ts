@@ -4,8 +4,8 @@
  */
 
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { type DatabaseKind, type OwnTables, type OwnWrites, ownWritesOn, type Statements } from '../../core/local/index.js';
-import { countReservations } from '../../core/sql/index.js';
+import type { OwnWrites } from '../../core/local/index.js';
+import { countReservations, type DatabaseKind, type OwnTables, ownWritesOn, type Statements } from '../../core/sql/index.js';
 import { dataSourceOf, findSchemas, located, qualify, schemaOption, TABLE_NAMES } from '../migrations/table-schemas.migration.js';
 import { hasOwnPool, isOnOwnPool, queryOnOwnPool } from './own-driver.js';
 

@@ -1,6 +1,6 @@
 /** Describes a table whose quantity columns were declared by their database names. Its primary key and types come from the catalog. */
 
-import type { DatabaseKind } from '../../core/local/index.js';
+import type { DatabaseKind } from '../../core/sql/index.js';
 import { type Countable, declarationOfPlaces } from './places.js';
 import { type ColumnModel, type ColumnRow, type ModelColumns, refuse, rowNamed, type TableModel } from './table.js';
 

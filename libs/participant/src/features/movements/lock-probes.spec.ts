@@ -2,7 +2,7 @@
 
 import { until } from '../../../../../test/support/until.js';
 import { Latch } from '../../../test/support/latch.js';
-import type { Transactions } from '../../core/local/index.js';
+import type { Transactions } from '../../core/sql/index.js';
 import type { ChangingCall, RowTotal } from './changes.js';
 import { LockedRows } from './locked-rows.js';
 import type { Table } from './table.js';

@@ -5,7 +5,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Statements, Transactions } from '../../core/local/index.js';
+import type { Statements, Transactions } from '../../core/sql/index.js';
 import { type Changes, type ChangingCall, type RowTotal, totalsOf } from './changes.js';
 import type { Table } from './table.js';
 import type { TableStatements } from './table-statements.js';

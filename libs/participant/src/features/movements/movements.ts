@@ -4,14 +4,8 @@
  */
 
 import { BarrierBusy, roleOf } from '../../core/barrier/index.js';
-import {
-  type HandleName,
-  NoLocalTransactionError,
-  noteBusy,
-  type Statements,
-  settleResult,
-  type Transactions,
-} from '../../core/local/index.js';
+import { type HandleName, NoLocalTransactionError, noteBusy, settleResult } from '../../core/local/index.js';
+import type { Statements, Transactions } from '../../core/sql/index.js';
 import { type Changes, changesOf, columnOf, isChanging, type RowChange, type RowTotal, totalsOf, valueIn } from './changes.js';
 import { propertiesOf } from './keys.js';
 import { LockedRows } from './locked-rows.js';

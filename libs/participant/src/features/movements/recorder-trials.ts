@@ -6,7 +6,8 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isErrorOf } from '@assent/context';
-import { type Transactions, WorkTooLongError } from '../../core/local/index.js';
+import { WorkTooLongError } from '../../core/local/index.js';
+import type { Transactions } from '../../core/sql/index.js';
 import { isIdleTimeout, type Recorder } from './group.js';
 import type { MovingCall } from './movements.js';
 

@@ -1,7 +1,7 @@
 /** Determines why a row does not permit a change, and builds the error. Only forward ops are rejected; other ops fail and are retried. */
 import { BusinessRejection } from '../../core/barrier/index.js';
-import { driverErrorOf } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
+import { driverErrorOf } from '../../core/sql/index.js';
 import { type Changes, type ChangingCall, columnOf, type RowChange, textOfUnits } from './changes.js';
 import type { Shortage } from './places.js';
 import type { Content, Contents } from './statements.js';

@@ -2,7 +2,7 @@
  * The single-row SQL for declared movements (docs/internals/participants.md#declared-movements), which updates and reads a row's places (its
  * quantity columns). `table-statements.ts` has the multi-row SQL.
  */
-import type { DatabaseKind, Statements } from '../../core/local/index.js';
+import type { DatabaseKind, Statements } from '../../core/sql/index.js';
 import { columnOf, type RowTotal, textOfUnits, unitsIn } from './changes.js';
 import type { PlaceColumn, Table } from './table.js';
 

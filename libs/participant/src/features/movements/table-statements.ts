@@ -3,7 +3,7 @@
  * (docs/internals/participants.md#groups). The rows are passed as a derived table `m`, whose `k` columns hold the key, `d` the deltas, and `n`
  * the minimum required quantities. On SQLite, where statements need no round trip, each row gets its own statement.
  */
-import type { Statements } from '../../core/local/index.js';
+import type { Statements } from '../../core/sql/index.js';
 import { isChanging, type RowTotal, textOfUnits } from './changes.js';
 import {
   type Content,

@@ -1,5 +1,5 @@
 /** The metadata that the SQL for movements needs about a table. It is read at startup, which fails if the table cannot be used safely. */
-import { type DatabaseKind, type Dialect, driverErrorOf } from '../../core/local/index.js';
+import { type DatabaseKind, type Dialect, driverErrorOf } from '../../core/sql/index.js';
 import type { Countable } from './places.js';
 
 type KeyKind = 'text' | 'whole number' | 'date' | 'uuid';

@@ -1,6 +1,6 @@
 /** Detects when a local transaction that has appended outbox messages commits, so that the relays can send them immediately. */
 
-import { type LocalTransaction, transactionOf } from '../../core/local/index.js';
+import { type LocalTransaction, transactionOf } from '../../core/sql/index.js';
 
 /** The messages that one local transaction has appended to the outbox. */
 export interface Appended {

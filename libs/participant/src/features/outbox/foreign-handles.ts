@@ -2,7 +2,7 @@
  * Recognizes a transaction on other tables than the outbox's own, where a message would never be sent.
  */
 import { withoutScopes } from '@assent/context';
-import { type DatabaseKind, type Dialect, handlesOf, type Statements, transactionOf } from '../../core/local/index.js';
+import { type DatabaseKind, type Dialect, handlesOf, type Statements, transactionOf } from '../../core/sql/index.js';
 
 const ANSWER_MS = 5_000;
 const TABLE = 'outbox_message';

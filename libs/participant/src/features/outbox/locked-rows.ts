@@ -1,5 +1,5 @@
 /** The queries on the outbox's start requests that have a lock (docs/internals/events.md#locked-starts). */
-import { queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
+import { queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 import { messageState } from './message.js';
 import type { SignalAddress } from './signal-messages.js';
 import { lockAnswer, lockKeyOf, placeholders, readMessages, SELECT_MESSAGES, type StartMessage } from './start-message.js';

@@ -1,4 +1,4 @@
-import { queryOwn, type Statements } from '../../core/local/index.js';
+import { queryOwn, type Statements } from '../../core/sql/index.js';
 import type { OutboxMessage } from './message.js';
 import { placeholders } from './start-message.js';
 

@@ -3,8 +3,8 @@ import { openDataSource, openSqlite } from '../../../test/support/data-sources.j
 import { eventMigrations } from '../../../test/support/event-instances.js';
 import { EventStage, PLACED } from '../../../test/support/event-stage.js';
 import { BY_KEY, built, outboxTables, upTo } from '../../../test/support/outbox-messages.js';
-import type { Dialect } from '../../core/local/index.js';
-import { lend } from '../../core/local/lent-handles.js';
+import { lend } from '../../core/local/index.js';
+import type { Dialect } from '../../core/sql/index.js';
 import { LentCommits } from './commits.js';
 import { ForeignHandles } from './foreign-handles.js';
 import type { Outbox } from './outbox.js';

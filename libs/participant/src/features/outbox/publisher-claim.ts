@@ -3,8 +3,7 @@
  * messages do not name their service, so a second service on the same tables would send the first one's events through its own broker.
  */
 import { createHash } from 'node:crypto';
-import { queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
-import { isInserted } from '../../core/sql/index.js';
+import { isInserted, queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 
 /** A service renews its claim every ten minutes. After this time without a renewal, another service may take the tables over. */
 const ABANDONED_MS = 10_800_000;

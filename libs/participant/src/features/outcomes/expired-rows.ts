@@ -1,6 +1,6 @@
 /** Deletes the expired rows of one of the consumers' tables in batches (docs/internals/storage.md#cleanup). */
 import type { Batches } from '@assent/runtime/tasks';
-import { changedOwnRows, type Transactions } from '../../core/local/index.js';
+import { changedOwnRows, type Transactions } from '../../core/sql/index.js';
 
 export interface Expiry {
   readonly table: string;

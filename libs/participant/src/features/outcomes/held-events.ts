@@ -4,7 +4,8 @@
  * one of the two sees both. A sweep finds what a crash or an instance of an earlier release has left.
  */
 import { PeriodicTask } from '@assent/runtime/tasks';
-import { type Transactions, withinMs } from '../../core/local/index.js';
+import { withinMs } from '../../core/local/index.js';
+import type { Transactions } from '../../core/sql/index.js';
 import type { ServiceEvent } from '../outbox/index.js';
 import type { OutcomeHandler } from './handler.js';
 import type { HeldRows } from './held-rows.js';

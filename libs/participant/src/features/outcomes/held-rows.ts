@@ -2,8 +2,7 @@
  * The statements on the dead letters that a holding consumer continues by itself: held events, which await a predecessor, and failed ones
  * with attempts left, which have a due time. Both have the state `waiting`, so that an earlier release still shows them after a rollback.
  */
-import { changedOwnRows, queryOwn, type Statements, type Transactions } from '../../core/local/index.js';
-import { isInserted } from '../../core/sql/index.js';
+import { changedOwnRows, isInserted, queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 import { causeText, type DeadLetter, type DeadLetterKey, type NewLetter, storableText } from './letter-rows.js';
 import { listOf } from './newest-rows.js';
 import { NOT_ARRIVED, type Obstacle } from './order-check.js';

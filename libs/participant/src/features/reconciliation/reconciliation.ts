@@ -34,9 +34,9 @@ import {
   type TotalsRequest,
 } from '@assent/protocol';
 import { CHECK, forwardOpsWithoutPhase2, MAX_RESULT_BYTES, roleOf, VOUCHED } from '../../core/barrier/index.js';
-import { bothNames, LockWaitError, settleResult, TooManyWaitingError, type Transactions } from '../../core/local/index.js';
+import { bothNames, LockWaitError, settleResult, TooManyWaitingError } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
-import { type BarrierRow, readBranches, readCompleteSince, readRange } from '../../core/sql/index.js';
+import { type BarrierRow, readBranches, readCompleteSince, readRange, type Transactions } from '../../core/sql/index.js';
 import type { DeclaredRead, DeclaredReads } from './declarations.js';
 
 interface ReconciliationParts {

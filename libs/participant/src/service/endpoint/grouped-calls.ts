@@ -4,7 +4,8 @@
  */
 import { noteRefusal } from '@assent/context';
 import { type Barrier, type BarrierAnswer, type BarrierCall, roleOf } from '../../core/barrier/index.js';
-import { bothNames, settleResult, type Transactions } from '../../core/local/index.js';
+import { bothNames, settleResult } from '../../core/local/index.js';
+import type { Transactions } from '../../core/sql/index.js';
 import type { Groups, MovingCall, RunHandler } from '../../features/movements/index.js';
 import type { BranchOp, Handler } from '../contract/declarations.js';
 import type { GroupedCall, GroupedHandler } from '../contract/grouped.js';

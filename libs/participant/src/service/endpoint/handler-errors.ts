@@ -1,15 +1,9 @@
 /** Tells the errors of a handler apart: its mistakes, the failures that a retry may overcome, and those that `toRejection` converts. */
 import { BusinessRejection, currentAttempt, errorOf, isErrorOf, RepeatableWorkError } from '@assent/context';
 import { BarrierBusy } from '../../core/barrier/index.js';
-import {
-  conductOf,
-  type Dialect,
-  failureOf,
-  OutsideTransactionError,
-  StatementForbiddenError,
-  USE_REJECTION,
-} from '../../core/local/index.js';
+import { conductOf, OutsideTransactionError, StatementForbiddenError, USE_REJECTION } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
+import { type Dialect, failureOf } from '../../core/sql/index.js';
 
 /** Thrown when a grouped handler does what only the handler of a single call can do. */
 export class GroupedHandlerError extends Error {

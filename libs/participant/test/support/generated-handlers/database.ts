@@ -3,7 +3,7 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { connectTo } from '../../../../../test/support/sql-connection.js';
 import { guardPool } from '../../../src/bindings/standalone/index.js';
-import type { DatabaseKind } from '../../../src/core/local/index.js';
+import type { DatabaseKind } from '../../../src/core/sql/index.js';
 import { FaultyNetwork } from './faulty-network.js';
 
 /** Another connection runs this in a transaction that stays open. */

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { BusinessRejection } from '@assent/context';
-import type { DatabaseKind } from '../../../src/core/local/index.js';
+import type { DatabaseKind } from '../../../src/core/sql/index.js';
 import { Latch } from '../latch.js';
 import { BREAK_COMMIT, failingStatements, LOCK_ROW } from './database.js';
 import { type FaultyNetwork, gidOf } from './faulty-network.js';

@@ -1,7 +1,8 @@
 /** Refuses the writes that a handler sends through a data source that cannot join its transaction. */
 import { noteRefusal, shared } from '@assent/context';
 import type { DataSource, QueryRunner } from 'typeorm';
-import { isWrite, nameOfStatement, OutsideTransactionError } from '../../../core/local/index.js';
+import { OutsideTransactionError } from '../../../core/local/index.js';
+import { isWrite, nameOfStatement } from '../../../core/sql/index.js';
 import { onNewRunner, type Send } from '../query-runners.js';
 import { currentTransaction } from './shared-transaction.js';
 

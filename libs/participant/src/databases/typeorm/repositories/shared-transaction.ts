@@ -5,14 +5,8 @@
 import { setImmediate as nextTurnOfLoop } from 'node:timers/promises';
 import { type Attempt, currentAttempt, errorOf, shared } from '@assent/context';
 import type { DataSource, QueryRunner } from 'typeorm';
-import {
-  conductOf,
-  isWrite,
-  type RunningTransaction,
-  savepointCommandOf,
-  TransactionOverError,
-  withinMs,
-} from '../../../core/local/index.js';
+import { conductOf, type RunningTransaction, TransactionOverError, withinMs } from '../../../core/local/index.js';
+import { isWrite, savepointCommandOf } from '../../../core/sql/index.js';
 import { type RunningHandlers, warnIfForeignWrite } from '../foreign-writes.js';
 import type { TransactionSettings } from '../isolation.js';
 import type { Send, Statement } from '../query-runners.js';

@@ -3,7 +3,7 @@
  * (docs/internals/participants.md#transactional-repositories). On separate connections, that write would have survived or waited for a lock.
  */
 import type { QueryRunner } from 'typeorm';
-import { type DatabaseKind, isWrite, savepointCommandOf } from '../../../core/local/index.js';
+import { type DatabaseKind, isWrite, savepointCommandOf } from '../../../core/sql/index.js';
 import { InnerTransactionError } from './errors.js';
 import type { Turn } from './turns.js';
 

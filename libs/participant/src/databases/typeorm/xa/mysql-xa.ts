@@ -19,15 +19,8 @@ import {
   type NewRow,
   type PurgeBounds,
 } from '../../../core/barrier/index.js';
-import {
-  driverErrorOf,
-  type Ending,
-  type TransactionBoundary,
-  WorkTooLongError,
-  withinMs,
-  XidInUseError,
-} from '../../../core/local/index.js';
-import { heldRowIn, SqlBarrierStore } from '../../../core/sql/index.js';
+import { type Ending, type TransactionBoundary, WorkTooLongError, withinMs, XidInUseError } from '../../../core/local/index.js';
+import { driverErrorOf, heldRowIn, SqlBarrierStore } from '../../../core/sql/index.js';
 import type { LocalTransactions } from '../local-transactions.js';
 import { withConnect } from '../runner-session.js';
 import type { XaDatabase } from './xa-barrier.js';

@@ -4,11 +4,9 @@
  * read could otherwise be lost in a failover.
  */
 import { BusinessRejection, isErrorOf } from '@assent/context';
+import { CommitFailedError, type Confirming, type Ending } from '../local/index.js';
 import { driverErrorOf, type Standby } from './dialect.js';
-import type { Ending } from './engine.js';
-import { CommitFailedError } from './errors.js';
-import type { Confirming } from './open-transaction.js';
-import type { Statements } from './statements.js';
+import type { Statements } from './own-statements.js';
 
 const UNIQUE_VIOLATION = '23505';
 const READ_ONLY_SERVER = '25006';

@@ -1,13 +1,12 @@
 /** The local transactions of an SQL database, in which the library can also run its own statements. */
+
+import { type ErrorKind, type LocalTransactionLimits, type TransactionBoundary, TransactionRunner, type Turn } from '../local/index.js';
 import type { Dialect, Handles } from './dialect.js';
-import type { ErrorKind, LocalTransactionLimits, TransactionBoundary } from './engine.js';
 import { failureOf, isOutage, isRefusedCommit } from './failures.js';
 import { handlesOf } from './handles.js';
 import { LocalTransaction } from './local-transaction.js';
-import type { Turn } from './slots.js';
+import type { Statements } from './own-statements.js';
 import { provingFinds } from './standby.js';
-import type { Statements } from './statements.js';
-import { TransactionRunner } from './transactions.js';
 
 /**
  * Runs local database transactions, with the same deadlock retries and time limits on every database. `Tx` is the transaction handle of

@@ -1,8 +1,7 @@
 /** Maps the handles that the library has passed to handlers to their local transactions, for clients whose handles do not expose this. */
 
+import { lent, NoLocalTransactionError } from '../local/index.js';
 import type { Dialect, Handles } from './dialect.js';
-import { NoLocalTransactionError } from './errors.js';
-import { lent } from './lent-handles.js';
 import type { LocalTransaction } from './local-transaction.js';
 
 /** Throws `NoLocalTransactionError` for a handle that the library has not passed to a handler. */

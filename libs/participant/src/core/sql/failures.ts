@@ -3,10 +3,8 @@
  * survive. The same statement may succeed later, so they must not decide a call (docs/internals/participants.md#failures-of-the-database).
  */
 import { isErrorOf } from '@assent/context';
-import type { Failure, StatementReader } from './conduct.js';
+import { type Failure, NoAnswerError, SessionEndedError, type StatementReader } from '../local/index.js';
 import { type DatabaseKind, type Dialect, driverErrorOf } from './dialect.js';
-import { NoAnswerError } from './engine.js';
-import { SessionEndedError } from './errors.js';
 import { isPlainRead, isWrite } from './statement-filter.js';
 
 /**

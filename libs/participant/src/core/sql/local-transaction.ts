@@ -1,20 +1,25 @@
 /** An open transaction on an SQL database. It refuses the statements that would end it, and proves that it has survived the doubtful ones. */
 import { noteRefusal } from '@assent/context';
+import {
+  lend,
+  NoAnswerError,
+  type OpenLimits,
+  OpenTransaction,
+  StatementForbiddenError,
+  type TransactionBoundary,
+  USE_REJECTION,
+} from '../local/index.js';
 import { showCallers } from './caller-stack.js';
 import { Continuity, type StatementForm } from './continuity.js';
 import { type Dialect, driverErrorOf, type Gate, type Session } from './dialect.js';
-import { NoAnswerError, type TransactionBoundary } from './engine.js';
-import { StatementForbiddenError, USE_REJECTION } from './errors.js';
 import { mayHaveCommitted, readerOf } from './failures.js';
 import { limitSilence, restoreSilence } from './idle-timeout.js';
-import { lend } from './lent-handles.js';
 import { NestedRollbacks } from './nested-rollbacks.js';
 import { followNesting } from './nesting.js';
-import { type OpenLimits, OpenTransaction } from './open-transaction.js';
+import type { OwnTables, Statements } from './own-statements.js';
 import { Savepoints } from './savepoints.js';
 import { Confirmation } from './standby.js';
 import { effectOfStatement, isProgram, isRead, nameOfStatement, readsDiagnostics, readsRowCount } from './statement-filter.js';
-import type { OwnTables, Statements } from './statements.js';
 
 const PARTIAL_ROLLBACK = /^\s*ROLLBACK\s+(?:(?:WORK|TRANSACTION)\s+)?TO\b/i;
 

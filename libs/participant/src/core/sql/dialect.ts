@@ -3,9 +3,9 @@
  * implement.
  */
 
-import type { Engine, OpenSession, Proof, TransactionBoundary } from './engine.js';
+import type { Engine, OpenSession, Proof, TransactionBoundary } from '../local/index.js';
+import type { OwnTables, Statements } from './own-statements.js';
 import type { Savepoints } from './savepoints.js';
-import type { OwnTables, Statements } from './statements.js';
 
 /** `mysql` includes MariaDB. */
 export type DatabaseKind = 'mysql' | 'postgres' | 'sqlite';

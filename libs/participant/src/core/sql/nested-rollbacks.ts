@@ -3,8 +3,8 @@
  * (docs/internals/participants.md#nested-transactions). ROLLBACK TO undoes every statement since the savepoint, whichever code has sent it.
  */
 import { type Attempt, currentAttempt } from '@assent/context';
+import { NestedRollbackError } from '../local/index.js';
 import type { DatabaseKind } from './dialect.js';
-import { NestedRollbackError } from './errors.js';
 import { currentNesting, isWithin, type Nesting } from './nesting.js';
 import { isWrite, nameOfStatement, savepointCommandOf } from './statement-filter.js';
 

@@ -1,6 +1,7 @@
 /** Tells `OwnWrites` which of the application's tables a statement changes. */
+
+import { OwnWrites } from '../local/index.js';
 import type { DatabaseKind } from './dialect.js';
-import { OwnWrites } from './own-writes.js';
 import { targetsOfWrite } from './statement-filter.js';
 
 const LIBRARY_TABLE = /^(?:branch_barrier|outbox_(?:message|relay|used_id|key)|outcome_(?:inbox|newest)|dead_letter)$/;

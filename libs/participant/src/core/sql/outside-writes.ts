@@ -1,7 +1,6 @@
 /** Refuses the writes that a handler sends through the global client, and remembers their text, in case it repeats them in its transaction. */
 import { type Attempt, currentAttempt } from '@assent/context';
-import { conductOf, type SentStatement } from './conduct.js';
-import { type HandleName, refuseOutsideWrite } from './errors.js';
+import { conductOf, type HandleName, refuseOutsideWrite, type SentStatement } from '../local/index.js';
 
 export const BEGIN = /^\s*(?:BEGIN|START\s+TRANSACTION)\s*;?\s*$/i;
 export const COMMIT = /^\s*COMMIT\s*;?\s*$/i;

@@ -3,9 +3,10 @@
  * exists only as long as its transaction, so releasing it is that proof. Wherever MySQL or MariaDB may roll back without an error,
  * autocommit is off as well, so that the statements after the rollback cannot commit by themselves.
  */
+
+import { TransactionLostError, UnreportedRollbackError } from '../local/index.js';
 import { type CommandCounts, commandsSince, readCommandCounts } from './command-counts.js';
 import { type Dialect, driverErrorOf, type MysqlLink, type Session } from './dialect.js';
-import { TransactionLostError, UnreportedRollbackError } from './errors.js';
 import { hasSeveralStatements, nameOfStatement } from './statement-filter.js';
 
 /** Encloses a whole transaction on Galera. */

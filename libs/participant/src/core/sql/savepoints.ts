@@ -4,7 +4,7 @@
  * until it ends.
  */
 import { Scope } from '@assent/context';
-import { TransactionOverError } from './errors.js';
+import { TransactionOverError } from '../local/index.js';
 
 interface Savepoint {
   /** Identifies all code that runs inside the savepoint, including subscribers that are notified of the savepoint's own statements. */
