@@ -142,4 +142,16 @@ export const engineMutants = [
     original: 'return this.ports.placement.isAlone() ? this.rows.get(gid) : undefined;',
     mutated: 'return this.rows.has(gid) ? { ...this.rows.get(gid), version: 2 } : undefined;',
   },
+  {
+    name: 'forgets a polled order whose try may be sent',
+    file: 'libs/engine/src/driver/driver.ts',
+    original: 'if (this.calls.areWorthClaim(active, plan))',
+    mutated: 'if (false)',
+  },
+  {
+    name: 'claims a polled order during an outage',
+    file: 'libs/engine/src/driver/calls.ts',
+    original: 'dispatch.acceptsAny(invokes)',
+    mutated: 'invokes.length > 0',
+  },
 ];

@@ -148,6 +148,14 @@ export class Dispatch<Waiting> {
     return invokes.length > 0 && invokes.every(isBusy);
   }
 
+  /** True if the participant of one of these calls is neither unresponsive, paused nor busy. */
+  acceptsAny(invokes: readonly Invoke[]): boolean {
+    return invokes.some((invoke) => {
+      const gate = this.gateTo(invoke.endpoint);
+      return gate.heldSinceMs === null && !gate.isBusy(gate.laneOf(invoke));
+    });
+  }
+
   /** Records that a transaction was evicted because of these holds, so that it is reloaded when their participants can be called again. */
   noteResting(holds: readonly Hold[]): void {
     for (const { participant } of holds) this.gateNamed(participant).mayHaveResting = true;
