@@ -44,6 +44,7 @@ export function parseBegin(line: string): Opening {
     ...(words.includes('journal') ? { code: { ...code, journal: true } } : {}),
     ...(words.includes('rules') ? { code: { ...code, journal: true, maxEntries: 200, rules: 2 } } : {}),
     ...(words.includes('abandon') ? { code: { ...code, journal: true, maxEntries: 200, rules: 2, canAbandon: true } } : {}),
+    ...(words.includes('binds') ? { code: { ...code, journal: true, maxEntries: 200, rules: 2, binds: true } } : {}),
     ...(delayColumn === undefined ? {} : { delayMs: parseDuration(delayColumn.slice('delay '.length)) }),
     branches,
   };

@@ -2,11 +2,13 @@
 
 import { type Finding, runSeed } from '../../libs/simulator/src/index.js';
 import { Backends } from './backends.js';
+import { runBindingWorld } from './binding/world.js';
 import { runFailoverWorlds } from './failovers.js';
 import { runGatewayWorld } from './gateways.js';
 import { runHangingWorlds } from './hanging-calls.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
+import { runPolledWorld } from './polled-orders.js';
 import { trafficOf, withSpecialSeeds } from './traffic.js';
 
 export interface Kill {
@@ -19,6 +21,8 @@ export interface Kill {
 const SMALL_WORLD_SEEDS = 10;
 /** The worlds with hanging calls are large, so they run once, when the first seeds have missed the mutant. */
 const HANGING_WORLDS_RUN = 2;
+/** The same goes for the worlds with bound sagas and with polled orders, which have these seeds. */
+const OUTAGE_SEEDS = [1, 2, 3, 4];
 
 /** Begins with the seeds in `first`. Returns `null` if no seed up to `max` has a finding. */
 export async function firstKill(max: number, first: readonly number[]): Promise<Kill | null> {
@@ -46,6 +50,10 @@ export async function firstKill(max: number, first: readonly number[]): Promise<
     if (detail !== undefined) return { seed, seeds: run, finding: { invariant: 'B', detail } };
     const [underLoad] = run === HANGING_WORLDS_RUN ? await runHangingWorlds(1) : [];
     if (underLoad !== undefined) return { seed: 1, seeds: run, finding: { invariant: 'B', detail: underLoad } };
+    for (const outageSeed of run === HANGING_WORLDS_RUN ? OUTAGE_SEEDS : []) {
+      const [inOutage] = [...(await runBindingWorld(outageSeed)), ...(await runPolledWorld(outageSeed))];
+      if (inOutage !== undefined) return { seed: outageSeed, seeds: run, finding: { invariant: 'B', detail: inOutage } };
+    }
   }
   return null;
 }

@@ -14,10 +14,16 @@ export class RecordingMonitor implements Monitor {
   readonly flushes: number[] = [];
   /** The number of transactions that the node has loaded to drive them; the keys are those of `Monitor.takenUp`. */
   readonly takenUpFrom = new Map<string, number>();
+  /** The gids of the bound sagas that have passed their default deadline. */
+  readonly overdueSagas: string[] = [];
   begun = 0;
 
   started(): void {
     this.begun += 1;
+  }
+
+  overdue({ gid }: TransactionView): void {
+    this.overdueSagas.push(gid);
   }
 
   refused(): void {

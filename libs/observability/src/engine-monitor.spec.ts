@@ -40,6 +40,12 @@ describe('the log of a coordinator', () => {
     ]);
   });
 
+  it('warns of a bound saga that has passed its default deadline', () => {
+    const { monitor, lines } = monitorAt('info');
+    monitor.overdue(aView());
+    expect(lines).toMatchObject([{ level: 'warn', code: 'saga_overdue', gid: 'g-1', transaction: 'checkout' }]);
+  });
+
   it('reports mixed outcomes', () => {
     const { monitor, lines } = monitorAt('info');
     monitor.finished(aView({ mixed: true }), 1_020);

@@ -3,6 +3,7 @@
  * the state, and when to wake up. The plan is recomputed after every event and every write instead of queuing calls, so no stale call is
  * sent after an abort.
  */
+import { overdueAtMs } from './model/binding.js';
 import type { BranchId, Endpoint, EpochMs, Gid } from './model/definition.js';
 import {
   askOf,
@@ -103,7 +104,7 @@ function isParked({ state }: OpState): boolean {
 }
 
 function earliestWakeMs(tx: Transaction, outstanding: readonly OutstandingCall[], nowMs: EpochMs): EpochMs | null {
-  let earliestMs = pendingDeadlineMs(tx);
+  let earliestMs = pendingDeadlineMs(tx) ?? overdueAtMs(tx);
   const timerMs = nextTimerMs(tx);
   if (timerMs !== null && (earliestMs === null || timerMs < earliestMs)) earliestMs = timerMs;
   for (const { notBeforeMs } of outstanding) {

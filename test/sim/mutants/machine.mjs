@@ -103,8 +103,8 @@ export const machineMutants = [
     name: 'aborts when the attempts of the pivot are exhausted',
     seed: 1758,
     file: `${protocol}/step/calls.ts`,
-    original: "tx.policy.onExhausted === 'abort' && !isPastPivot(tx) &&",
-    mutated: "tx.policy.onExhausted === 'abort' &&",
+    original: 'abortsWhenExhausted(tx) && !isPastPivot(tx) &&',
+    mutated: 'abortsWhenExhausted(tx) &&',
   },
   {
     name: 'cancels when the attempts of a confirm are exhausted',

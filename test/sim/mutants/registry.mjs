@@ -4,6 +4,7 @@
  */
 import { barrierMutants } from './barrier.mjs';
 import { batchedCallMutants } from './batched-calls.mjs';
+import { bindingMutants } from './binding.mjs';
 import { byHandMutants } from './by-hand.mjs';
 import { chainMutants } from './chains.mjs';
 import { dispatchMutants } from './dispatch.mjs';
@@ -45,6 +46,7 @@ export const mutants = [
   ...storeMutants,
   ...byHandMutants,
   ...tryMutants,
+  ...bindingMutants,
   ...localCommitMutants,
   ...xaMutants,
   ...reconciliationMutants,

@@ -1,10 +1,14 @@
 /** Tells the rest of the node what a write of a transaction has made durable. */
-import { isFinal, type Transaction } from '@assent/protocol';
+import { isFinal, isOverdue, type Transaction } from '@assent/protocol';
 import type { ActiveTransaction } from './active-transaction.js';
 import type { DriverPorts } from './driver-ports.js';
 
-/** Passes the new stored state to waiting requests. Also reports an abort and the end to the monitor, each of them once. */
+/** Passes the new stored state to waiting requests. Also reports an overdue saga, an abort and the end to the monitor, each of them once. */
 export function announceStored(active: ActiveTransaction, durable: Transaction, { waiters, monitor }: DriverPorts): void {
+  if (isOverdue(durable) && !active.isOverdueReported) {
+    active.isOverdueReported = true;
+    monitor.overdue?.(active.storedView);
+  }
   if (durable.decision?.kind === 'abort' && !active.isAbortReported) {
     active.isAbortReported = true;
     monitor.aborting?.(active.storedView);

@@ -6,6 +6,7 @@
 import type { ProtocolEvent } from '../events.js';
 import { definitionTextOf } from '../image/columns.js';
 import { detailsOf } from '../json/rejection-details.js';
+import { bindsChild } from '../model/binding.js';
 import type { BranchId, Definition, Gid } from '../model/definition.js';
 import { awaitsParent, detailsOfAbort, endOpOf, isFinal, isMixed } from '../model/facts.js';
 import { isByHand } from '../model/op-states.js';
@@ -36,7 +37,8 @@ export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 
   const { endpoint, payload, child, key = null, signalsFrom, isDetached, lock } = parent.definition.branches[index]!;
   const { policy, trace, code } = parent.definition;
   const isHeld = endOpOf(parent, index, 'abort') !== null;
-  const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1, ...(isDetached && { isDetached }) };
+  const bound = bindsChild(parent, index) && { isBound: true as const };
+  const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1, ...(isDetached && { isDetached }), ...bound };
   const senders = (code?.signalsFrom ?? signalsFrom) && { signalsFrom: { ...code?.signalsFrom, ...signalsFrom } };
   const offers = { maxEntries: code?.maxEntries, canAbandon: code?.canAbandon };
   const definition: Definition = {

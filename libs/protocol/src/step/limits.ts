@@ -1,5 +1,6 @@
 /** The limits on the entries and signals of a saga as code (docs/reference/limits.md), and what happens to a saga that reaches one. */
 import { MAX_BRANCHES } from '../check.js';
+import { abortsWhenExhausted } from '../model/binding.js';
 import type { CodeNote, Definition } from '../model/definition.js';
 import type { Outcome } from '../model/outcome.js';
 import type { Transaction } from '../model/transaction.js';
@@ -27,7 +28,7 @@ export function excessIn(definition: Definition): string | null {
   return records > MAX_RECORDS ? `a saga has at most ${MAX_RECORDS} entries, including markers and the compensations of races` : null;
 }
 
-/** The outcome of a response that exceeds a limit. Under a policy that parks, a deployment can still save what the saga has done. */
-export function atLimit({ policy }: Transaction, code: string, message: string): Outcome {
-  return { kind: 'rejected', refusal: { code, message }, ...(policy.onExhausted === 'park' && { parks: true }) };
+/** The outcome of a response that exceeds a limit. If the saga is parked, a deployment can still save what it has done. */
+export function atLimit(tx: Transaction, code: string, message: string): Outcome {
+  return { kind: 'rejected', refusal: { code, message }, ...(!abortsWhenExhausted(tx) && { parks: true }) };
 }

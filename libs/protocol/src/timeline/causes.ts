@@ -1,5 +1,6 @@
 /** Says why transactions need attention, and what an operator can do about it (docs/internals/operators.md#causes). */
 
+import { LEFT_IN_EFFECT } from '../model/binding.js';
 import { STRICT_REFUSAL, type ThrownError } from '../model/outcome.js';
 import { SEE_LONG_LOOPS } from '../step/index.js';
 import { type Attention, recoveryOf } from '../view/attention.js';
@@ -36,6 +37,11 @@ export function causeInWords(group: Cause): Words {
   if (kind === 'paused')
     return { title: 'Paused by an operator', advice: 'Ask the operator whether the reason still holds, then resume them.' };
   const verb = verbs[group.op ?? ''] ?? group.op ?? 'do its part';
+  if (code === LEFT_IN_EFFECT && kind === 'mixed')
+    return {
+      title: `A deadline has aborted a saga after a step of ${who} that has no compensation`,
+      advice: 'The earlier steps are undone. Check whether this step has taken effect, and correct the data manually.',
+    };
   if (kind === 'mixed')
     return {
       title: `${who} failed to ${verb}: ${answer}`,

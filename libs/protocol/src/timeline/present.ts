@@ -100,9 +100,17 @@ function waitsOf(view: TransactionView, nowMs: EpochMs, attention: readonly Atte
       nextAtMs: why.kind === 'waiting' ? null : (op.nextAtMs ?? null),
     });
   }
-  waits.push(...waitsOnPurpose(view, nowMs, attention));
+  waits.push(...mixedWithoutOp(view, attention), ...waitsOnPurpose(view, nowMs, attention));
   if (waits.length > 0 || decision !== null || view.driver === 'coordinator') return waits;
   return [{ ...whole, kind: 'initiator', code: 'undecided', message: 'The initiator has not decided yet.' }];
+}
+
+/** A step without a compensation has no op that could show why it makes the outcome mixed. */
+function mixedWithoutOp({ branches }: TransactionView, attention: readonly Attention[]): readonly Wait[] {
+  const message = 'The step has no compensation, and may still be in effect.';
+  return attention
+    .filter(({ kind, branch }) => kind === 'mixed' && branches.some(({ id, end }) => id === branch && end === null))
+    .map(({ branch, participant, code, sinceMs }) => ({ branch, participant, kind: 'mixed', code, message, sinceMs, nextAtMs: null }));
 }
 
 /** Lists sleeps and waits for a signal, a child saga or the parent. A child whose parent will never decide it is listed as parked. */

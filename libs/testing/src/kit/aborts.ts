@@ -11,6 +11,8 @@ import { counterpartOf, idsIn } from './step-ids.js';
 /** An outage that is meant to outlast a step's own `attempts` or `timeoutMs`. */
 const LONG_OUTAGE_MS = 3_600_000;
 
+const KEPT_STEP = 'If that must not happen, make it the pivot or run it after one. A step that moves money needs "pivot: true"';
+
 /** A step of the run without faults, and the run that was aborted there. */
 interface Point {
   readonly step: LoggedCall;
@@ -73,7 +75,7 @@ export class Aborts {
     const canMoveBack = (step: LoggedCall) =>
       step.handler === 'real' && points.some((later) => (later.rollback ?? later.isRefused) && this.follows(later.step, step));
     for (const { step } of failed.filter((point) => point.rollback === undefined && !point.isRefused && !canMoveBack(point.step))) {
-      const remedy = step.handler === 'fake' ? 'Give its stub one' : 'If that must not happen, make it the pivot or run it after one';
+      const remedy = step.handler === 'fake' ? 'Give its stub one' : KEPT_STEP;
       const idsOf = ({ calls }: Run) => idsIn(calls, step.call.contract);
       const hasStep = ({ run }: Point) => counterpartOf(step.call.branch, idsOf(this.first), idsOf(run)) !== undefined;
       const rollback = step.call.op === 'try' ? 'cancel' : 'compensation';

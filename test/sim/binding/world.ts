@@ -1,0 +1,147 @@
+/**
+ * A world in which generated saga functions meet outages that outlast their deadlines and attempts, and a crash of their node. Without a
+ * rejection, a chosen limit or a wait for a signal, no saga may end aborted with a binding step in effect. The judge knows only the
+ * programs and what took effect at the participants.
+ */
+import type { BranchCall, Engine } from '@assent/engine';
+import { childGidOf, isFinal, type TransactionView } from '@assent/protocol';
+import { codeSaga, under, withDeadline } from '../../../libs/engine/test/requests.js';
+import { byHand, type History } from '../../../libs/engine/test/sagas.js';
+import type { Answer } from '../../../libs/engine/test/scripted-branches.js';
+import { aTroubledWorld, many, type TroubledWorld } from '../../../libs/engine/test/troubled-world.js';
+import { SimRandom } from '../../../libs/simulator/src/kernel/index.js';
+import { answer, type Entry, entriesOf, generate, hasCompensation, isChild, isCredit, type Program } from './programs.js';
+
+const SAGAS = 80;
+const DEADLINE_MS = 30_000;
+/** Covers the takeover after a crash. */
+const LATE_MS = DEADLINE_MS + 10_000;
+/** The shorter outage outlasts the default deadline, and the longer one the default attempts too. */
+const OUTAGES_MS = [45_000, 480_000];
+const OPERATOR_AFTER_MS = 540_000;
+const SILENCES = ['refuses_connection', 'lost', 'answer_lost', 'fails', 'fails'] as const;
+
+interface Saga {
+  readonly gid: string;
+  readonly program: Program;
+  readonly limits: 'default' | 'own deadline' | 'other policy';
+}
+
+/** What happens to the calls of a step, or to those of the function that follow it. */
+interface Trouble {
+  readonly at: 'step' | 'function';
+  readonly answer: Answer;
+  readonly forMs: number;
+  sinceMs?: number;
+}
+
+/** Returns what went wrong in the world of this seed. */
+export async function runBindingWorld(seed: number): Promise<readonly string[]> {
+  const random = new SimRandom(seed);
+  const world = aTroubledWorld();
+  const limits = () => random.pick(['default', 'default', 'default', 'default', 'own deadline', 'other policy'] as const);
+  const sagas = many(SAGAS, 's').map((gid) => ({ gid, program: generate(random, gid), limits: limits() }));
+  serve(world, new Map(sagas.map(({ program }) => [random.pick(entriesOf(program)).id, troubleOf(random)])));
+  const nodes = [await world.start('first')];
+  await world.clock.settled(Promise.all(sagas.map((saga) => nodes[0]!.engine.begin(requestOf(saga)))));
+  if (seed % 2 === 0) {
+    await world.clock.advance(random.pick([random.int(5, 60), random.int(1_000, 20_000)]));
+    nodes[0]!.crash();
+    nodes.push(await world.start('second'));
+  }
+  const { engine } = nodes.at(-1)!;
+  await world.clock.advance(OPERATOR_AFTER_MS);
+  await retryParked(world, engine);
+  const warned = nodes.flatMap(({ monitor }) => monitor.overdueSagas);
+  const views = await world.clock.settled(Promise.all(sagas.map(({ gid }) => engine.get(gid, []))));
+  return sagas.flatMap((saga, at) => {
+    const problem = wrongEnd(world, saga, views[at]!) ?? wrongTime(saga, views[at]!, warned.filter((gid) => gid === saga.gid).length);
+    return problem === null ? [] : [`${saga.gid} ${problem}: ${JSON.stringify(saga)}`];
+  });
+}
+
+function requestOf({ gid, program, limits }: Saga) {
+  const request = codeSaga(gid, JSON.stringify({ program }));
+  if (limits === 'default') return request;
+  return limits === 'own deadline' ? withDeadline(DEADLINE_MS, request) : under('flash-sale', request);
+}
+
+function troubleOf(random: SimRandom): Trouble {
+  if (random.chance(0.1)) return { at: 'step', answer: { kind: 'refuses', code: 'NO' }, forMs: Number.POSITIVE_INFINITY };
+  const forMs = random.pick(OUTAGES_MS);
+  return random.chance(0.25)
+    ? { at: 'function', answer: { kind: 'fails' }, forMs }
+    : { at: 'step', answer: { kind: random.pick(SILENCES) }, forMs };
+}
+
+function serve({ branches, clock }: TroubledWorld, troubles: ReadonlyMap<string, Trouble>): void {
+  const disturbed = (id: string, at: Trouble['at']) => {
+    const trouble = troubles.get(id);
+    if (trouble?.at !== at) return undefined;
+    trouble.sinceMs ??= clock.monotonicMs();
+    return clock.monotonicMs() - trouble.sinceMs < trouble.forMs ? trouble.answer : undefined;
+  };
+  branches.otherwise(({ op, branch, payload }: BranchCall): Answer => {
+    if (op !== 'next') return disturbed(branch, 'step') ?? { kind: 'succeeds' };
+    const history = JSON.parse(payload) as History;
+    return disturbed(history.journal.at(-1) ?? '', 'function') ?? answer(history);
+  });
+}
+
+/** Retries whatever is unfinished once all outages are over, and lets the sagas end. */
+async function retryParked(world: TroubledWorld, engine: Engine): Promise<void> {
+  const open = [...world.database.transactions.values()].filter(({ status }) => !isFinal(status));
+  await world.clock.settled(Promise.allSettled(open.map(({ gid }) => engine.runAction(gid, byHand({ kind: 'retry', branch: null })))));
+  await world.clock.advance(4 * DEADLINE_MS);
+}
+
+function wrongEnd(world: TroubledWorld, { gid, program, limits }: Saga, { status, mixed, decision }: TransactionView): string | null {
+  if (!isFinal(status)) return `is still ${status}`;
+  if (status === 'committed') return mixed ? 'has committed as mixed' : null;
+  const { code, message = '' } = decision?.reason ?? {};
+  if (message.includes('waiting for the signal')) return mixed ? 'is mixed, although it has only waited for a signal' : null;
+  if (wasRejected(world, gid, program)) return null;
+  if (limits !== 'default') {
+    const kept = bindingGroups(program)
+      .flat()
+      .find((entry) => isCredit(entry) && tookEffect(world, gid, entry));
+    return kept === undefined || mixed ? null : `has aborted with ${code} and is not mixed, although ${kept.id} is in effect`;
+  }
+  const [kept] = bindingGroups(program)
+    .flat()
+    .flatMap((entry) => creditsInEffect(world, gid, entry));
+  return kept === undefined ? null : `has aborted with ${code}, although ${kept} is in effect`;
+}
+
+/** A saga that cannot be bound must keep its deadline, and a bound one must be reported once when it passes it. */
+function wrongTime({ program, limits }: Saga, { decision, createdAtMs }: TransactionView, warnings: number): string | null {
+  const tookMs = (decision?.atMs ?? createdAtMs) - createdAtMs;
+  if (tookMs < DEADLINE_MS) return warnings === 0 ? null : 'was reported as overdue before its deadline';
+  if (tookMs < LATE_MS) return null;
+  const mayBeBound = limits === 'default' && (bindingGroups(program).flat().some(isCredit) || program.flat().some(isChild));
+  if (!mayBeBound) return `was decided only after ${tookMs} ms`;
+  return warnings === 1 ? null : `was reported as overdue ${warnings} times`;
+}
+
+/** The groups from the first one with a compensation on. */
+function bindingGroups(program: Program): Program {
+  const first = program.findIndex((group) => group.some(hasCompensation));
+  return first < 0 ? [] : program.slice(first);
+}
+
+function creditsInEffect(world: TroubledWorld, gid: string, entry: Entry): readonly string[] {
+  if (isCredit(entry)) return tookEffect(world, gid, entry) ? [entry.id] : [];
+  return entry.program.flat().flatMap((inner) => creditsInEffect(world, childGidOf(gid, entry.id), inner));
+}
+
+function tookEffect({ branches }: TroubledWorld, gid: string, { id }: Entry): boolean {
+  return branches.effectsOf(gid, id).forward === 'done';
+}
+
+function wasRejected(world: TroubledWorld, gid: string, program: Program): boolean {
+  return program
+    .flat()
+    .some(
+      ({ id, program: inner }) => world.branches.effectsOf(gid, id).forward === 'refused' || wasRejected(world, childGidOf(gid, id), inner),
+    );
+}
