@@ -13,15 +13,16 @@ describeOnPostgres('a participant beside the pool of its application', (server) 
 
   it("rejects a handler that writes through the application's pool", async () => {
     const warn = jest.spyOn(console, 'warn').mockImplementation();
-    const database = await server.createDatabase();
-    const connectionString = database.url;
+    const created = await server.createDatabase();
+    const connectionString = created.url;
     const coordinator = new TestCoordinator();
     const appPool = guardPool(new pg.Pool({ connectionString }));
     const participantPool = guardPool(new pg.Pool({ connectionString }));
-    stops.push(() => database.drop());
+    stops.push(() => created.drop());
     stops.push(() => Promise.all([appPool.end(), participantPool.end()]));
     await appPool.query(`${await schemaScript({ database: 'postgres' }, 'plain')}; CREATE TABLE sale (id int)`);
-    const participant = createParticipant({ name: 'shop', defaults: '0.8', coordinator, database: poolDatabase(participantPool) });
+    const database = { ...poolDatabase(participantPool), isolationLevel: 'READ COMMITTED' as const };
+    const participant = createParticipant({ name: 'shop', defaults: '0.9', coordinator, database });
     stops.push(() => participant.stop());
     const action = async () => void (await appPool.query('INSERT INTO sale VALUES (1)'));
     const sell = participant.step('sell', { action, compensate: () => undefined });

@@ -14,7 +14,7 @@ export const contract = defineContract({ requiredCapabilities: [...postgres15, .
 export function openPrisma(connectionString: string) {
   const pool = guardPool(new pg.Pool({ connectionString, max: 5 }));
   const db = postgres({ contract, pg: pool });
-  const database = prismaDatabase(db, pool);
+  const database = { ...prismaDatabase(db, pool), isolationLevel: 'READ COMMITTED' as const };
   return { database, client: db, pool, close: () => db.close().then(() => pool.end()) };
 }
 
@@ -27,6 +27,10 @@ export async function openMikro(clientUrl: string) {
   for (const [oid, parser] of Object.entries(parsers)) types.setTypeParser(Number(oid), parser);
   const pool = guardPool(new pg.Pool({ connectionString: clientUrl, types }));
   const orm = await MikroORM.init({ clientUrl, entities, driverOptions: new PostgresDialect({ pool }) });
-  const database: Database<EntityManager> = { pool, transaction: (work) => orm.em.fork().transactional(work) };
+  const database: Database<EntityManager> = {
+    pool,
+    isolationLevel: 'READ COMMITTED',
+    transaction: (work) => orm.em.fork().transactional(work),
+  };
   return { database, client: orm.em.fork(), close: () => orm.close() };
 }

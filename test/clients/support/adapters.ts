@@ -33,7 +33,7 @@ function mariadbPool(anyUrl: string): mariadb.Pool {
 export function openPrisma(url: string) {
   const pool = pgPool(url);
   const prisma = new PrismaClient({ adapter: new PrismaPg(pool) });
-  const database = prismaDatabase(prisma, pool);
+  const database = { ...prismaDatabase(prisma, pool), isolationLevel: 'READ COMMITTED' as const };
   return { database, client: prisma, close: () => prisma.$disconnect().then(() => pool.end()) };
 }
 
@@ -48,7 +48,7 @@ export function openPrismaOnMariadb(url: string) {
 export function openDrizzle(url: string) {
   const pool = pgPool(url);
   const db = drizzle(pool);
-  const database = drizzleDatabase(db, pool);
+  const database = { ...drizzleDatabase(db, pool), isolationLevel: 'READ COMMITTED' as const };
   return { database, client: db, close: () => pool.end() };
 }
 
@@ -72,7 +72,7 @@ export const adapters: readonly Stack[] = [
     open(url) {
       const pool = pgPool(url);
       const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
-      const database = kyselyDatabase(db, pool);
+      const database = { ...kyselyDatabase(db, pool), isolationLevel: 'READ COMMITTED' as const };
       return { database, client: db, close: () => db.destroy() };
     },
     execute: (tx, text) => tx.executeQuery(CompiledQuery.raw(text)),

@@ -11,7 +11,7 @@ import { POOL_SIZE, type Stack, stack } from './stack.js';
 function openKnex(url: string) {
   const pool = pgPool(url);
   const knex = createKnex({ client: 'pg', connectionPool: pool });
-  const database: Database<Knex.Transaction> = { pool, transaction: (work) => knex.transaction(work) };
+  const database: Database<Knex.Transaction> = { pool, isolationLevel: 'READ COMMITTED', transaction: (work) => knex.transaction(work) };
   return { database, client: knex, close: () => knex.destroy().then(() => pool.end()) };
 }
 
@@ -28,7 +28,7 @@ function sequelizeDatabase(sequelize: Sequelize, size: number): Database<Transac
   manager.getConnection = () => pool.connect();
   manager.releaseConnection = (connection) => (connection as pg.PoolClient).release();
   manager.destroyConnection = async (connection) => (connection as pg.PoolClient).release(true);
-  return { pool, transaction: (work) => sequelize.transaction(work) };
+  return { pool, isolationLevel: 'READ COMMITTED', transaction: (work) => sequelize.transaction(work) };
 }
 
 function mikroDatabase(orm: MikroORM, size: number): Database<MikroManager> {
@@ -45,7 +45,7 @@ function mikroDatabase(orm: MikroORM, size: number): Database<MikroManager> {
   const pool = guardPool({ connect }, { size });
   client.acquireConnection = () => pool.connect();
   client.releaseConnection = async (connection: pg.PoolClient) => connection.release();
-  return { pool, transaction: (work) => orm.em.fork().transactional(work) };
+  return { pool, isolationLevel: 'READ COMMITTED', transaction: (work) => orm.em.fork().transactional(work) };
 }
 
 export async function openMikro(clientUrl: string, entities: Options['entities'] = []) {

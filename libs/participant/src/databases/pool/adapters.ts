@@ -20,9 +20,7 @@ export interface Database<Tx> {
   readonly pool: object;
   /** Opens a transaction with the client's usual transaction method and default options, and calls `work` once with its handle. */
   transaction(work: Work<Tx>): PromiseLike<unknown>;
-  /**
-   * The isolation level of local transactions. Defaults to READ COMMITTED on PostgreSQL, and to the server's default on MySQL and MariaDB.
-   */
+  /** The isolation level of local transactions, which a participant needs (docs/guides/database-clients.md#choose-the-isolation-level). */
   readonly isolationLevel?: IsolationLevel;
   /**
    * Runs in the transaction of every branch handler and event handler, before the handler. Use it to select the tenant or role for
