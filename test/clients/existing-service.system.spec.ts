@@ -116,7 +116,8 @@ describeOnPostgres('An existing checkout', (server) => {
 
     const Service = classWith<Checkout>(sample(GUIDE, 'this.orders.save'), WithRepository);
     const open = async () => ({ options: { type: 'postgres' as const, url: orders.url, entities: [Order] }, drop: async () => {} });
-    const imports = await services.modulesOf('order', open, [Order], { repositories: 'transactional', isolationLevel: 'SERIALIZABLE' });
+    const options = { defaults: '0.9', repositories: 'transactional', isolationLevel: 'SERIALIZABLE' } as const;
+    const imports = await services.modulesOf('order', open, [Order], options);
     return (await services.start('order', { imports, providers: [Service] })).get(Service);
   }
 
@@ -125,8 +126,8 @@ describeOnPostgres('An existing checkout', (server) => {
     const modulesOf = (name: string, url: string) => {
       const pool = pgPool(url);
       pools.push(pool);
-      const database = prismaDatabase(new Client({ adapter: new PrismaPg(pool) }), pool);
-      return [ParticipantModule.forRoot({ name, defaults: '0.8', coordinator: true, createTables: true, database })];
+      const database = { ...prismaDatabase(new Client({ adapter: new PrismaPg(pool) }), pool), isolationLevel: 'SERIALIZABLE' as const };
+      return [ParticipantModule.forRoot({ name, defaults: '0.9', coordinator: true, createTables: true, database })];
     };
     @TccBranch('take', { payload: Line })
     class TakeStock extends classWith<object>(sample(GUIDE, 'take(line, tx)'), PrismaBranch) {}

@@ -85,6 +85,7 @@ export type { AnnounceOptions } from './core/coordinator/announcer.js';
 export type { CoordinatorOptions } from './core/coordinator/link.js';
 export {
   CommitFailedError,
+  type LocalTransactionOptions,
   LockWaitError,
   OutsideTransactionError,
   StatementForbiddenError,

@@ -1,6 +1,5 @@
 /** Decides whether a participant can offer `commitWith`, which needs a coordinator that can ask it for the outcome. */
 import { realpathSync } from 'node:fs';
-import type { DecidingDatabase } from '@assent/context';
 import { EmbeddedCoordinator } from '@assent/embedded';
 import { commitBranch, OptionError } from '@assent/protocol';
 import { decidingDatabases } from '../core/local/index.js';
@@ -33,10 +32,10 @@ export class CommitAccess<Tx> {
 
   /** Call this when the participant has started. `calls` tells whether it can verify those of a coordinator. */
   offer(registry: ContractRegistry, calls: 'served' | 'unserved'): void {
-    decidingDatabases.set(this.parts.transactions.dialect, () => this.open(registry, calls));
+    decidingDatabases.set(this.parts.transactions.dialect, async (options) => (await this.open(registry, calls)).forCall(options));
   }
 
-  private async open(registry: ContractRegistry, calls: 'served' | 'unserved'): Promise<DecidingDatabase<Tx>> {
+  private async open(registry: ContractRegistry, calls: 'served' | 'unserved'): Promise<LocalCommits<Tx>> {
     const { contract, transactions } = this.parts;
     if (registry.database === 'absent') throw needsDatabase('commitWith');
     const obstacle = this.whyNotCalled();

@@ -2,6 +2,7 @@
 import { AssentClient, type GlobalTransactionOptions } from '@assent/client';
 import { TestCoordinator } from '@assent/testing';
 import type { EntityManager } from 'typeorm';
+import type { LocalTransactionOptions } from '../../src/index.js';
 import type { OpenDatabase } from './data-sources.js';
 import { newGid } from './running-service.js';
 import { Note, TRANSACTIONAL, useScriptedService } from './scripted-service.js';
@@ -20,13 +21,14 @@ export function useCheckout(open: OpenDatabase, options?: Options, setup?: Setup
   return {
     coordinator,
     service,
-    async order(work: Work = store, given: GlobalTransactionOptions = {}): Promise<unknown> {
+    async order(work: Work = store, given: GlobalTransactionOptions = {}, local?: LocalTransactionOptions): Promise<unknown> {
       const method = async () => {
         await assent.try('stock.reserve', {});
-        return service.transactions.commitWith(work);
+        return service.transactions.commitWith(work, local);
       };
       const assent = service.app.get(AssentClient);
-      const { value } = await assent.globalTransaction('checkout', method, { gid: newGid(), deadlineMs: 240_000, ...given });
+      const id = given.idempotencyKey === undefined ? { gid: newGid() } : {};
+      const { value } = await assent.globalTransaction('checkout', method, { ...id, deadlineMs: 240_000, ...given });
       return value;
     },
     /** Waits for the end of all orders, and returns their rows and what has become of their reservations. */

@@ -72,6 +72,12 @@ export class Callers {
     return apartFromWriter(call instanceof MethodCall ? () => call.send(request, send) : send);
   }
 
+  /** True if work with `retry: true` must run again. It may run outside any global transaction. */
+  repeatsWork(): boolean {
+    const call = callProbes.getStore();
+    return this.hits('work_repeated', call instanceof MethodCall ? call.name : 'A local transaction', 'runs work with retry: true');
+  }
+
   /** Records an occasion, and returns whether a fault is due at it. */
   hits(kind: CallerFaultKind, transaction: string, action: string): boolean {
     const matching = this.faults.filter((fault) => fault.kind === kind && (fault.transaction ?? transaction) === transaction);
@@ -92,7 +98,7 @@ class MethodCall implements CallProbe {
   private losesSubmit: boolean | undefined;
 
   constructor(
-    private readonly name: string,
+    readonly name: string,
     private readonly callers: Callers,
   ) {}
 

@@ -34,6 +34,7 @@ export type { CoordinatorOptions } from '../../core/coordinator/link.js';
 export {
   CommitFailedError,
   type HandledCall,
+  type LocalTransactionOptions,
   LockWaitError,
   NoLocalTransactionError,
   OutsideTransactionError,

@@ -2,6 +2,7 @@
 
 import { type Attempt } from '@assent/context';
 import { MAX_TIMER_MS, wholeNumberFrom } from '@assent/protocol';
+import type { IsolationLevel } from '../option-rows.js';
 import type { HandleName } from './errors.js';
 import type { Turn } from './slots.js';
 
@@ -69,7 +70,13 @@ export interface Engine<Tx = unknown, Connection = unknown> {
    * Like `begin`, but START may be sent together with the first statement, which must be one of the library's own. If START fails, that
    * statement has no effect, and fails with an error of the kind `unfit`.
    */
-  beginDeferred?(turn?: Turn): Promise<Connection>;
+  beginDeferred?(replace?: (connection: Connection) => void, turn?: Turn): Promise<Connection>;
+  /** The level that the application has chosen for all local transactions, unless they run one at a time. */
+  readonly isolationLevel?: string | undefined;
+  /** Gives one transaction its own settings. Call it as `replace`. It is absent if transactions run one at a time. */
+  tune?(connection: Connection, tuning: Tuning): void;
+  /** Throws `OptionError` if the database does not support the options with which the application has called the method `name`. */
+  requireWorkOptions?(name: string, options: LocalTransactionOptions): void;
   /** Runs `work`, and blocks its writes through the global client, because they would not be part of the transaction. */
   guard<T>(work: () => Promise<T>): Promise<T>;
   /** Runs `work` without a transaction. It may read through the global client, but not write. */
@@ -96,6 +103,24 @@ export interface Engine<Tx = unknown, Connection = unknown> {
   endOfSession?(connection: Connection): Error | undefined;
   /** Makes later transactions use new connections. */
   renew(): void;
+}
+
+/** The options of one call of `commitWith`, `transactions.run` or `participant.transaction`. */
+export interface LocalTransactionOptions {
+  /**
+   * Runs the work again after a conflict or a lock timeout. The work must then load whatever it changes, because a rollback restores
+   * neither outer variables nor entities that were loaded before it. Defaults to `false`.
+   */
+  readonly retry?: boolean | undefined;
+  /** The isolation level of this transaction. Defaults to the participant's. SQLite ignores it. */
+  readonly isolationLevel?: IsolationLevel | undefined;
+}
+
+/** The settings in which one transaction differs from the others. */
+export interface Tuning {
+  readonly isolationLevel: IsolationLevel | undefined;
+  /** Replaces `lockWaitMs` by one end for all lock waits, on the clock of `performance.now()`. */
+  readonly waitsUntilMs?: number;
 }
 
 /** What `Engine.around` needs of a local transaction. */

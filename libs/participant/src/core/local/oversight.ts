@@ -17,6 +17,8 @@ const WARNINGS = {
     'code that it started has kept writing since the rollback, so it counts as independent and is no longer refused. Start it in outsideHandler().',
   overlappingRead:
     'it has sent a read while another statement was unanswered, as with Promise.all. Row locks do not separate the calls of one list, so such lists are rolled back and their calls run separately. Await each statement before the next one.',
+  ranAgain:
+    "its work runs again after a conflict or a lock timeout, so it changes outer variables, and entities that were loaded before it, twice. Load them inside the work and pass { retry: true }. To run it once, pass { retry: false } or set defaults: '0.9'.",
   swallowedRollback:
     'it has rolled back its own transaction and returned nothing, which counts as a success. Let the catch block rethrow its error, or return a value if the rollback is intended.',
   secondPool:
@@ -25,12 +27,16 @@ const WARNINGS = {
 
 export type Topic = keyof typeof WARNINGS;
 
+/** Each of these is reported once for a handler: the library has prevented any harm, or the warning would recur in every burst. */
+const REPORTED_ONCE: ReadonlySet<Topic> = new Set(['overlappingRead', 'ranAgain']);
+
 export interface OversightParts {
   /** The default of the service's handlers. */
   readonly isStrict: boolean;
   readonly observables?: Observables | undefined;
   readonly refusesUnsentStatements?: boolean | undefined;
   readonly warnsOfForeignWrites?: boolean | undefined;
+  readonly runsWorkOnce?: boolean | undefined;
   warn(message: string, fields: object): void;
   countLateWrite?(): void;
 }
@@ -54,9 +60,10 @@ export interface OverseenHandler {
 }
 
 export class Oversight {
+  /** Set by a test coordinator. True if work with `retry: true`, which has just returned, must run again. */
+  repeatsWork: (() => boolean) | undefined;
   private readonly throttle = new WarningThrottle();
-  /** The handlers whose overlapping reads have been reported. Once is enough, because the library has prevented any harm. */
-  private readonly overlapping = new Set<string>();
+  private readonly reported = new Set<string>();
 
   constructor(private readonly parts: OversightParts) {}
 
@@ -68,15 +75,19 @@ export class Oversight {
     return this.parts.warnsOfForeignWrites === true;
   }
 
+  get runsWorkOnce(): boolean {
+    return this.parts.runsWorkOnce === true;
+  }
+
   refusesUnsentStatements(handler: OverseenHandler): boolean {
     return handler.refusesUnsentStatements === true || this.parts.refusesUnsentStatements === true;
   }
 
   report(topic: Topic, handler: OverseenHandler, detail = ''): void {
     if (topic === 'lateWrite') this.parts.countLateWrite?.();
-    if (topic === 'overlappingRead') {
-      if (this.overlapping.has(handler.name)) return;
-      this.overlapping.add(handler.name);
+    if (REPORTED_ONCE.has(topic)) {
+      if (this.reported.has(`${topic} ${handler.name}`)) return;
+      this.reported.add(`${topic} ${handler.name}`);
     }
     this.warn(WARNINGS[topic], handler, detail);
   }

@@ -1,5 +1,5 @@
 /** An open transaction on an SQL database. It refuses the statements that would end it, and proves that it has survived the doubtful ones. */
-import { noteRefusal } from '@assent/context';
+import { isErrorOf, noteRefusal } from '@assent/context';
 import {
   lend,
   NoAnswerError,
@@ -8,16 +8,19 @@ import {
   StatementForbiddenError,
   type TransactionBoundary,
   USE_REJECTION,
+  WorkTooLongError,
+  withinMs,
 } from '../local/index.js';
 import { showCallers } from './caller-stack.js';
 import { Continuity, type StatementForm } from './continuity.js';
 import { type Dialect, driverErrorOf, type Gate, type Session } from './dialect.js';
 import { mayHaveCommitted, readerOf } from './failures.js';
-import { limitSilence, restoreSilence } from './idle-timeout.js';
+import { LongWait, OWN_TIMEOUT_WITHIN_MS } from './long-wait.js';
 import { NestedRollbacks } from './nested-rollbacks.js';
 import { followNesting } from './nesting.js';
 import type { OwnTables, Statements } from './own-statements.js';
 import { Savepoints } from './savepoints.js';
+import { statementsFor } from './session-limits.js';
 import { Confirmation } from './standby.js';
 import { effectOfStatement, isProgram, isRead, nameOfStatement, readsDiagnostics, readsRowCount } from './statement-filter.js';
 
@@ -44,6 +47,9 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   protected readonly session: Session<Tx>;
   private readonly continuity: Continuity;
   private readonly nestedRollbacks: NestedRollbacks;
+  private readonly longWait: LongWait | undefined;
+  /** The statement that gives a MySQL session its former timeouts. */
+  private restoreLimits: string | undefined;
   /** Created on first use by the outbox or by a quantity transfer (see `move`). */
   private ownSavepoints: Savepoints | null = null;
   private brackets: Brackets | null = null;
@@ -57,17 +63,25 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   private readonly gate: Gate = (sql, parameters, send, form) =>
     this.ownSavepoints?.pass(sql, () => this.queueOfWork(sql, parameters, send, form)) ?? this.queueOfWork(sql, parameters, send, form);
 
-  /** Takes over a connection whose transaction has just begun. */
+  /** Takes over a connection whose transaction has just begun. `waitsUntilMs` is that of its `Tuning`. */
   constructor(
     connection: unknown,
     private readonly dialect: Dialect<Tx>,
     limits: OpenLimits,
     boundary: TransactionBoundary | null,
+    waitsUntilMs?: number,
   ) {
     super(dialect, limits, boundary, readerOf(dialect.name));
     this.nestedRollbacks = new NestedRollbacks(this.attempt, dialect.name);
     this.tables = dialect.tables;
-    this.session = dialect.sessionOn(connection, this.gate, boundary);
+    // Only a boundary can interrupt a statement, which would otherwise keep its locks after the work has given up.
+    const interrupter = boundary ?? (waitsUntilMs === undefined ? null : dialect.limited(limits.workMs));
+    this.session = dialect.sessionOn(connection, this.gate, interrupter);
+    if (waitsUntilMs !== undefined) {
+      this.longWait = new LongWait(this.session, waitsUntilMs, limits.workMs);
+      this.lockWaitMs = this.longWait.lockWaitMs;
+      this.conduct.waitsLong = true;
+    }
     this.continuity = new Continuity(this.session, dialect);
     const standby = dialect.standbyOf?.(connection);
     this.confirmation = standby && new Confirmation(standby, this, boundary === null ? 'ordinary' : 'bounded');
@@ -95,10 +109,22 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   }
 
   /** @internal */
-  async markAsDeciding(leftMs: number): Promise<void> {
+  markAsDeciding(leftMs: number): Promise<void> {
     this.isDeciding = true;
-    const { mysql } = this.session;
-    if (mysql !== undefined) await this.answered(limitSilence(mysql, Math.min(leftMs, this.limits.workMs)));
+    return this.limitSession(Math.min(leftMs, this.limits.workMs));
+  }
+
+  /** @internal */
+  override extendLockWaits(): Promise<void> {
+    return this.limitSession();
+  }
+
+  /** @internal `workMs` ends just before the server's own timeout, whose error says more. */
+  override async expiryAfter(error: unknown): Promise<Error | undefined> {
+    if (this.longWait === undefined) return undefined;
+    this.close();
+    if (isErrorOf(WorkTooLongError, error)) await withinMs(OWN_TIMEOUT_WITHIN_MS, this.last).catch(() => undefined);
+    return this.longWait.expiry;
   }
 
   /** @internal */
@@ -159,8 +185,7 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   protected async resetSession(): Promise<void> {
     const { continuity, session } = this;
     if (continuity.autocommit !== 'on') await this.answered(continuity.restoreAutocommit()).catch(() => session.discard());
-    const limited = this.isDeciding ? session.mysql : undefined;
-    if (limited !== undefined) await this.answered(restoreSilence(limited)).catch(() => session.discard());
+    if (this.restoreLimits !== undefined) await this.answered(session.mysql!.query(this.restoreLimits)).catch(() => session.discard());
   }
 
   /** Galera reports a conflict to whichever statement comes next, even to a ROLLBACK. The connection is still usable. */
@@ -178,6 +203,14 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   protected noteFailedRollback(error: unknown): void {
     const isOfDatabase = driverErrorOf(error) !== undefined || error instanceof NoAnswerError || this.dialect.isUnsent?.(error) === true;
     if (isOfDatabase && error !== this.fatalError && this.dialect.name !== 'sqlite') this.conduct.trouble ??= error as Error;
+  }
+
+  private async limitSession(decidesWithinMs?: number): Promise<void> {
+    const { mysql } = this.session;
+    const statements = mysql && statementsFor({ decidesWithinMs, lockWaitMs: this.longWait?.lockWaitMs });
+    if (mysql === undefined || statements === undefined) return;
+    this.restoreLimits = statements.restore;
+    await this.answered(mysql.query(statements.set));
   }
 
   private statementsBy(gate: Gate): Statements {
@@ -213,7 +246,8 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
     const isPlain = effect === 'none' ? form === 'single' || this.continuity.needsProof : isMysql && readsDiagnostics(sql);
     if (isMysql && (this.hasLostRowCount || !isPlain) && readsRowCount(sql)) throw new Error(ROW_COUNT_LOST);
     this.hasLostRowCount = !isPlain && form !== 'batch';
-    const response = isPlain ? send() : this.sendAndProve(sql, form, send);
+    const proven = isPlain ? send : () => this.sendAndProve(sql, form, send);
+    const response = this.longWait?.send(sql, proven) ?? proven();
     return this.nestedRollbacks.follow(sql, response).then(this.noteAnswer, async (error: unknown) => {
       this.hasAnsweredWork = true;
       showCallers(error);

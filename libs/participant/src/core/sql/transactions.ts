@@ -1,6 +1,13 @@
 /** The local transactions of an SQL database, in which the library can also run its own statements. */
 
-import { type ErrorKind, type LocalTransactionLimits, type TransactionBoundary, TransactionRunner, type Turn } from '../local/index.js';
+import {
+  type ErrorKind,
+  type LocalTransactionLimits,
+  type TransactionBoundary,
+  TransactionRunner,
+  type Tuning,
+  type Turn,
+} from '../local/index.js';
 import type { Dialect, Handles } from './dialect.js';
 import { failureOf, isOutage, isRefusedCommit } from './failures.js';
 import { handlesOf } from './handles.js';
@@ -9,7 +16,7 @@ import type { Statements } from './own-statements.js';
 import { provingFinds } from './standby.js';
 
 /**
- * Runs local database transactions, with the same deadlock retries and time limits on every database. `Tx` is the transaction handle of
+ * Runs local database transactions, with the same rules and time limits on every database. `Tx` is the transaction handle of
  * your database client.
  */
 export class Transactions<Tx = unknown, Connection = unknown> extends TransactionRunner<Tx, Connection, LocalTransaction<Tx>> {
@@ -72,7 +79,8 @@ export class Transactions<Tx = unknown, Connection = unknown> extends Transactio
     return kind === 'conflict' || kind === 'unfit' || (kind === 'lock_wait' && this.dialect.name !== 'sqlite' && this.boundary === null);
   }
 
-  protected takeOver(connection: Connection): LocalTransaction<Tx> {
-    return new LocalTransaction(connection, this.dialect, this.limits, this.boundary);
+  protected takeOver(connection: Connection, tuning: Tuning | undefined): LocalTransaction<Tx> {
+    const waitsUntilMs = this.dialect.name === 'sqlite' ? undefined : tuning?.waitsUntilMs;
+    return new LocalTransaction(connection, this.dialect, this.limits, this.boundary, waitsUntilMs);
   }
 }

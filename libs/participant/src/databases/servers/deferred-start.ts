@@ -5,7 +5,7 @@
  */
 import { acceptsPreamble, type Preamble, sendWithPreamble, socketOf } from '@assent/database/postgres';
 import { type LocalTransactionLimits, NoAnswerError } from '../../core/local/index.js';
-import { START_FAILED } from './postgres.js';
+import { type PostgresSettings, postgresSettings, START_FAILED } from './postgres.js';
 import { type PostgresStandby, SHOW_STANDBYS } from './postgres-standby.js';
 
 type StandbyNames = Pick<PostgresStandby, 'mustAsk' | 'noteNames'>;
@@ -22,15 +22,20 @@ interface Encoded {
 }
 
 export class DeferredStart {
-  private readonly preambles: Readonly<Record<'plain' | 'asking', Encoded>>;
+  private readonly preambles: Partial<Record<'plain' | 'asking', Encoded>> = {};
 
   /** `sql` has the statements that begin a transaction, separated by "; ". They must return no rows. */
   constructor(
     readonly sql: string,
     private readonly limits: LocalTransactionLimits,
-  ) {
-    const statements = sql.split('; ');
-    this.preambles = { plain: preambleOf(statements), asking: preambleOf([...statements, SHOW_STANDBYS]) };
+  ) {}
+
+  /**
+   * Returns the start of a transaction with settings of its own. If its first statement waits for a lock for longer than `answerMs`, it
+   * counts as failed, and the transaction is repeated with a separate START.
+   */
+  with(settings: PostgresSettings): DeferredStart {
+    return new DeferredStart(`START ${postgresSettings(settings)}`, this.limits);
   }
 
   /** Makes a `pg` client begin the transaction with its next statement. Returns false, and does nothing, if that would not be safe. */
@@ -48,7 +53,9 @@ export class DeferredStart {
 
   private send(client: Client, text: string, values: unknown, standby: StandbyNames | undefined): Promise<unknown> {
     const { answerMs } = this.limits;
-    const { bytes, count } = this.preambles[standby?.mustAsk(client) === true ? 'asking' : 'plain'];
+    const kind = standby?.mustAsk(client) === true ? 'asking' : 'plain';
+    this.preambles[kind] ??= preambleOf([...this.sql.split('; '), ...(kind === 'asking' ? [SHOW_STANDBYS] : [])]);
+    const { bytes, count } = this.preambles[kind];
     const preamble: Preamble = { bytes, unanswered: count, onRow: ({ fields }) => standby?.noteNames(client, fields[0]) };
     return new Promise((resolve, reject) => {
       const settle: Callback = (error, result) => {

@@ -2,7 +2,7 @@
 import { type OptionTable, resolveOptions, shared } from '@assent/context';
 import { OptionError, withDefaults } from '@assent/protocol';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { defaultLimits, localTransactionRules } from '../../core/local/index.js';
+import { checkWorkOptions, defaultLimits, type LocalTransactionOptions, localTransactionRules } from '../../core/local/index.js';
 import { Transactions } from '../../core/sql/index.js';
 import { requireIsolationLevel, typeOrmOptions } from '../../service/typeorm-options.js';
 import { type TransactionSettings, withNestedLevelCheck } from './isolation.js';
@@ -33,7 +33,7 @@ export function hasLocalTransactions(dataSource: DataSource): boolean {
 }
 
 /**
- * Runs local database transactions, with the same deadlock retries and time limits on every database. Use it for writes outside of branch
+ * Runs local database transactions, with the same rules and time limits on every database. Use it for writes outside of branch
  * handlers. `ParticipantModule` provides it for injection.
  *
  * @example
@@ -65,10 +65,21 @@ export class LocalTransactions extends Transactions<EntityManager, QueryRunner> 
   }
 
   // With `repositories: 'transactional'`, a call from a handler becomes a part of that handler's transaction.
-  override run<T>(work: (manager: EntityManager) => Promise<T>): Promise<T> {
+  override run<T>(work: (manager: EntityManager) => Promise<T>, options?: LocalTransactionOptions): Promise<T> {
     const joined = joinableOn(origins.get(this)?.dataSource);
-    return joined === undefined ? super.run(work) : joined.dataSource.transaction(work);
+    return joined === undefined ? super.run(work, options) : runNested(joined.dataSource, work, options);
   }
+}
+
+/** Only the outer transaction can run again. Its level must satisfy that of the call. */
+async function runNested<T>(
+  source: DataSource,
+  work: (manager: EntityManager) => Promise<T>,
+  options?: LocalTransactionOptions,
+): Promise<T> {
+  const { isolationLevel } = checkWorkOptions('transactions.run', options);
+  const isIgnored = isolationLevel === undefined || databaseOf(source) === 'sqlite';
+  return isIgnored ? source.transaction(work) : source.transaction(isolationLevel, work);
 }
 
 const transactionOptions = {

@@ -34,7 +34,7 @@ export function withSlots(dialect: TypeOrmDialect, dataSource: DataSource, setti
     isPoolExhausted: () => slots.hasWaiters || (dataSource.isInitialized && poolOf(dataSource).waiting > 0),
     areSlotsTaken: () => slots.areAllTaken,
     begin: (replace, turn) => inSlot(turn, () => dialect.begin(replace)),
-    beginDeferred: (turn) => inSlot(turn, () => dialect.beginDeferred?.() ?? dialect.begin()),
+    beginDeferred: (replace, turn) => inSlot(turn, () => dialect.beginDeferred?.(replace) ?? dialect.begin(replace)),
   };
 }
 

@@ -3,8 +3,9 @@
  * condition that no quantity becomes negative, and then calls the `@OnMovement` methods.
  */
 
+import { currentAttempt } from '@assent/context';
 import { BarrierBusy, roleOf } from '../../core/barrier/index.js';
-import { type HandleName, NoLocalTransactionError, noteBusy, settleResult } from '../../core/local/index.js';
+import { conductOf, type HandleName, NoLocalTransactionError, noteBusy, settleResult } from '../../core/local/index.js';
 import type { Statements, Transactions } from '../../core/sql/index.js';
 import { type Changes, changesOf, columnOf, isChanging, type RowChange, type RowTotal, totalsOf, valueIn } from './changes.js';
 import { propertiesOf } from './keys.js';
@@ -95,7 +96,7 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
    *
    * If a balance would become negative, this method throws the `BusinessRejection` that is configured in `placesOf`, which the caller may
    * catch and continue. To throw another error instead, pass a `refuse` callback that creates it. If another program keeps a row locked,
-   * the method throws `BarrierBusy`.
+   * the method throws `BarrierBusy` in work that can run again.
    */
   async make(
     cause: Cause & Readonly<Record<Handle, Tx>>,
@@ -176,7 +177,8 @@ export class Mover<Tx = unknown, Handle extends HandleName = 'tx'> {
 
   private async apply(tx: Tx, call: MovingCall, refuse?: (shortage: Shortage) => Error): Promise<void> {
     const statements = this.transactions.handles.statementsOf(tx);
-    if (this.locked.blocks(call.changes)) throw noteBusy(new BarrierBusy('another program keeps a row locked'));
+    const isBlocked = this.locked.blocks(call.changes) && conductOf(currentAttempt())?.waitsLong !== true;
+    if (isBlocked) throw noteBusy(new BarrierBusy('another program keeps a row locked'));
     for (const table of this.tablesOf([call]))
       for (const total of totalsOf(table, [call], 'in order')) await this.change(statements, table, total, call, refuse);
     // Record last. A foreign key in the recorder's table would take a shared lock on the row, and two such transactions would deadlock.

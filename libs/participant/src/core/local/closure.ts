@@ -1,0 +1,123 @@
+/**
+ * One call in which the application runs its own work in a local transaction: `commitWith`, `transactions.run` or `participant.transaction`
+ * (docs/internals/participants.md#the-applications-own-work). A rollback restores neither variables nor loaded entities, so unlike a handler,
+ * such work runs again only if the call asks for that.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { isErrorOf, unknownOptionsOf } from '@assent/context';
+import { checkOptions, OptionError, oneOf, optionGroup, trueOrFalse } from '@assent/protocol';
+import { ISOLATION_LEVELS } from '../option-rows.js';
+import type { Engine, LocalTransactionOptions, Tuning } from './engine.js';
+import { LockWaitError } from './errors.js';
+import type { OpenTransaction } from './open-transaction.js';
+import { oversightOf } from './oversight.js';
+import type { Turn } from './slots.js';
+
+/** The longest pause between two rounds. It is random, because the same conflict would otherwise recur. */
+const PAUSE_MS = 200;
+
+const RULES = { retry: trueOrFalse, isolationLevel: oneOf(...ISOLATION_LEVELS) };
+const NAMES = { retry: {}, isolationLevel: {} };
+
+const NEEDS_CHOICE =
+  "runs its work once, so under the participant's level SERIALIZABLE, most concurrent calls on one row would fail. Pass one of these " +
+  'as the second argument:\n' +
+  "- { isolationLevel } with the level of the transaction that the call replaces, by default 'READ COMMITTED' on PostgreSQL and " +
+  "'REPEATABLE READ' on MySQL and MariaDB. A service without handlers can keep that level for the whole participant.\n" +
+  '- { retry: true } if the work loads whatever it changes.';
+
+export interface ClosureCall {
+  /** The method that the application has called. */
+  readonly name: string;
+  readonly options: LocalTransactionOptions | undefined;
+  /** When waits and reruns end, on the clock of `performance.now()`. */
+  readonly endsAtMs: number;
+  /** True if the caller's own `defaults` ask for a single run, whatever those of the participant are. */
+  readonly runsWorkOnce?: boolean | undefined;
+}
+
+/** Returns a copy of the options. Throws `OptionError` if one is invalid, or unknown and therefore without its intended effect. */
+export function checkWorkOptions(name: string, options: LocalTransactionOptions = {}): LocalTransactionOptions {
+  if (!optionGroup.accepts(options)) throw new OptionError(`${name}: the second argument must be an object with retry or isolationLevel.`);
+  const unknown = unknownOptionsOf(name, NAMES, options);
+  if (unknown.length > 0) throw new OptionError(unknown.join('\n'));
+  const { retry, isolationLevel } = options;
+  checkOptions(name, { retry, isolationLevel }, RULES);
+  return { retry, isolationLevel };
+}
+
+export class Closure {
+  /** `unasked` reruns are those of older `defaults`. */
+  readonly reruns: 'never' | 'asked' | 'unasked';
+  readonly endsAtMs: number;
+  private readonly options: LocalTransactionOptions;
+  private readonly name: string;
+  private expiry: Error | undefined;
+  private hasBegun = false;
+  private hasReturned = false;
+
+  /** Throws `OptionError` if the options do not suit the database. */
+  constructor(
+    private readonly engine: Engine,
+    { name, options, endsAtMs, runsWorkOnce }: ClosureCall,
+  ) {
+    this.name = name;
+    this.endsAtMs = endsAtMs;
+    this.options = checkWorkOptions(name, options);
+    engine.requireWorkOptions?.(name, this.options);
+    const { retry, isolationLevel } = this.options;
+    const isOnceByDefault = runsWorkOnce === true || oversightOf(engine).runsWorkOnce;
+    const lacksChoice = isOnceByDefault && retry === undefined && isolationLevel === undefined;
+    if (lacksChoice && engine.isolationLevel === 'SERIALIZABLE') throw new OptionError(`${name} ${NEEDS_CHOICE}`);
+    if (retry === undefined) this.reruns = isOnceByDefault ? 'never' : 'unasked';
+    else this.reruns = retry ? 'asked' : 'never';
+  }
+
+  /** Where the call waits for a connection. Under older `defaults`, it waits like a handler. */
+  get turn(): Turn | undefined {
+    return this.reruns === 'unasked' ? undefined : { place: 'patient', untilMs: this.endsAtMs };
+  }
+
+  /** What differs from the participant's other transactions, if anything. Work that cannot run again must outwait a lock instead. */
+  get tuning(): Tuning | undefined {
+    const { isolationLevel } = this.options;
+    if (this.reruns === 'never') return { isolationLevel, waitsUntilMs: this.endsAtMs };
+    return isolationLevel === undefined ? undefined : { isolationLevel };
+  }
+
+  get mayRunAgain(): boolean {
+    return this.reruns !== 'never' || !this.hasBegun;
+  }
+
+  /** Runs the work in a transaction that has begun for this call. */
+  async runIn<Tx, T>(transaction: OpenTransaction<Tx>, work: (tx: Tx) => Promise<T>): Promise<T> {
+    const oversight = oversightOf(this.engine);
+    if (this.hasBegun && this.reruns === 'unasked') oversight.report('ranAgain', { name: this.name });
+    this.hasBegun = true;
+    const value = await transaction.work(work);
+    const isRepeated = this.reruns === 'asked' && !this.hasReturned && oversight.repeatsWork?.() === true;
+    this.hasReturned = true;
+    if (isRepeated) throw new LockWaitError('The test has rolled the work back, so that it runs again.');
+    return value;
+  }
+
+  /** Notes the error of a statement that was still running at the end of the wait. Its code may only say that it was cancelled. */
+  expireWith(error: Error): Error {
+    this.expiry = error;
+    return error;
+  }
+
+  /** True if other transactions were in the way, and this one has had no effect. */
+  isContention(error: unknown): boolean {
+    const kind = this.engine.kindOf(error);
+    const isExpiry = error !== undefined && error === this.expiry;
+    return kind === 'conflict' || kind === 'lock_wait' || isExpiry || isErrorOf(LockWaitError, error);
+  }
+
+  /** Pauses after contention. Returns false if the call must give up instead. */
+  async mayTryAgain(): Promise<boolean> {
+    if (!this.mayRunAgain) return false;
+    await pause(Math.random() * PAUSE_MS);
+    return performance.now() < this.endsAtMs;
+  }
+}
