@@ -1,12 +1,12 @@
-/** The customers of these scenarios, and the audit of stock, money, order rows and events against what each customer was told. */
-import type { Order } from '../../../../examples/checkout/src/shared/order.js';
+/** The audit of stock, money, order rows and events against what each customer was told. */
 import { comesTrue, until } from '../../../support/until.js';
 import type { Findings } from '../findings.js';
-import type { ServiceProcess } from '../stack/index.js';
+import { forEachIndex } from '../load/index.js';
+import { type Customer, isSettled, send, wrongAnswers } from './answers.js';
 import type { OwnWritesStack } from './stack.js';
 
-const ANSWER_WITHIN_MS = 180_000;
 const MAX_VIOLATIONS = 10;
+const REPEATS_IN_FLIGHT = 4;
 
 /** What each article and account has at the start. */
 export interface Holdings {
@@ -14,27 +14,9 @@ export interface Holdings {
   readonly cents: Readonly<Record<string, number>>;
 }
 
-export interface Customer {
-  readonly order: Order;
-  /** Each is `placed`, `refused`, `hung`, or the text of another error. */
-  readonly answers: string[];
-}
-
 export async function fill(stack: OwnWritesStack, { units, cents }: Holdings): Promise<void> {
   for (const row of Object.entries(units)) await stack.query('inventory', 'INSERT INTO stock VALUES (?, ?, 0)', row);
   for (const row of Object.entries(cents)) await stack.query('payment', 'INSERT INTO wallet VALUES (?, ?, 0)', row);
-}
-
-export async function send({ baseUrl }: ServiceProcess, order: Order): Promise<string> {
-  const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
-  try {
-    const headers = { 'content-type': 'application/json' };
-    const response = await fetch(`${baseUrl}/orders`, { method: 'POST', headers, body: JSON.stringify(order), signal });
-    const text = await response.text();
-    return /sold out|cannot pay/.test(text) ? 'refused' : text;
-  } catch (error) {
-    return signal.aborted ? 'hung' : String(error);
-  }
 }
 
 function runsWith(stack: OwnWritesStack, ...statuses: readonly string[]) {
@@ -48,12 +30,10 @@ export function untilAllFinished(stack: OwnWritesStack): Promise<void> {
 /** For each kind of record, the id of the order that each one belongs to. */
 type Records = Readonly<Record<'commits' | 'rows' | 'events', readonly unknown[]>>;
 
-function checkOrder({ order, answers }: Customer, records: Records): string[] {
+function checkRecords({ order }: Customer, records: Records): string[] {
   const counts = Object.entries(records).map(([kind, ids]) => ({ kind, count: ids.filter((id) => id === order.id).length }));
-  const isBought = counts.every(({ count }) => count === 1) && !answers.includes('refused');
-  const isNotBought = counts.every(({ count }) => count === 0) && !answers.includes('placed');
-  if ((isBought || isNotBought) && !answers.includes('hung')) return [];
-  return [`${order.id} has ${counts.map(({ kind, count }) => `${count} ${kind}`).join(', ')}, and was answered: ${answers.join('; ')}`];
+  if (counts.every(({ count }) => count === 1) || counts.every(({ count }) => count === 0)) return [];
+  return [`${order.id} has ${counts.map(({ kind, count }) => `${count} ${kind}`).join(', ')}`];
 }
 
 async function checkHoldings(stack: OwnWritesStack, { units, cents }: Holdings, bought: readonly Customer[]): Promise<string[]> {
@@ -69,7 +49,50 @@ async function checkHoldings(stack: OwnWritesStack, { units, cents }: Holdings, 
     .map(({ name, free, held }) => `${name} has ${free} free and ${held} held, but the order rows leave ${left[name]}`);
 }
 
-/** `remarks` are the violations that the scenario itself has found. */
+/** No row may stay pending. A run that has stored one publishes exactly one event, and any other run none. */
+async function checkPendingRows(stack: OwnWritesStack): Promise<string[]> {
+  const pending = await stack.query('order', "SELECT id FROM order_row WHERE status = 'pending'");
+  const opened = (await stack.query('order', 'SELECT gid FROM opened_run')).map(({ gid }) => String(gid));
+  await comesTrue(() => stack.events.size >= opened.length);
+  const published = [...stack.events.values()].map(({ gid }) => gid);
+  const eventsOf = (gid: string) => published.filter((one) => one === gid).length;
+  return [
+    ...pending.map(({ id }) => `${String(id)} is still pending`),
+    ...opened.filter((gid) => eventsOf(gid) !== 1).map((gid) => `The run ${gid} has published ${eventsOf(gid)} events`),
+    ...published.filter((gid) => !opened.includes(String(gid))).map((gid) => `The run ${gid} has an event, but has stored no row`),
+  ];
+}
+
+async function checkBooks(stack: OwnWritesStack, holdings: Holdings, customers: readonly Customer[]): Promise<string[]> {
+  const hasPendingRows = stack.checkout === 'pending-row';
+  const placed = hasPendingRows ? "order_row WHERE status = 'placed'" : 'placed_order';
+  const rows = await stack.query('order', `SELECT id, request FROM ${placed}`);
+  const buyers = new Map(rows.map(({ id, request }) => [id, String(request)]));
+  const events = () => [...stack.events.values()].filter(({ topic }) => topic === 'order.placed').map(({ key }) => key);
+  await comesTrue(() => events().length >= rows.length);
+  const commits = (await runsWith(stack, 'committed')).map((run) => String(run.business_key));
+  const records = { commits, rows: rows.map(({ id }) => id), events: events() };
+  const bought = customers.filter(({ order }) => buyers.has(order.id));
+  return [
+    ...(await checkHoldings(stack, holdings, bought)),
+    ...(hasPendingRows ? await checkPendingRows(stack) : []),
+    ...customers.flatMap((customer) => [...checkRecords(customer, records), ...wrongAnswers(customer, buyers.get(customer.order.id))]),
+  ];
+}
+
+/** The books also agree if nearly all orders fail, so each must now be placed or refused. */
+async function repeatWithoutFaults(stack: OwnWritesStack, customers: readonly Customer[]): Promise<string[]> {
+  const violations: string[] = [];
+  await forEachIndex(customers.length, REPEATS_IN_FLIGHT, async (index) => {
+    const customer = customers[index]!;
+    const answer = await send(stack.processes.order[index % 2]!, customer);
+    if (!isSettled(answer)) violations.push(`${customer.order.id} was repeated without faults, and answered: ${answer.text}`);
+  });
+  await untilAllFinished(stack);
+  return violations;
+}
+
+/** Needs all processes. `remarks` are the violations that the scenario itself has found. */
 export async function audit(
   stack: OwnWritesStack,
   holdings: Holdings,
@@ -79,15 +102,12 @@ export async function audit(
   const calmAtMs = performance.now();
   await untilAllFinished(stack);
   const convergedAfterMs = Math.round(performance.now() - calmAtMs);
-  const rows = (await stack.query('order', 'SELECT id FROM placed_order')).map(({ id }) => id);
-  await comesTrue(() => stack.events.size >= rows.length);
-  const commits = (await runsWith(stack, 'committed')).map((run) => String(run.business_key));
-  const records = { commits, rows, events: [...stack.events.values()] };
-  const bought = customers.filter(({ order }) => rows.includes(order.id));
-  const violations = [
-    ...remarks,
-    ...(await checkHoldings(stack, holdings, bought)),
-    ...customers.flatMap((customer) => checkOrder(customer, records)).slice(0, MAX_VIOLATIONS),
-  ];
-  return { violations, committed: commits.length, aborted: (await runsWith(stack, 'aborted')).length, parked: 0, convergedAfterMs };
+  const found = new Set([
+    ...(await checkBooks(stack, holdings, customers)),
+    ...(await repeatWithoutFaults(stack, customers)),
+    ...(await checkBooks(stack, holdings, customers)),
+  ]);
+  const violations = [...remarks, ...[...found].slice(0, MAX_VIOLATIONS)];
+  const [committed, aborted] = [(await runsWith(stack, 'committed')).length, (await runsWith(stack, 'aborted')).length];
+  return { violations, committed, aborted, parked: 0, convergedAfterMs };
 }

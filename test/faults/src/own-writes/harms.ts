@@ -1,5 +1,7 @@
 /** The kills and the cut responses of a run, which strike one after the other. */
-import type { OwnWritesStack } from './stack.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DEADLINE_MS } from './checkout.controller.js';
+import type { Owner, OwnWritesStack } from './stack.js';
 import { type Link, MOMENTS, type Moment, type Trap } from './tripwires.js';
 
 const PAIRS = ['order', 'coordinator'] as const;
@@ -18,6 +20,11 @@ export const KILLS: readonly Kill[] = [
   ...PAIRS.flatMap((victim) => [0, 1].map((side) => ({ victim, side }))),
 ];
 
+/** All processes of one owner die, and stay away until the deadline of every open order has passed. */
+export interface Outage {
+  readonly away: Owner;
+}
+
 export class Harms {
   readonly counts: Record<string, number> = {};
   /** Resolves when every victim so far is running again. */
@@ -32,9 +39,10 @@ export class Harms {
     return [...this.errors, ...missed.map((kind) => `The fault "${kind}" never happened`)];
   }
 
-  async plan(kill: Kill): Promise<void> {
-    const { victim } = kill;
+  async plan(kill: Kill | Outage): Promise<void> {
     await this.recovery;
+    if ('away' in kill) return this.keepAway(kill.away);
+    const { victim } = kill;
     if ('side' in kill) {
       this.count(`${victim} killed`, 1);
       return this.kill(victim, { instance: kill.side, node: kill.side });
@@ -46,6 +54,19 @@ export class Harms {
 
   cutResponse(moment: Moment): void {
     this.arm(`response to a ${moment} cut`, { moment, when: 'after', strike: async () => 'cut' });
+  }
+
+  private async keepAway(owner: Owner): Promise<void> {
+    const processes = this.stack.processes[owner];
+    this.count(`${owner} killed for longer than the deadline`, processes.length);
+    const death = Promise.all(processes.map((one) => one.killHard()));
+    const comeBack = async () => {
+      await death;
+      await sleep(1.5 * DEADLINE_MS);
+      await Promise.all(processes.map((one) => one.start()));
+    };
+    this.recovery = comeBack().catch((error: unknown) => void this.errors.push(String(error)));
+    await death;
   }
 
   private arm(kind: string, trap: Trap): void {

@@ -1,6 +1,7 @@
 /** A shop whose checkout uses `commitWith`, and the means to fault and audit it. */
-export { audit, type Customer, fill, send, untilAllFinished } from './books.js';
-export { Harms, KILLS, type Kill } from './harms.js';
+export { type Customer, isSettled, send } from './answers.js';
+export { audit, fill, untilAllFinished } from './books.js';
+export { Harms, KILLS, type Kill, type Outage } from './harms.js';
 export { servers } from './servers.js';
-export { OwnWritesStack } from './stack.js';
+export { type Checkout, OwnWritesStack } from './stack.js';
 export { MOMENTS, type Trap } from './tripwires.js';

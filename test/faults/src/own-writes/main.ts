@@ -9,10 +9,12 @@ import { Stock } from '../../../../examples/checkout/src/inventory/stock.entity.
 import { FreezeMoney } from '../../../../examples/checkout/src/payment/freeze-money.branch.js';
 import { Wallet } from '../../../../examples/checkout/src/payment/wallet.entity.js';
 import { CheckoutController, PlacedOrder } from './checkout.controller.js';
+import { Cart, OpenedRun, OrderRow, PendingOrder, PendingRowController } from './pending-row.controller.js';
 
 const env = z
   .object({
     SERVICE: z.enum(['order', 'inventory', 'payment']),
+    CHECKOUT: z.enum(['placed-row', 'pending-row']),
     PORT: z.coerce.number(),
     SIGNING_KEY: z.string(),
     DATABASE_URL: z.string(),
@@ -21,8 +23,8 @@ const env = z
   })
   .parse(process.env);
 
-async function publish({ body }: OutgoingEvent): Promise<void> {
-  await fetch(env.BROKER_URL, { method: 'POST', body });
+async function publish({ topic, body }: OutgoingEvent): Promise<void> {
+  await fetch(`${env.BROKER_URL}/${topic}`, { method: 'POST', body });
 }
 
 @Controller('ready')
@@ -34,27 +36,31 @@ class ReadyController {
 }
 
 const isOrder = env.SERVICE === 'order';
+const checkout = {
+  'placed-row': { controller: CheckoutController, branches: [] },
+  'pending-row': { controller: PendingRowController, branches: [PendingOrder] },
+}[env.CHECKOUT];
 
 @Module({
   imports: [
     TypeOrmModule.forRoot({
       type: env.DATABASE_URL.startsWith('postgres') ? 'postgres' : 'mysql',
       url: env.DATABASE_URL,
-      entities: [PlacedOrder, Stock, Wallet],
+      entities: [PlacedOrder, OrderRow, Cart, OpenedRun, Stock, Wallet],
       migrations: [...participantMigrations, ...(isOrder ? outboxMigrations : [])],
       migrationsRun: true,
     }),
     ParticipantModule.forRoot({
       name: env.SERVICE,
-      defaults: '0.8',
+      defaults: '0.9',
       keys: env.SIGNING_KEY,
       batches: true,
       ...(env.COORDINATOR_URLS !== undefined && { coordinator: { urls: env.COORDINATOR_URLS.split(',') } }),
     }),
     ...(isOrder ? [OutboxModule.forRoot({ publish })] : []),
   ],
-  controllers: [ReadyController, ...(isOrder ? [CheckoutController] : [])],
-  providers: { order: [], inventory: [ReserveStock], payment: [FreezeMoney] }[env.SERVICE],
+  controllers: [ReadyController, ...(isOrder ? [checkout.controller] : [])],
+  providers: { order: checkout.branches, inventory: [ReserveStock], payment: [FreezeMoney] }[env.SERVICE],
 })
 class ServiceModule {}
 

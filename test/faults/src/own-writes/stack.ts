@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,24 +17,40 @@ import { Tripwires } from './tripwires.js';
 const SIGNING_KEY = `whsec_${randomBytes(32).toString('base64')}`;
 const SIDES = [0, 1];
 const TABLES = {
-  order: 'placed_order (number SERIAL PRIMARY KEY, id VARCHAR(40) NOT NULL)',
-  inventory: 'stock (sku VARCHAR(40) PRIMARY KEY, available INT NOT NULL, reserved INT NOT NULL)',
-  payment: 'wallet (account VARCHAR(40) PRIMARY KEY, balance INT NOT NULL, frozen INT NOT NULL)',
+  order: [
+    'placed_order (number SERIAL PRIMARY KEY, id VARCHAR(40) NOT NULL, request VARCHAR(40) NOT NULL)',
+    'order_row (id VARCHAR(40) PRIMARY KEY, status VARCHAR(10) NOT NULL, reason VARCHAR(200), request VARCHAR(40))',
+    'cart (id VARCHAR(40) PRIMARY KEY)',
+    'opened_run (gid VARCHAR(64) PRIMARY KEY)',
+  ],
+  inventory: ['stock (sku VARCHAR(40) PRIMARY KEY, available INT NOT NULL, reserved INT NOT NULL)'],
+  payment: ['wallet (account VARCHAR(40) PRIMARY KEY, balance INT NOT NULL, frozen INT NOT NULL)'],
 };
 
 type Service = keyof typeof TABLES;
-type Owner = Service | 'coordinator';
+export type Owner = Service | 'coordinator';
+
+/** Whether the order's row is first stored by `commitWith`, or as pending by a branch. */
+export type Checkout = 'placed-row' | 'pending-row';
+
+interface PublishedEvent {
+  readonly topic: string;
+  /** The id of the order. */
+  readonly key: string;
+  /** Only a checkout with a pending row names its run. */
+  readonly gid: string | undefined;
+}
 
 const urlOf = (port: number) => `http://127.0.0.1:${port}`;
 
 export class OwnWritesStack {
   readonly processes: Record<Owner, ServiceProcess[]> = { coordinator: [], order: [], inventory: [], payment: [] };
   readonly tripwires = new Tripwires();
-  /** The order of each published event, by the event's id. An event that is sent again keeps its id. */
-  readonly events = new Map<string, string>();
+  /** The published events by their ids. An event that is sent again keeps its id. */
+  readonly events = new Map<string, PublishedEvent>();
   private readonly home = mkdtempSync(join(tmpdir(), 'assent-own-writes-'));
   private readonly broker = createServer((request, response) => {
-    void this.receive(json(request)).then(
+    void this.receive(request).then(
       () => response.end(),
       () => response.destroy(),
     );
@@ -44,6 +60,7 @@ export class OwnWritesStack {
   /** `builds` has the build of each node; `undefined` stands for this one. */
   constructor(
     readonly server: DatabaseServer,
+    readonly checkout: Checkout,
     private readonly builds: readonly (string | undefined)[] = [],
   ) {
     process.once('exit', () => rmSync(this.home, { recursive: true, force: true }));
@@ -52,7 +69,9 @@ export class OwnWritesStack {
   /** Creates the databases, and starts every process. */
   async start(): Promise<void> {
     for (const owner of Object.keys(this.processes)) await queryOnce(this.server.urlOf(0), `CREATE DATABASE shop_${owner}`);
-    for (const [service, table] of Object.entries(TABLES)) await this.query(service as Service, `CREATE TABLE ${table}`);
+    for (const [service, tables] of Object.entries(TABLES)) {
+      for (const table of tables) await this.query(service as Service, `CREATE TABLE ${table}`);
+    }
     await once(this.broker.listen(0, '127.0.0.1'), 'listening');
     const nodePorts = [await freePort(), await freePort()];
     await this.addService('inventory', { DATABASE_URL: this.databaseOf('inventory', 0) });
@@ -84,9 +103,9 @@ export class OwnWritesStack {
     await this.server.stop();
   }
 
-  private async receive(body: Promise<unknown>): Promise<void> {
-    const { id, key } = (await body) as { readonly id: string; readonly key: string };
-    this.events.set(id, key);
+  private async receive(request: IncomingMessage): Promise<void> {
+    const { id, key, payload } = (await json(request)) as { id: string; key: string; payload: { gid?: string } };
+    this.events.set(id, { topic: request.url!.slice(1), key, gid: payload.gid });
   }
 
   private databaseOf(owner: Owner, side: number): string {
@@ -105,7 +124,7 @@ export class OwnWritesStack {
   private async addService(service: Service, addresses: Variables): Promise<void> {
     const port = await freePort();
     const BROKER_URL = urlOf((this.broker.address() as AddressInfo).port);
-    const env = { SERVICE: service, PORT: String(port), SIGNING_KEY, BROKER_URL, ...addresses };
+    const env = { SERVICE: service, CHECKOUT: this.checkout, PORT: String(port), SIGNING_KEY, BROKER_URL, ...addresses };
     const place = { home: this.home, entry: 'test/faults/src/own-writes/main.js', baseUrl: urlOf(port), readyPath: '/ready' };
     this.processes[service].push(new ServiceProcess({ app: service, label: `${service}-${port}`, env, ...place }));
   }

@@ -34,7 +34,7 @@ const readers = {
     let hasOrder = false;
     return {
       momentsIn(request) {
-        hasOrder ||= /INSERT INTO .placed_order/.test(request);
+        hasOrder ||= /INSERT INTO .placed_order|DELETE FROM .cart/.test(request);
         const commitsOrder = hasOrder && /COMMIT\b/.test(request);
         if (commitsOrder || /ROLLBACK\b/.test(request)) hasOrder = false;
         return commitsOrder ? ['COMMIT'] : [];

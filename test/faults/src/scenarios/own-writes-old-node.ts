@@ -24,7 +24,9 @@ const TAKEOVERS: readonly Takeover[] = [
 
 async function buy(instance: ServiceProcess, id: string): Promise<Customer> {
   const order = { id, account: 'ada', sku: 'tea', quantity: 1, cents: 500 };
-  return { order, answers: [await send(instance, order)] };
+  const customer = { order, answers: [] };
+  await send(instance, customer);
+  return customer;
 }
 
 async function takeOver(stack: OwnWritesStack, takeover: Takeover): Promise<Customer> {
@@ -35,7 +37,7 @@ async function takeOver(stack: OwnWritesStack, takeover: Takeover): Promise<Cust
   const victims = takeover.instance === 'dies' ? [current, instance] : [current];
   stack.tripwires.traps.add({ ...takeover, strike: () => Promise.all(victims.map((one) => one.killHard())).then(() => 'cut') });
   const customer = await buy(instance, takeover.id);
-  await until('the current node is dead', () => !current.isRunning, { details: () => customer.answers.join() });
+  await until('the current node is dead', () => !current.isRunning, { details: () => JSON.stringify(customer.answers) });
   await old.start();
   await untilAllFinished(stack);
   return customer;
@@ -53,9 +55,13 @@ async function runIn(stack: OwnWritesStack): Promise<Findings> {
   const stored = (await stack.query('order', 'SELECT id FROM placed_order ORDER BY id')).map(({ id }) => String(id)).join();
   const remarks = [
     ...(stored === 'committed,reported' ? [] : [`The stored orders are: ${stored}`]),
-    ...refused.answers.filter((answer) => !answer.includes('0.8.0')).map((answer) => `No upgrade was requested: ${answer}`),
+    ...refused.answers.filter(({ text }) => !text.includes('0.8.0')).map(({ text }) => `No upgrade was requested: ${text}`),
     ...(readFileSync(instance.logFile, 'utf8').match(/.*refuses to follow.*/) ?? []),
   ];
+  // The audit repeats each order, which only the current node accepts.
+  const [current, old] = stack.processes.coordinator as [ServiceProcess, ServiceProcess];
+  await old.stop();
+  await current.start();
   const orders = customers.length + 1;
   const harms = { 'coordinator killed': TAKEOVERS.length };
   return {
@@ -73,7 +79,7 @@ export const ownWritesOldNode: Scenario = {
   },
   async run() {
     const build = PreviousBuild.make(RELEASE);
-    const stack = new OwnWritesStack(await servers.postgres.start(), [undefined, build.dist]);
+    const stack = new OwnWritesStack(await servers.postgres.start(), 'placed-row', [undefined, build.dist]);
     return runIn(stack).finally(() => stack.stop().then(() => build.remove()));
   },
 };
