@@ -174,6 +174,12 @@ const planted: readonly Planted[] = [
     code: `export * from '${from}';`,
     rule: 'assent/no-static-import',
   })),
+  ...['service', 'features/reconciliation'].map((folder) => ({
+    detail: `${folder} may not use the values of core/sql`,
+    file: `libs/participant/src/${folder}/planted-sql.ts`,
+    code: `export * from '${folder === 'service' ? '..' : '../..'}/core/sql/index.js';`,
+    rule: 'assent/no-sql',
+  })),
   {
     detail: 'a neighbour may not reach past a door',
     file: 'libs/store/src/past.ts',

@@ -8,6 +8,7 @@ import type { ContractRegistry } from './contract/registry.js';
 import { type LocalCommitParts, LocalCommits } from './local-commits.js';
 import { needsDatabase } from './no-database.js';
 import type { OwnCoordinator } from './own-coordinator.js';
+import type { Storage } from './ports.js';
 
 const WITHOUT_KEYS =
   'commitWith needs a participant that the coordinator can call. Set the option "keys", and give the coordinator the address of this service.';
@@ -21,7 +22,7 @@ export class CommitAccess<Tx> {
   private sharesFile: boolean | undefined;
 
   constructor(
-    private readonly parts: LocalCommitParts<Tx>,
+    private readonly parts: LocalCommitParts<Tx> & Pick<Storage<Tx>, 'sql'>,
     private readonly coordinator: OwnCoordinator,
     /** Returns why this process gets no calls although it serves them, if that is so. */
     private readonly whyNotCalled: () => string | undefined,
@@ -36,7 +37,7 @@ export class CommitAccess<Tx> {
   }
 
   private async open(registry: ContractRegistry, calls: 'served' | 'unserved'): Promise<LocalCommits<Tx>> {
-    const { contract, transactions } = this.parts;
+    const { contract, sql } = this.parts;
     if (registry.database === 'absent') throw needsDatabase('commitWith');
     const obstacle = this.whyNotCalled();
     if (obstacle !== undefined) throw new OptionError(`commitWith needs a process that the coordinator calls. ${obstacle}`);
@@ -46,7 +47,7 @@ export class CommitAccess<Tx> {
     const conflict = this.conflictOver(contract);
     if (conflict !== undefined)
       throw new OptionError(`commitWith needs the calls of "${contract}". ${conflict} Give each service its own participant name.`);
-    this.sharesFile ??= await isFileOf(this.coordinator, transactions.dialect);
+    this.sharesFile ??= sql !== undefined && (await isFileOf(this.coordinator, sql.dialect));
     if (this.sharesFile) throw new OptionError(SHARED_FILE);
     this.onFirstUse?.();
     this.onFirstUse = undefined;

@@ -1,7 +1,7 @@
-/** Stands in for the database of a participant that only hosts saga functions. */
+/** What a participant does without a database, in which case it only hosts saga functions, and without SQL. */
 
-import { defaultLimits } from '../core/local/index.js';
-import { type Dialect, type TableGroup, Transactions } from '../core/sql/index.js';
+import { defaultLimits, type Engine, type OpenTransaction, TransactionRunner } from '../core/local/index.js';
+import type { TableGroup } from '../core/sql/index.js';
 import { LentCommits } from '../features/outbox/index.js';
 import type { Storage } from './ports.js';
 
@@ -9,6 +9,18 @@ export function needsDatabase(what: string): Error {
   return new Error(
     `${what} needs a database. Set the option "database" of the participant; without it, only saga functions can be declared.`,
   );
+}
+
+/** Returns the error for a feature that is written in SQL, on a storage that has none. */
+export function needsSql({ database }: Pick<Storage, 'database'>, what: string): Error {
+  if (database === 'absent') return needsDatabase(what);
+  return new Error(`${what} needs an SQL database, but this participant uses MongoDB (docs/guides/mongodb.md#limits).`);
+}
+
+/** Stands in for an object with asynchronous methods, each of which then rejects. */
+export function refusing<Missing extends object>(refusal: () => Error): Missing {
+  const isMethod = (name: string | symbol) => typeof name === 'string' && name !== 'then';
+  return new Proxy({} as Missing, { get: (_, name) => (isMethod(name) ? () => Promise.reject(refusal()) : undefined) });
 }
 
 const USERS: Readonly<Record<TableGroup, string>> = {
@@ -19,31 +31,48 @@ const USERS: Readonly<Record<TableGroup, string>> = {
   holds: 'An event consumer',
 };
 
+function noTransaction(): never {
+  throw needsDatabase('A local transaction');
+}
+
+/** Runs saga functions, and no transaction. */
+class NoTransactions<Tx> extends TransactionRunner<Tx> {
+  readonly within = noTransaction;
+  readonly isFailure = () => false;
+  readonly isOutage = () => false;
+  protected readonly isRefusedCommit = () => false;
+  protected readonly mayRunAgain = () => false;
+  protected readonly takeOver: () => OpenTransaction<Tx> = noTransaction;
+}
+
 export function noStorage<Tx>(): Storage<Tx> {
-  const refuse = (what: string) => (): never => {
-    throw needsDatabase(what);
-  };
-  const noTransaction = refuse('A local transaction');
-  const tables = { qualify: (sql: string) => sql };
-  const dialect: Dialect<Tx> = {
-    // No statement is ever sent, so the kind does not matter.
-    name: 'sqlite',
+  const engine: Engine<Tx> = {
     handleName: 'tx',
-    tables,
-    outside: { tables, query: refuse('placesOf'), changedRows: noTransaction },
     kindOf: () => 'other',
     begin: noTransaction,
-    sessionOn: noTransaction,
-    readWithin: noTransaction,
     guard: noTransaction,
     readOnly: (work) => work(),
-    limited: noTransaction,
     snapshot: noTransaction,
     renew: () => undefined,
   };
+  const noOutbox = () => needsDatabase(USERS.outbox);
   return {
     database: 'absent',
-    transactions: new Transactions(dialect, defaultLimits),
+    transactions: new NoTransactions(engine, defaultLimits, null),
+    records: {
+      inTransaction: async () => noTransaction(),
+      insertInto: async () => noTransaction(),
+      insertAll: async () => noTransaction(),
+      inspect: async () => noTransaction(),
+      purgeBatch: async () => noTransaction(),
+      purgeLagMs: async () => noTransaction(),
+    },
+    openOutbox: () => ({
+      appender: refusing(noOutbox),
+      events: refusing(noOutbox),
+      messages: refusing(noOutbox),
+      claim: () => Promise.reject(noOutbox()),
+    }),
     isOpen: () => false,
     requireTables: (group) => Promise.reject(needsDatabase(USERS[group])),
     findRisks: () => Promise.resolve([]),

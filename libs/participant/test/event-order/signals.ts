@@ -2,7 +2,7 @@
 import { noFailpoints } from '@assent/protocol';
 import { until } from '../../../../test/support/until.js';
 import { CommitListener } from '../../src/databases/typeorm/commit-listener.js';
-import { type Delivery, Outbox, TransactionRelay, TransactionRows } from '../../src/features/outbox/index.js';
+import { type Delivery, Outbox, SqlAppender, TransactionRelay, TransactionRows } from '../../src/features/outbox/index.js';
 import { type Send, type SignalAddress, signalIn } from '../../src/features/outbox/signal-messages.js';
 import { defaultTransactionRelayOptions } from '../../src/features/outbox/transaction-relay.js';
 import { LocalTransactions } from '../../src/index.js';
@@ -49,7 +49,7 @@ export function describeSignals(open: OpenDatabase): void {
       stage.dataSource.subscribers.push(commits);
       relays.push(relay);
       const outbox = new Outbox({
-        dialect: transactions.dialect,
+        appender: new SqlAppender(transactions.dialect, { now }),
         commits,
         now,
         hasCoordinator: true,

@@ -4,6 +4,7 @@ import { resolveOptions } from '@assent/context';
 import type { DataSource, EntityManager } from 'typeorm';
 import type { CoordinatorLink } from '../../src/core/coordinator/link.js';
 import type { Statements, Transactions } from '../../src/core/sql/index.js';
+import { type SqlStorage, sqlParts } from '../../src/databases/sql/storage.js';
 import { storageOf } from '../../src/databases/typeorm/storage.js';
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import {
@@ -18,7 +19,7 @@ import type { ParticipantSetup } from '../../src/service/options.js';
 import { type OutboxOptions, resolveOutboxOptions } from '../../src/service/outbox-options.js';
 import { OutboxService } from '../../src/service/outbox-service.js';
 import { OutcomesService } from '../../src/service/outcomes-service.js';
-import { type Log, lineOf, type Storage } from '../../src/service/ports.js';
+import { type Log, lineOf } from '../../src/service/ports.js';
 import { resolveParticipantOptions, typeOrmParticipantOptions } from '../../src/service/settings.js';
 import { migrations } from './data-sources.js';
 
@@ -40,7 +41,7 @@ export async function expireLease(dataSource: DataSource): Promise<void> {
 export class Process {
   /** The number of database steps after which the process is killed. */
   fuse = Number.POSITIVE_INFINITY;
-  readonly storage: Storage<EntityManager>;
+  readonly storage: SqlStorage<EntityManager>;
 
   constructor(dataSource: DataSource) {
     const storage = storageOf(dataSource);
@@ -60,7 +61,7 @@ export class Process {
     };
     const dialect: unknown = Object.create(real.dialect, { outside: { value: outside } });
     const overrides = { dialect: { value: dialect }, inTransaction: { value: inTransaction } };
-    this.storage = { ...storage, transactions: Object.create(real, overrides) as Transactions<EntityManager> };
+    this.storage = { ...storage, ...sqlParts(Object.create(real, overrides) as Transactions<EntityManager>) };
   }
 
   get isKilled(): boolean {

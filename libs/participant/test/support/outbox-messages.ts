@@ -1,8 +1,10 @@
 /** Starts and signals as the relay reads them, and the outbox's tables without a relay. */
+
 import { noFailpoints } from '@assent/protocol';
 import type { EntityManager } from 'typeorm';
 import { CommitListener } from '../../src/databases/typeorm/commit-listener.js';
 import { EventRows } from '../../src/features/outbox/event-rows.js';
+import { SqlAppender } from '../../src/features/outbox/index.js';
 import { MessageRows } from '../../src/features/outbox/message-rows.js';
 import { Outbox } from '../../src/features/outbox/outbox.js';
 import { type SignalAddress, signalPrefixOf } from '../../src/features/outbox/signal-messages.js';
@@ -30,11 +32,21 @@ export function aSignal(seq: number, target: SignalAddress = 'g1', name = 'add',
 
 export const built = (gid: string, fields: object = {}) => ({ request: () => ({ gid, ...fields }) });
 
-export function outboxTables(stage: EventStage, options: Partial<ConstructorParameters<typeof Outbox<EntityManager>>[0]> = {}) {
+export function outboxTables(
+  stage: EventStage,
+  options: Partial<ConstructorParameters<typeof Outbox<EntityManager>>[0] & { isStrict: boolean }> = {},
+) {
   const transactions = LocalTransactions.of(stage.dataSource);
   const now = () => stage.nowMs;
   const commits = new CommitListener(() => undefined);
-  const parts = { dialect: transactions.dialect, commits, now, hasCoordinator: true, hasEvents: true, failpoints: noFailpoints };
+  const parts = {
+    appender: new SqlAppender(transactions.dialect, { now, ...options }),
+    commits,
+    now,
+    hasCoordinator: true,
+    hasEvents: true,
+    failpoints: noFailpoints,
+  };
   const outbox = new Outbox({ ...parts, ...options });
   const starts = new TransactionRows(transactions, now);
   const events = new EventRows(transactions, now);

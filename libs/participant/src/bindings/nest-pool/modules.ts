@@ -4,10 +4,10 @@ import { AssentClient } from '@assent/client';
 import type { OptionsSource } from '@assent/runtime/module-options';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
-import { Mover as MovementRunner } from '../../features/movements/index.js';
 import type { OutcomesOptions } from '../../features/outcomes/index.js';
 import type { OutboxOptions } from '../../service/outbox-options.js';
 import { resolveParticipantOptions } from '../../service/settings.js';
+import { type Movements, movementsOn } from '../../service/sql-features.js';
 import { clientProviders } from '../nest/client.js';
 import { OutboxLifecycle, type OutboxOptionsFactory, outboxModule } from '../nest/outbox-module.js';
 import { OutcomesLifecycle, type OutcomesOptionsFactory, outcomesModule } from '../nest/outcomes-module.js';
@@ -64,7 +64,11 @@ export class ParticipantModule extends ParticipantLifecycle {
         }),
         { provide: CLIENT_PARTS, inject: [PARTICIPANT_OPTIONS, DiscoveryService], useFactory: clientParts },
         { provide: Transactions, inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts): Transactions => storage.transactions },
-        { provide: Mover, inject: [CLIENT_PARTS], useFactory: ({ movements }: ClientParts): Mover => movements },
+        {
+          provide: Mover,
+          inject: [CLIENT_PARTS],
+          useFactory: ({ movements }: { readonly movements: Movements<unknown> }): Mover => movements,
+        },
         ...participantProviders,
         ...clientProviders,
       ],
@@ -75,13 +79,8 @@ export class ParticipantModule extends ParticipantLifecycle {
 
 function clientParts(options: ClientSettings, discovery: DiscoveryService): ClientParts {
   const storage = storageFor(options);
-  return {
-    storage,
-    movements: new MovementRunner(
-      storage.transactions,
-      movementDeclarations(discovery, () => tablesIn(options, storage)),
-    ),
-  };
+  const declared = movementDeclarations(discovery, () => tablesIn(options, storage));
+  return { storage, movements: movementsOn(storage, declared) };
 }
 
 const participantStorage = { inject: [CLIENT_PARTS], useFactory: ({ storage }: ClientParts) => storage };

@@ -31,5 +31,14 @@ export {
   VOUCHED,
 } from './ops.js';
 export type { BranchOutcome } from './pending-ops.js';
-export { BarrierBusy, type BarrierRows, type BarrierStore, type PurgeBounds, type PurgedBatch } from './port.js';
+export {
+  BarrierBusy,
+  type BarrierRecords,
+  type BarrierRow,
+  type BarrierRows,
+  type BarrierStore,
+  type PurgeBounds,
+  type PurgedBatch,
+  type RecordReader,
+} from './port.js';
 export type { FindRecent } from './purge.js';

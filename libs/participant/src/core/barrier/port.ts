@@ -2,7 +2,8 @@
  * The port through which the barrier accesses the database. Each branch has one row for its forward op (phase 1) and one for its commit or
  * rollback op (phase 2). The adapters are in `../sql` and `../typeorm/xa`, and the simulator has its own.
  */
-import type { Ending } from '../local/index.js';
+import type { ListPosition, TimeRange } from '@assent/protocol';
+import type { Ending, OpenTransaction } from '../local/index.js';
 import type { BarrierCall, BranchKey, HeldRow, NewRow, Phase } from './model.js';
 
 /**
@@ -77,6 +78,28 @@ export interface BarrierStore<Tx> {
   insertInto(tx: Tx, row: NewRow): Promise<boolean>;
   /** Deletes the rows of up to `limit` finished branches that are older than both cutoff times. */
   purgeBatch(before: PurgeBounds, limit: number): Promise<PurgedBatch>;
+}
+
+/** A deduplication record as reconciliation reads it, without locks, by transaction start time or by branch. */
+export type BarrierRow = Omit<NewRow, 'result' | 'keptAtMs'>;
+
+/** Reads one snapshot of the deduplication records. */
+export interface RecordReader {
+  /** Returns a page, ordered by start time, gid, branch and phase. */
+  range(range: TimeRange, after: ListPosition | undefined, limit: number): Promise<BarrierRow[]>;
+  /** Returns the rows of each branch, ordered by phase. */
+  branches(keys: readonly BranchKey[]): Promise<BarrierRow[][]>;
+  /** See `BarrierRows.completeSinceMs`. */
+  completeSinceMs(): Promise<number>;
+}
+
+/** Everything that a service asks of its deduplication records. */
+export interface BarrierRecords<Tx = unknown> extends BarrierStore<Tx> {
+  /** Inserts the records of a `commitWith`. Returns false if one exists; the caller must then roll back. */
+  insertAll(transaction: OpenTransaction<Tx>, rows: readonly NewRow[]): Promise<boolean>;
+  inspect<T>(limitMs: number, read: (reader: RecordReader) => Promise<T>): Promise<T>;
+  /** Returns for how long the oldest finished branch has been past the cutoff `expiredMs`, or 0 if none is. */
+  purgeLagMs(expiredMs: number): Promise<number>;
 }
 
 /**

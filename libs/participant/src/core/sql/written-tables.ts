@@ -1,10 +1,9 @@
 /** Tells `OwnWrites` which of the application's tables a statement changes. */
 
 import { OwnWrites } from '../local/index.js';
+import { OWN_TABLES } from '../own-tables.js';
 import type { DatabaseKind } from './dialect.js';
 import { targetsOfWrite } from './statement-filter.js';
-
-const LIBRARY_TABLE = /^(?:branch_barrier|outbox_(?:message|relay|used_id|key)|outcome_(?:inbox|newest)|dead_letter)$/;
 
 /** TypeORM fills this table during reads, also behind a guarded pool. */
 const DEFAULT_CACHE_TABLE = 'query-result-cache';
@@ -14,7 +13,7 @@ export function ownWritesOn(database: DatabaseKind, cacheTable = DEFAULT_CACHE_T
     targetsOfWrite(sql, database).flatMap(({ verb, table }) => {
       if (table === undefined) return `the database (${verb})`;
       const isMessage = table === 'outbox_message' && verb === 'INSERT';
-      const isBookkeeping = table === cacheTable || (LIBRARY_TABLE.test(table) && !isMessage);
+      const isBookkeeping = table === cacheTable || (OWN_TABLES.includes(table) && !isMessage);
       return isBookkeeping ? [] : `the table "${table}"`;
     }),
   );

@@ -2,7 +2,9 @@
  * Finds the schema of each table of this library on PostgreSQL, and runs the statements of migrations there. Released migrations depend on
  * this file, so it is frozen like them: it imports only TypeORM's types, and may change only to learn about new tables.
  */
+
 import type { DataSource, QueryRunner } from 'typeorm';
+import { OWN_TABLES, ownTables, TABLE_NAMES } from '../../core/own-tables.js';
 
 /** Anything that can run SQL: a data source, an entity manager, a query runner or a local transaction. */
 export interface Session {
@@ -17,17 +19,10 @@ export interface Session {
  * own table with the same name.
  */
 const GROUPS = [
-  { tables: ['branch_barrier'], column: 'begun_at', migration: 'CreateBranchBarrier1764000000000' },
-  {
-    tables: ['outbox_message', 'outbox_relay', 'outbox_used_id', 'outbox_key'],
-    column: 'broker_seq',
-    migration: 'CreateOutbox1767000000000',
-  },
-  { tables: ['outcome_inbox', 'outcome_newest', 'dead_letter'], column: 'handled_at', migration: 'CreateOutcomeTables1764000000100' },
+  { tables: ownTables.barrier, column: 'begun_at', migration: 'CreateBranchBarrier1764000000000' },
+  { tables: ownTables.outbox, column: 'broker_seq', migration: 'CreateOutbox1767000000000' },
+  { tables: ownTables.outcomes, column: 'handled_at', migration: 'CreateOutcomeTables1764000000100' },
 ] as const;
-
-const TABLES: readonly string[] = GROUPS.flatMap(({ tables }) => tables);
-export const TABLE_NAMES = new RegExp(`\\b(?:${TABLES.join('|')})\\b`, 'g');
 
 /** The schema of each table that was found. */
 type Schemas = ReadonlyMap<string, string>;
@@ -100,7 +95,7 @@ export async function findSchemas(session: Session): Promise<Schemas> {
   const schemas = new Map<string, string>();
   if (dataSource?.options.type !== 'postgres') return schemas;
   const own = schemaOption(dataSource);
-  const found = await session.query<FoundTable[]>(FIND_TABLES, [TABLES, own ?? null]);
+  const found = await session.query<FoundTable[]>(FIND_TABLES, [OWN_TABLES, own ?? null]);
   const onPath = found.filter(({ position }) => position !== null);
   for (const { tables, column, migration } of GROUPS) {
     const isFirst = ({ name, columns }: FoundTable) => name === tables[0] && columns.includes(column);

@@ -11,6 +11,7 @@ import { aCall, answer, effectsOf, newBarrier } from '../../../test/support/barr
 import { migrations } from '../../../test/support/data-sources.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { EventRows } from '../../features/outbox/event-rows.js';
+import { SqlAppender } from '../../features/outbox/index.js';
 import { Outbox } from '../../features/outbox/outbox.js';
 import { LocalTransactions, openDataSource, outboxMigrations } from '../../index.js';
 import { CommitListener } from './commit-listener.js';
@@ -62,7 +63,7 @@ describeOnFurtherServersInMatrix(
     it('publishes events', async () => {
       const transactions = LocalTransactions.of(dataSource);
       const parts = { commits: new CommitListener(() => undefined), now: Date.now, hasCoordinator: false, hasEvents: true };
-      const outbox = new Outbox({ ...parts, dialect: transactions.dialect, failpoints: noFailpoints });
+      const outbox = new Outbox({ ...parts, appender: new SqlAppender(transactions.dialect, parts), failpoints: noFailpoints });
       dataSource.subscribers.push(parts.commits);
       await transactions.run((manager) => outbox.publish(manager, 'order.placed', { id: 'e1', note: '' }));
       const rows = new EventRows(transactions, Date.now);

@@ -3,9 +3,10 @@
 import { poolsOf } from '@assent/database/typeorm';
 import type { DataSource, EntityManager } from 'typeorm';
 import { findDatabaseRisks, tableProbes } from '../../core/sql/index.js';
-import type { PostgresPool, Storage } from '../../service/ports.js';
+import type { PostgresPool } from '../../service/ports.js';
 import { AddOutboxUsedIds1767000000300 } from '../migrations/outbox.migration.js';
 import { AddEventSources1767000000200 } from '../migrations/outcomes.migration.js';
+import { type SqlStorage, sqlParts } from '../sql/storage.js';
 import { CommitListener } from './commit-listener.js';
 import { LocalTransactions } from './local-transactions.js';
 import { migrateLate, requireTables } from './migrations.js';
@@ -21,11 +22,11 @@ const MIGRATIONS = {
   holds: { list: 'outcomeMigrations', late: null },
 } as const;
 
-export function storageOf(dataSource: DataSource): Storage<EntityManager> {
+export function storageOf(dataSource: DataSource): SqlStorage<EntityManager> {
   const transactions = LocalTransactions.of(dataSource);
   return {
     database: 'present',
-    transactions,
+    ...sqlParts<EntityManager>(transactions),
     isOpen: () => dataSource.isInitialized,
     ...(dataSource.options.type === 'postgres' && {
       postgresPool: () => poolsOf<PostgresPool>(dataSource.driver).master,

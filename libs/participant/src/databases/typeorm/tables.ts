@@ -5,8 +5,9 @@
 
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import type { OwnWrites } from '../../core/local/index.js';
+import { TABLE_NAMES } from '../../core/own-tables.js';
 import { countReservations, type DatabaseKind, type OwnTables, ownWritesOn, type Statements } from '../../core/sql/index.js';
-import { dataSourceOf, findSchemas, located, qualify, schemaOption, TABLE_NAMES } from '../migrations/table-schemas.migration.js';
+import { dataSourceOf, findSchemas, located, qualify, schemaOption } from '../migrations/table-schemas.migration.js';
 import { hasOwnPool, isOnOwnPool, queryOnOwnPool } from './own-driver.js';
 
 const kindsOfTypes: Readonly<Record<string, DatabaseKind>> = {

@@ -14,6 +14,7 @@ import { EventRows, type OutboxEvent } from './event-rows.js';
 import { type Delivery, messageState } from './message.js';
 import { MessageRows } from './message-rows.js';
 import { type NewEvent, Outbox } from './outbox.js';
+import { SqlAppender } from './sql-store.js';
 
 const event = (id: string, key?: string): NewEvent => ({ topic: 'order.placed', id, payload: { id }, ...(key !== undefined && { key }) });
 
@@ -41,7 +42,7 @@ describeOnEachDialect('events in an outbox', (open) => {
     });
     dataSource.subscribers.push(commits);
     outbox = new Outbox({
-      dialect: transactions.dialect,
+      appender: new SqlAppender(transactions.dialect, { now: Date.now }),
       commits,
       now: Date.now,
       hasCoordinator: false,

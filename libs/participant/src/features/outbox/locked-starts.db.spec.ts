@@ -1,6 +1,7 @@
 /**
  * The order in which an outbox sends the starts of one lock, and what it resends after a restore (docs/internals/events.md#locked-starts).
  */
+
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
 import { until } from '../../../../../test/support/until.js';
@@ -14,6 +15,7 @@ import { LockedRows } from './locked-rows.js';
 import { LockedStarts } from './locked-starts.js';
 import { MessageRows } from './message-rows.js';
 import { Outbox } from './outbox.js';
+import { SqlAppender } from './sql-store.js';
 import { beginTransaction, defaultTransactionRelayOptions, TransactionRelay, TransactionRows } from './transaction-relay.js';
 
 /** A coordinator without the filter `lock`. It responds to a start with the lock in `locks`, or else as to a saga that has committed. */
@@ -81,7 +83,7 @@ describeOnEachDialect('starts with a lock', (open) => {
   const outbox = () => {
     const commits = new CommitListener(() => undefined);
     return new Outbox({
-      dialect: transactions.dialect,
+      appender: new SqlAppender(transactions.dialect, { now: Date.now }),
       commits,
       now: Date.now,
       hasCoordinator: true,

@@ -20,7 +20,7 @@ interface Row {
   readonly untilMs: number | string;
 }
 
-interface Claimant {
+export interface Claimant {
   /** The service's names, beginning with the original one. */
   readonly names: readonly string[];
   readonly isOrdered: boolean;
@@ -30,7 +30,7 @@ interface Claimant {
  * `identity` is the name by which consumers know the events. A claim is `refused` while the service `other` is active, and `continued` if an
  * ordered outbox has taken over that service's identity.
  */
-type Claim = { readonly identity: string } & (
+export type Claim = { readonly identity: string } & (
   | { readonly kind: 'own' }
   | { readonly kind: 'refused' | 'continued'; readonly other: string }
 );

@@ -1,4 +1,5 @@
 /** Transactions that begin if and only if a local transaction commits. */
+
 import { newId } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, EntityManager } from 'typeorm';
@@ -11,6 +12,7 @@ import { clock } from '../../service/outbox-service.js';
 import type { Delivery, OutboxMessage } from './message.js';
 import { MessageRows } from './message-rows.js';
 import { type BeginOptions, type BuiltTransaction, Outbox } from './outbox.js';
+import { SqlAppender } from './sql-store.js';
 import { beginTransaction, defaultTransactionRelayOptions, TransactionRelay, TransactionRows } from './transaction-relay.js';
 
 const built = (gid: string) => ({ request: () => ({ gid, pattern: 'saga', branches: [] }) });
@@ -44,7 +46,13 @@ describeOnEachDialect('transactions in an outbox', (open) => {
   });
 
   const outboxWith = (commits: CommitListener) => {
-    const parts = { dialect: transactions.dialect, commits, now: () => nowMs, hasCoordinator: true, hasEvents: false };
+    const parts = {
+      appender: new SqlAppender(transactions.dialect, { now: () => nowMs }),
+      commits,
+      now: () => nowMs,
+      hasCoordinator: true,
+      hasEvents: false,
+    };
     return new Outbox({ ...parts, failpoints: noFailpoints });
   };
 

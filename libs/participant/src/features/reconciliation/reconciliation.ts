@@ -33,14 +33,22 @@ import {
   type TotalsAnswer,
   type TotalsRequest,
 } from '@assent/protocol';
-import { CHECK, forwardOpsWithoutPhase2, MAX_RESULT_BYTES, roleOf, VOUCHED } from '../../core/barrier/index.js';
-import { bothNames, LockWaitError, settleResult, TooManyWaitingError } from '../../core/local/index.js';
+import {
+  type BarrierRecords,
+  type BarrierRow,
+  CHECK,
+  forwardOpsWithoutPhase2,
+  MAX_RESULT_BYTES,
+  roleOf,
+  VOUCHED,
+} from '../../core/barrier/index.js';
+import { bothNames, LockWaitError, settleResult, TooManyWaitingError, type TransactionRunner } from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
-import { type BarrierRow, readBranches, readCompleteSince, readRange, type Transactions } from '../../core/sql/index.js';
 import type { DeclaredRead, DeclaredReads } from './declarations.js';
 
 interface ReconciliationParts {
-  readonly transactions: Transactions;
+  readonly records: Pick<BarrierRecords, 'inspect'>;
+  readonly transactions: TransactionRunner;
   readonly declared: DeclaredReads;
   /** The retention of deduplication records, in milliseconds. */
   readonly retentionMs: number;
@@ -88,29 +96,29 @@ export class Reconciliation {
 
   /** Hashes the branches in each time range. The coordinator does not need to list a range whose hash matches its own. */
   private digest({ ranges }: DigestRequest, remainingMs: () => number): Promise<DigestAnswer> {
-    const { transactions, retentionMs, now, names } = this.parts;
+    const { records, retentionMs, now, names } = this.parts;
     const limitMs = remainingMs();
-    return transactions.inspect(limitMs, async (statements) => {
+    return records.inspect(limitMs, async (reader) => {
       const slices: Digest[] = [];
       let leftRows = MAX_READ_ROWS;
       for (const range of ranges) {
         // Stop after half of the timeout. The coordinator asks again for the ranges that have no digest.
         if (slices.length > 0 && remainingMs() < limitMs / 2) break;
-        const rows = await readRange(statements, range, undefined, leftRows + 1);
+        const rows = await reader.range(range, undefined, leftRows + 1);
         if (rows.length > leftRows) break;
         leftRows -= rows.length;
         slices.push(digestOf(branchesOf(rows).filter(isCompared), sha256));
         // Yield to the service's other requests, because SQLite and hashing block the event loop.
         await setImmediate();
       }
-      const completeSinceMs = Math.max(now() - retentionMs, await readCompleteSince(statements, transactions.dialect.name));
+      const completeSinceMs = Math.max(now() - retentionMs, await reader.completeSinceMs());
       return { slices, completeSinceMs, ...(names && { names }) };
     });
   }
 
   /** One page of the branches in a time range. */
   private async list({ after, ...range }: ListRequest, limitMs: number): Promise<ListAnswer> {
-    const rows = await this.parts.transactions.inspect(limitMs, (statements) => readRange(statements, range, after, LIST_ROWS));
+    const rows = await this.parts.records.inspect(limitMs, (reader) => reader.range(range, after, LIST_ROWS));
     const read = branchesOf(rows);
     const isComplete = rows.length < LIST_ROWS;
     // The page may end between the two rows of the last branch.
@@ -127,9 +135,9 @@ export class Reconciliation {
 
   /** Returns the states of individual branches. */
   private check({ branches }: CheckRequest, limitMs: number): Promise<CheckAnswer> {
-    const { transactions, names } = this.parts;
-    return transactions.inspect(limitMs, async (statements) => {
-      const states = (await readBranches(statements, branches)).map(stateOf);
+    const { records, names } = this.parts;
+    return records.inspect(limitMs, async (reader) => {
+      const states = (await reader.branches(branches)).map(stateOf);
       return { states, ...(names && { names }) };
     });
   }
@@ -188,7 +196,7 @@ export function isCompared(branch: RecordedBranch): branch is RecordedBranch & {
 }
 
 interface Parts {
-  readonly transactions: Transactions;
+  readonly transactions: TransactionRunner;
   readonly declared: DeclaredReads;
 }
 
@@ -241,7 +249,7 @@ function conditionOf({ fromMs, toMs, unfinished }: TotalsRequest): string {
 async function run(
   what: string,
   column: string,
-  transactions: Transactions,
+  transactions: TransactionRunner,
   limitMs: number,
   read: DeclaredRead,
 ): Promise<{ name: string; value: number }[]> {

@@ -4,8 +4,7 @@
  */
 import { noteRefusal } from '@assent/context';
 import { type Barrier, type BarrierAnswer, type BarrierCall, roleOf } from '../../core/barrier/index.js';
-import { bothNames, settleResult } from '../../core/local/index.js';
-import type { Transactions } from '../../core/sql/index.js';
+import { bothNames, settleResult, type TransactionRunner } from '../../core/local/index.js';
 import type { Groups, MovingCall, RunHandler } from '../../features/movements/index.js';
 import type { BranchOp, Handler } from '../contract/declarations.js';
 import type { GroupedCall, GroupedHandler } from '../contract/grouped.js';
@@ -37,9 +36,9 @@ export interface GroupedParts {
   readonly registry: ContractRegistry;
   readonly barrier: Barrier;
   readonly dryRuns: Barrier;
-  readonly transactions: Transactions;
-  /** Creates the queue of one grouped contract. */
-  readonly groupsFor: (handler: RunHandler) => Groups;
+  readonly transactions: TransactionRunner;
+  /** Creates the queue of one grouped contract. It is absent without SQL. */
+  readonly groupsFor?: (handler: RunHandler) => Groups;
   readonly warn: (message: string, fields: CallFields) => void;
 }
 
@@ -67,8 +66,8 @@ export class GroupedCalls {
       return;
     }
     for (const contract of contracts) {
-      const groups = parts.groupsFor((members, tx) => this.runGroup(contract, members, tx));
-      this.queues.set(contract, groups);
+      const groups = parts.groupsFor?.((members, tx) => this.runGroup(contract, members, tx));
+      if (groups !== undefined) this.queues.set(contract, groups);
     }
   }
 

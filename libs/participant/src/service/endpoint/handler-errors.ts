@@ -1,9 +1,14 @@
 /** Tells the errors of a handler apart: its mistakes, the failures that a retry may overcome, and those that `toRejection` converts. */
 import { BusinessRejection, currentAttempt, errorOf, isErrorOf, RepeatableWorkError } from '@assent/context';
 import { BarrierBusy } from '../../core/barrier/index.js';
-import { conductOf, OutsideTransactionError, StatementForbiddenError, USE_REJECTION } from '../../core/local/index.js';
+import {
+  conductOf,
+  OutsideTransactionError,
+  StatementForbiddenError,
+  type TransactionRunner,
+  USE_REJECTION,
+} from '../../core/local/index.js';
 import { ProblemError } from '../../core/problems.js';
-import { type Dialect, failureOf } from '../../core/sql/index.js';
 
 /** Thrown when a grouped handler does what only the handler of a single call can do. */
 export class GroupedHandlerError extends Error {
@@ -46,14 +51,14 @@ const TRANSIENT_KINDS = ['lock_wait', 'conflict', 'unfit', 'over'];
  * Returns the error with which the calling handler's operation ends under the option `toRejection`. Services often wrap whatever they catch
  * in a 400, so what the library has seen during the attempt takes precedence (docs/reference/handlers.md#rejections).
  */
-export function convertError(error: unknown, toRejection: ToRejection, dialect: Dialect): unknown {
+export function convertError(error: unknown, toRejection: ToRejection, transactions: TransactionRunner): unknown {
   const attempt = currentAttempt();
   const conduct = conductOf(attempt);
   const isDecided = isErrorOf(BusinessRejection, error) || attempt?.state === 'undone' || mistakeBehind(error) !== undefined;
   if (isDecided) return error;
   const noted = attempt?.refusal ?? attempt?.failure ?? conduct?.trouble ?? conduct?.busy;
   if (noted !== undefined) return noted;
-  if (causesOf(error).some((cause) => isTransient(cause, dialect))) return error;
+  if (causesOf(error).some((cause) => isTransient(cause, transactions))) return error;
   const rejection: unknown = toRejection(error);
   if (rejection === undefined || rejection === null) return error;
   if (isErrorOf(BusinessRejection, rejection)) return rejection;
@@ -64,8 +69,8 @@ const REJECTION_ADVICE = ' (The call will be retried. To refuse it instead, thro
 const possibleRefusals = new WeakSet<Error>();
 
 /** Remembers an error that the calling try or action may have meant as a refusal. */
-export function notePossibleRefusal(error: unknown, dialect: Dialect): void {
-  const isOfDatabase = hasDatabaseFailed() || causesOf(error).some((cause) => isTransient(cause, dialect));
+export function notePossibleRefusal(error: unknown, transactions: TransactionRunner): void {
+  const isOfDatabase = hasDatabaseFailed() || causesOf(error).some((cause) => isTransient(cause, transactions));
   if (!isOfDatabase) possibleRefusals.add(errorOf(error));
 }
 
@@ -81,7 +86,7 @@ function causesOf(error: unknown): unknown[] {
 }
 
 /** Also recognizes the errors of connections that the library does not watch, such as those in `outsideHandler`. */
-function isTransient(error: unknown, dialect: Dialect): boolean {
+function isTransient(error: unknown, transactions: TransactionRunner): boolean {
   if (isErrorOf(BarrierBusy, error) || error instanceof ProblemError) return true;
-  return failureOf(dialect.name, error) === 'failure' || TRANSIENT_KINDS.includes(dialect.kindOf(error));
+  return transactions.isFailure(error) || TRANSIENT_KINDS.includes(transactions.dialect.kindOf(error));
 }
