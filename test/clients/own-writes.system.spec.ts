@@ -9,6 +9,7 @@ import { describeShop, quiet, type ShopDatabase } from './support/shop.js';
 import { POOL_SIZE } from './support/stack.js';
 
 const REFUSAL = 'order writes to the table "stock" in a global transaction';
+const OUTER = 'writes to the table "stock" through a transaction or connection that was opened outside it';
 const insertOf = (sku: string) => `INSERT INTO stock VALUES ('${sku}', 0, 0, 0)`;
 
 /** The inner block closes the clients before the outer one drops the database. */
@@ -81,6 +82,32 @@ for (const { name, server, open, execute } of [...adapters, ...drivers, ...recip
       });
       expect(await shop.skus()).toHaveLength(2 * POOL_SIZE);
     });
+
+    if ("the client's transaction" in writes)
+      describe('through an outer transaction, inside commitWith', () => {
+        const around = (through: typeof own, shop: Participant, work: (outer: unknown, tx: unknown) => PromiseLike<unknown>) =>
+          order(() => through.database.transaction((outer) => shop.commitWith(async (tx) => void (await work(outer, tx)))), shop.client);
+
+        it("are sent under '0.8', with a warning", async () => {
+          await around(own, participant, (outer, tx) => insert('outer', outer).then(() => insert('inner', tx)));
+          expect(await shop.skus()).toEqual(['inner', 'outer']);
+          expect(warn.mock.calls).toEqual([[expect.stringContaining(OUTER)]]);
+        });
+
+        it("are refused under '0.9', even if caught, whereas reads pass", async () => {
+          const database = { ...own.database, isolationLevel: 'READ COMMITTED' } as const;
+          const newer = createParticipant({ name: 'newer', defaults: '0.9', coordinator, database, logger: quiet });
+          try {
+            for (const through of [own, second])
+              await expect(around(through, newer, (outer) => insert('outer', outer).then(null, () => 'caught'))).rejects.toThrow(OUTER);
+            await around(own, newer, (outer, tx) => execute(outer, 'SELECT 1').then(() => insert('inner', tx)));
+            expect(await shop.skus()).toEqual(['inner']);
+          } finally {
+            await coordinator.settle();
+            await newer.stop();
+          }
+        });
+      });
 
     it("are sent under '0.7', with one warning", async () => {
       const older = new AssentClient({ coordinator, defaults: '0.7' });

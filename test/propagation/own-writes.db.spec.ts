@@ -44,7 +44,7 @@ describeOnEachDatabase("a method's own writes", (open) => {
 
     it.each(Object.entries(WRITES))('are refused through %s, even if the method catches the error', async (_, write) => {
       const placing = shop.place(() => shop.reserve().then(() => write().catch(() => 'caught')));
-      await expect(placing).rejects.toThrow(/"orders".*commitWith.*branch.*outsideTransaction.*each with its check/);
+      await expect(placing).rejects.toThrow(/"orders".*with its check, into one commitWith.*pending row.*@TccBranch.*outsideTransaction/s);
       expect(await settled()).toEqual({ reserved: 0, sold: 0, orders: [] });
     });
 

@@ -2,9 +2,12 @@
  * Tells the participant's database clients on whose behalf a statement is sent, so that they can report the writes that no abort would undo
  * (docs/internals/participants.md#own-writes). A test coordinator uses the same places to inject its faults.
  */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { type OnceLog } from './client-service.js';
 import type { ProductionSettings } from './production.js';
 import { type OpenScope, Scope, shared } from './scope.js';
+import { type ServiceSettings } from './service-options.js';
 
 /** The method that has started a global transaction, or the handler with which a called service has joined it. */
 export interface Writer extends ProductionSettings {
@@ -12,6 +15,16 @@ export interface Writer extends ProductionSettings {
   /** An initiator is `committed` once its `commitWith` has committed. */
   role(): 'initiator' | 'committed' | 'joined';
   /** Fails the call, even if the method catches the error. It is absent if the writes only log warnings. */
+  readonly fail?: ((error: Error) => void) | undefined;
+}
+
+/** The same code, as the sender of events, sagas and signals. */
+export interface EffectSender {
+  readonly name: string;
+  readonly role: 'initiator' | 'joined';
+  readonly settings: ServiceSettings;
+  readonly log: OnceLog;
+  /** Fails the call, even if the method catches the error. It is absent if the effects only log warnings. */
   readonly fail?: ((error: Error) => void) | undefined;
 }
 
@@ -30,6 +43,9 @@ export interface CallProbe {
 export type AroundCall = <T>(transaction: { readonly name: string; readonly hasKey: boolean }, call: () => Promise<T>) => Promise<T>;
 
 const state = shared('own-writes.v1', () => ({ writers: new Scope<Writer | undefined>(), hasDatabase: false }));
+
+/** Unlike the scope of a writer, it stays open inside `commitWith`, and in a process without a database. */
+export const effectSenders = shared('effect-senders.v1', () => new Scope<EffectSender | undefined>());
 
 /** Only tests enter this storage, so it costs a service nothing. Unlike a scope, it reaches into `outsideHandler`. */
 export const callProbes = shared('call-probes.v1', () => new AsyncLocalStorage<CallProbe | undefined>());
@@ -64,5 +80,6 @@ export function allowingWrites<T>(work: () => T): T {
 
 /** Runs code that has merely inherited the async context of a writer, such as a call from a coordinator in this process. */
 export function apartFromWriter<T>(work: () => T): T {
-  return callProbes.getStore() === undefined ? allowingWrites(work) : callProbes.run(undefined, () => allowingWrites(work));
+  const apart = () => allowingWrites(effectSenders.isOpen ? () => effectSenders.withLabel(undefined, work) : work);
+  return callProbes.getStore() === undefined ? apart() : callProbes.run(undefined, apart);
 }

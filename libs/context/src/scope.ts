@@ -111,6 +111,8 @@ export interface AttemptWatcher {
   hasLapsed(): boolean;
   /** Called when the attempt's code enters `outsideHandler`. Returns a function to call when that work has ended. */
   watchOutsideWork?(): (() => void) | undefined;
+  /** Called when a branch's handler sends what no rollback takes back. `effect` is a phrase such as "emits the event 'paid'". */
+  noteEffect?(effect: string): void;
 }
 
 /**

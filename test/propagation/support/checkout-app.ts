@@ -13,7 +13,7 @@ import {
   Try,
 } from '@assent/participant';
 import { TestCoordinator } from '@assent/testing';
-import { Injectable } from '@nestjs/common';
+import { Injectable, type Provider } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource, type DataSourceOptions, EntitySchema } from 'typeorm';
@@ -51,9 +51,14 @@ class Checkout {
   }
 }
 
+interface Extras {
+  readonly providers?: readonly Provider[];
+  readonly outbox?: Parameters<typeof OutboxModule.forRoot>[0];
+}
+
 export type CheckoutApp = Awaited<ReturnType<typeof startCheckout>>;
 
-export async function startCheckout(database: DataSourceOptions, options: Partial<ParticipantOptions> = {}) {
+export async function startCheckout(database: DataSourceOptions, options: Partial<ParticipantOptions> = {}, extras: Extras = {}) {
   const stubs = { 'audit.note': async () => void (await dataSource.query('UPDATE stock SET sold = sold')) };
   const coordinator = new TestCoordinator(stubs, { handlerTimeoutMs: 60_000 });
   const warnings: string[] = [];
@@ -61,9 +66,9 @@ export async function startCheckout(database: DataSourceOptions, options: Partia
   const imports = [
     TypeOrmModule.forRoot({ ...database, entities: [Order], synchronize: true, retryAttempts: 0 }),
     ParticipantModule.forRoot({ name: 'shop', defaults: '0.8', coordinator, createTables: true, ...options }),
-    OutboxModule.forRoot({}),
+    OutboxModule.forRoot(extras.outbox ?? {}),
   ];
-  const builder = Test.createTestingModule({ imports, providers: [Reserve, Checkout] });
+  const builder = Test.createTestingModule({ imports, providers: [Reserve, Checkout, ...(extras.providers ?? [])] });
   const app = await builder.setLogger({ log() {}, warn: keep, error: keep }).compile();
   await app.init();
   const dataSource: DataSource = app.get(DataSource);

@@ -1,6 +1,8 @@
 /** Lets the participant's database clients, and a test coordinator, follow the method that has started a global transaction. */
+
 import { aroundCalls, hasWatchedDatabase, watchWrites } from '@assent/context';
 import type { ClientSettings } from '../client-options.js';
+import { withEffectsOf } from './early-effects.js';
 import type { LocalDecision } from './local-decision.js';
 import type { Plan } from './plan.js';
 
@@ -13,23 +15,22 @@ let hasWarned = false;
 /** The `Class.method` behind the work of a decorated method. Its transaction's name, such as `execute`, may be that of many methods. */
 export const methodNames = new WeakMap<object, string>();
 
-/** Runs the method so that its writes are refused or reported. */
-export function watchingWrites<T>({ method: name, settings }: Plan, local: LocalDecision, method: () => Promise<T>): Promise<T> {
+/** Runs the method so that its writes and early events are refused or reported. */
+export function watchingWrites<T>({ method: name, settings, log }: Plan, local: LocalDecision, method: () => Promise<T>): Promise<T> {
   if (!settings.warnsOfOwnWrites) return method();
-  if (!hasWatchedDatabase()) {
-    if (settings.refusesOwnWrites) warnOfUncheckedWrites();
-    return method();
-  }
+  if (settings.refusesOwnWrites && !hasWatchedDatabase()) warnOfUncheckedWrites();
   // Without propagation, there is no commitWith to move a write into.
   const refuses = settings.refusesOwnWrites && settings.propagation !== false;
+  const fail = refuses ? (error: Error) => local.fail(error) : undefined;
   const writes = watchWrites({
     name,
     role: () => (local.hasCommitted ? 'committed' : 'initiator'),
-    fail: refuses ? (error) => local.fail(error) : undefined,
+    fail,
     toleratesProductionSpellings: settings.toleratesProductionSpellings,
   });
-  const result = writes.enter(method);
-  result.then(writes.close, writes.close);
+  const watched = withEffectsOf({ name, role: 'initiator', settings, log, fail }, writes);
+  const result = watched.enter(method);
+  result.then(watched.close, watched.close);
   return result;
 }
 

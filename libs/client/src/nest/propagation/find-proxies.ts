@@ -1,16 +1,28 @@
 /** Finds and prepares the `ClientProxy` instances of an application, whether Nest injects them or its classes hold their own. */
+
 import { types } from 'node:util';
-import { isClientProxy } from '@assent/runtime/nest-internals';
+import { type ClientProxy, isClientProxy } from '@assent/runtime/nest-internals';
+import type { OnApplicationBootstrap, OnModuleInit } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { carryThroughProxy } from './client-proxy.js';
+import { watchEvents } from './events.js';
 
 /** Afterwards, their replies resume in the subscriber's context, and they carry the transactions of clients with `propagation`. */
 export function prepareProxies(modules: ModulesContainer): void {
+  for (const client of proxiesIn(modules)) carryThroughProxy(client);
+}
+
+/** Returns the hooks for an application without `propagation`, whose clients are otherwise left alone. */
+export function watchingEvents(modules: ModulesContainer): OnModuleInit & OnApplicationBootstrap {
+  const watch = () => {
+    for (const client of proxiesIn(modules)) watchEvents(client);
+  };
+  return { onModuleInit: watch, onApplicationBootstrap: watch };
+}
+
+function proxiesIn(modules: ModulesContainer): ClientProxy[] {
   const wrappers = [...modules.values()].flatMap((module) => [...module.providers.values(), ...module.controllers.values()]);
-  for (const { instance } of wrappers) {
-    const candidates: unknown[] = [instance, ...propertiesOf(instance)];
-    for (const client of candidates.filter(isClientProxy)) carryThroughProxy(client);
-  }
+  return wrappers.flatMap(({ instance }): unknown[] => [instance, ...propertiesOf(instance)]).filter(isClientProxy);
 }
 
 /** Runs no getter and no trap of a proxy, because those may throw outside a request. */

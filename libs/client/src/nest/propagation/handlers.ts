@@ -1,9 +1,11 @@
 /** Runs the handler of a request or message in its caller's transaction, and reports its branches once it has succeeded. */
+
 import {
   asUncarried,
   currentContext,
   type HeaderReader,
   inTraceOf,
+  type OpenScope,
   readContext,
   runInContext,
   type TransactionContext,
@@ -15,6 +17,7 @@ import { header } from '@assent/protocol';
 import { isEventHandler, type RpcContext, readerOfMessage } from '@assent/runtime/nest-internals';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
 import { finalize, Observable, tap } from 'rxjs';
+import { withEffectsOf } from '../../global/early-effects.js';
 import { type Application, currentUnit, runWithoutUnit, Unit } from '../../global/units/index.js';
 import { editStatus, serverCallOf } from '../grpc-js.js';
 import { envelopeOf, WITH_BRANCHES } from './envelope.js';
@@ -40,7 +43,7 @@ export function handleJoined(execution: ExecutionContext, next: CallHandler, app
   if (gid === undefined) return currentContext()?.gid === undefined ? runWithoutUnit(traceparent, () => next.handle()) : next.handle();
   const open = () => new Unit(received as TransactionContext, application);
   const name = `${execution.getClass().name}.${execution.getHandler().name}`;
-  const writes = watchWrites({ name, role: () => 'joined' });
+  const writes = watchHandler(name, application);
   const ending = (endSpan?: () => void) =>
     finalize(() => {
       writes.close();
@@ -52,6 +55,12 @@ export function handleJoined(execution: ExecutionContext, next: CallHandler, app
   const unit = open();
   endWithCall(execution, call, unit);
   return writes.enter(() => unit.enter(() => traced.handle()));
+}
+
+/** Reports the writes and events of a handler that no abort of its caller would take back. */
+function watchHandler(name: string, { settings, log }: Application): OpenScope {
+  const writes = watchWrites({ name, role: () => 'joined' });
+  return settings === undefined || log === undefined ? writes : withEffectsOf({ name, role: 'joined', settings, log }, writes);
 }
 
 /** Opens an inner unit behind the application's interceptors, which may hide the handler's error or stop waiting for it. */

@@ -31,6 +31,12 @@ class NoCancel {
   @Confirm() sell(): void {}
 }
 
+@TccBranch('theatre.half')
+class NoConfirm {
+  @Try() hold(): void {}
+  @Cancel() sell(): void {}
+}
+
 @SagaStep('theatre.half')
 class NoCompensate {
   @Action() act(): void {}
@@ -98,6 +104,11 @@ describe('starting a participant', () => {
       'an XA branch has a database that cannot prepare it',
       [XaOnSqlite],
       '@XaBranch requires MySQL 8.0.30 or later, not SQLite: a prepared branch would lock the whole database. Use @TccBranch or @SagaStep there.',
+    ],
+    [
+      'a TCC branch misses its confirm',
+      [NoConfirm],
+      'NoConfirm declares "theatre.half" but has no @Confirm method. Add one. It may be empty.',
     ],
     ['a TCC branch misses its cancel', [NoCancel], 'NoCancel declares "theatre.half" but has no @Cancel method. Add one.'],
     [

@@ -2,7 +2,9 @@
  * How a service judges and reports the lazy results of its handlers, and the writes with which they bypass their transactions
  * (docs/internals/participants.md#no-write-after-a-rollback).
  */
-import { type Observables, settleLazy, shared, WarningThrottle, withoutScopes } from '@assent/context';
+
+import { noteRefusal, type Observables, OnceLog, settleLazy, shared, WarningThrottle, withoutScopes } from '@assent/context';
+import { OutsideTransactionError } from './errors.js';
 
 const WARNINGS = {
   exhaustedPool:
@@ -25,6 +27,11 @@ const WARNINGS = {
     'a write or transaction on a second pool is not rolled back, and is repeated by a retry. Use tx, or wrap it in outsideHandler() if that is intended.',
 };
 
+const EFFECT =
+  'which each retry repeats and no abort takes back. Send it through the outbox, or from a @Confirm(). If it is true whatever the outcome, wrap it in outsideHandler().';
+const OUTER_WRITE =
+  'through a transaction or connection that was opened outside it, so the two do not commit together. Use the `tx` that the function receives, and remove the outer transaction. If the write is independent, wrap it in outsideHandler().';
+
 export type Topic = keyof typeof WARNINGS;
 
 /** Each of these is reported once for a handler: the library has prevented any harm, or the warning would recur in every burst. */
@@ -37,6 +44,7 @@ export interface OversightParts {
   readonly refusesUnsentStatements?: boolean | undefined;
   readonly warnsOfForeignWrites?: boolean | undefined;
   readonly runsWorkOnce?: boolean | undefined;
+  readonly warnsOfEffects?: boolean | undefined;
   warn(message: string, fields: object): void;
   countLateWrite?(): void;
 }
@@ -64,6 +72,7 @@ export class Oversight {
   repeatsWork: (() => boolean) | undefined;
   private readonly throttle = new WarningThrottle();
   private readonly reported = new Set<string>();
+  private readonly once = new OnceLog((message) => this.parts.warn(message, {}));
 
   constructor(private readonly parts: OversightParts) {}
 
@@ -90,6 +99,18 @@ export class Oversight {
       this.reported.add(`${topic} ${handler.name}`);
     }
     this.warn(WARNINGS[topic], handler, detail);
+  }
+
+  reportEffect(effect: string, handler: OverseenHandler): void {
+    if (this.parts.warnsOfEffects === true) this.once.warn(`${handler.name} ${effect}, ${EFFECT}`);
+  }
+
+  /** Returns the refusal, or logs a warning in its place. */
+  judgeOuterWrite(subject: string, handler: OverseenHandler): Error | undefined {
+    const message = `${handler.name} writes to ${subject} ${OUTER_WRITE}`;
+    if (this.parts.refusesOuterWrites?.() === true) return noteRefusal(new OutsideTransactionError('tx', message));
+    this.once.warn(message);
+    return undefined;
   }
 
   /** Applies the option `observables` to the result of a handler. */

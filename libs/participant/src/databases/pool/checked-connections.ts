@@ -3,8 +3,8 @@
  * connection's identity, by which pools and clients track it, so its methods are wrapped instead. The wrappers rest after the release,
  * because the pool's own `query` uses the connection from the async context of other requests.
  */
-import { currentWriter, inCallersScopes } from '@assent/context';
-import type { OwnWrites } from '../../core/local/index.js';
+import { type Attempt, currentAttempt, currentWriter, inCallersScopes } from '@assent/context';
+import { conductOf, type OwnWrites } from '../../core/local/index.js';
 import type { Driver, Method, Methods } from './driver.js';
 import { isStreaming, textOf } from './stand-in.js';
 
@@ -13,6 +13,8 @@ const OTHER_SENDERS = ['prepare', 'queryStream'];
 
 interface Checkout {
   isActive: boolean;
+  /** The run of a local transaction in which the connection was taken. */
+  attempt?: Attempt | undefined;
   /** The wrapper, which pg replaces at each checkout. */
   release?: Method;
 }
@@ -28,10 +30,12 @@ export class CheckedConnections {
   /** Calls the pool's method for a checkout, which responds with a promise or through a callback. */
   checkOut(take: Method, parameters: readonly unknown[]): unknown {
     const [done] = parameters;
-    if (typeof done !== 'function') return Promise.resolve(take(...parameters) as Promise<Methods>).then(this.begin);
+    const attempt = currentAttempt();
+    if (typeof done !== 'function')
+      return Promise.resolve(take(...parameters) as Promise<Methods>).then((taken) => this.begin(taken, attempt));
     return take((...results: unknown[]) => {
       const connection = results[1] as Methods | undefined;
-      if (connection) this.begin(connection);
+      if (connection) this.begin(connection, attempt);
       // pg also passes the function that releases the connection.
       return (done as Method)(...(connection && results.length > 2 ? results.with(2, connection.release) : results));
     });
@@ -42,27 +46,37 @@ export class CheckedConnections {
     if (checkout !== undefined) checkout.isActive = false;
   }
 
-  private readonly begin = (connection: Methods): Methods => {
+  private begin(connection: Methods, attempt: Attempt | undefined): Methods {
     const checkout = this.checkouts.get(connection) ?? this.wrapSenders(connection);
     checkout.isActive = true;
+    checkout.attempt = attempt;
     if (connection.release === checkout.release) return connection;
     checkout.release = wrap(connection, 'release', (release, parameters) => {
       checkout.isActive = false;
       return release.apply(connection, parameters);
     });
     return connection;
-  };
+  }
+
+  /** Such a write commits with the outer transaction, which may fail after the local one has decided the order. */
+  private checkOuterWrite(checkout: Checkout, sql: string | undefined): Error | undefined {
+    const attempt = currentAttempt();
+    if (attempt?.state !== 'running' || attempt === checkout.attempt || typeof sql !== 'string') return undefined;
+    const [subject] = this.writes.subjectsOf(sql);
+    return subject === undefined ? undefined : conductOf(attempt)?.judgeOuterWrite(subject);
+  }
 
   private wrapSenders(connection: Methods): Checkout {
-    const checkout = { isActive: false };
+    const checkout: Checkout = { isActive: false };
     this.checkouts.set(connection, checkout);
     for (const name of [...this.driver.senders, ...OTHER_SENDERS]) {
       if (connection[name] === undefined) continue;
       wrap(connection, name, (send, parameters) => {
         if (!checkout.isActive) return send.apply(connection, parameters);
-        const refusal = this.writes.check(textOf(parameters));
+        const sql = textOf(parameters);
+        const refusal = this.checkOuterWrite(checkout, sql) ?? this.writes.check(sql);
         // A driver runs a callback in the async context of its socket, where the next statement would belong to nobody.
-        const bound = currentWriter() === undefined ? parameters : parameters.map(inCallersScopes);
+        const bound = (currentWriter() ?? currentAttempt()) === undefined ? parameters : parameters.map(inCallersScopes);
         if (refusal === undefined) return send.apply(connection, bound);
         if (name === 'queryStream') throw refusal;
         return failInCallersStyle(this.driver, parameters, refusal);

@@ -1,0 +1,52 @@
+/**
+ * Treats the events, sagas and signals that code sends before its global transaction has committed like its own writes, because an abort
+ * takes none of them back (docs/reference/propagation.md#early-events).
+ */
+import {
+  callProbes,
+  currentAttempt,
+  currentContext,
+  type EffectSender,
+  effectSenders,
+  isProduction,
+  type OpenScope,
+} from '@assent/context';
+import { propagationError } from './units/index.js';
+
+const REMEDIES =
+  'before its global transaction has committed, and an abort would not take that back.\n' +
+  '- A success? Send it through the outbox in commitWith or in a @Confirm(), or after commitWith if it may be lost.\n' +
+  '- A failure? Send it in the @Cancel() of a branch that the method adds first, because a rejected try gets no cancel.\n' +
+  '- True whatever the outcome? Use outsideTransaction.';
+
+/** Returns `writes`, extended so that it also watches the effects of `sender`. */
+export function withEffectsOf(sender: EffectSender, writes: OpenScope): OpenScope {
+  if (!sender.settings.refusesEarlyEvents) return writes;
+  const effects = writes.enter(() => effectSenders.open(sender));
+  return {
+    enter: (work) => effects.enter(work),
+    close() {
+      effects.close();
+      writes.close();
+    },
+  };
+}
+
+/** Call this before an effect is sent. `describe` completes the sentence "The method ...". Throws `PropagationError` to refuse it. */
+export function checkEffect(describe: () => string): void {
+  // `outsideTransaction` and the commit end the role.
+  const role = currentContext()?.role;
+  if (role === 'branch') currentAttempt()?.watcher?.noteEffect?.(describe());
+  const sender = effectSenders.value;
+  if (sender === undefined || sender.role !== role) return;
+  const { name, settings, log, fail } = sender;
+  const message = `${name} ${describe()} ${REMEDIES}`;
+  if (fail === undefined || isProduction(settings)) {
+    log.warn(message);
+    return;
+  }
+  const refusal = propagationError(message, log);
+  fail(refusal);
+  callProbes.getStore()?.noteRefusal(refusal);
+  throw refusal;
+}

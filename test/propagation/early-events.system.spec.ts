@@ -1,0 +1,86 @@
+/** Events that are emitted before the commit, on each major version of Nest, in services without a database. */
+import { lastValueFrom } from 'rxjs';
+import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
+import type { Service } from './support/services.js';
+import { loaderOf, servicesOnNest, useNest } from './support/versions.js';
+
+const kits = [10, 11, 12].map((major) => [major, servicesOnNest(major)] as const);
+const EARLY = "emits the event 'happened' before its global transaction has committed";
+
+captureWarnings('has no database that Assent can see');
+
+describe.each(kits)('an early event on Nest %i', (major, { Services, job, reserve }) => {
+  const services = new Services('0.9');
+  const received: string[] = [];
+  let tcp: object;
+  let stock: Service;
+  let shop: Service;
+  let warn: jest.SpyInstance;
+  const emit = ({ proxy }: Service, name: string) =>
+    lastValueFrom(
+      proxy.emit(
+        'happened',
+        job(() => received.push(name)),
+      ),
+      { defaultValue: 0 },
+    );
+  const order = (from: Service, name: string) => services.order(from, () => reserve(from.assent).then(() => emit(from, name)));
+  const arrival = (name: string) => until(`the event ${name} has arrived`, () => received.includes(name));
+
+  useNest(major);
+  beforeAll(async () => {
+    tcp = { options: { host: '127.0.0.1', port: await freePort() } };
+    stock = await services.start({ listens: tcp, sends: tcp });
+    shop = await services.start({ sends: tcp, assent: { propagation: { hosts: [stock.url] } } });
+  });
+  beforeEach(() => {
+    const { Logger } = loaderOf(major)('@nestjs/common') as typeof import('@nestjs/common');
+    warn = jest.spyOn(Logger.prototype, 'warn');
+  });
+  afterEach(() => jest.restoreAllMocks());
+  afterAll(() => services.stop());
+
+  it('fails the order even if it is caught, and is not sent', async () => {
+    const catching = () => reserve(shop.assent).then(() => emit(shop, 'early'));
+    const placed = await services.order(shop, () => catching().catch(() => 'caught'));
+    expect(placed).toMatchObject({ error: { name: 'PropagationError', message: expect.stringContaining(EARLY) }, cancelled: ['tea'] });
+    await emit(shop, 'later');
+    await arrival('later');
+    expect(received).not.toContain('early');
+  });
+
+  it('is sent from outsideTransaction', async () => {
+    const placed = await services.order(shop, () => shop.assent.outsideTransaction(() => emit(shop, 'outside')));
+    await arrival('outside');
+    expect(placed.status).toBe('committed');
+    expect(warn).not.toHaveBeenCalled();
+  });
+
+  it('logs one warning in production', async () => {
+    const live = await services.start({ sends: tcp });
+    jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production' });
+    expect(await order(live, 'first')).toMatchObject({ confirmed: ['tea'] });
+    expect(await order(live, 'second')).toMatchObject({ confirmed: ['tea'] });
+    await arrival('second');
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(`order ${EARLY}`)]]);
+  });
+
+  it('only logs a warning in a called service', async () => {
+    const announcing = job((assent) => reserve(assent).then(() => emit(stock, 'reserved')));
+    const placed = await services.order(shop, () => lastValueFrom(shop.http.post(stock.url, announcing)));
+    await arrival('reserved');
+    expect(placed.confirmed).toEqual(['tea']);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(`Jobs.request ${EARLY}`)]]);
+  });
+
+  it.each([
+    [{ propagation: false }, 1],
+    [{ defaults: '0.8' }, 0],
+  ] as const)('is sent with %j, and logs %i warnings', async (assent, warnings) => {
+    const placed = await order(await services.start({ sends: tcp, assent }), 'permitted');
+    expect(placed.confirmed).toEqual(['tea']);
+    expect(warn).toHaveBeenCalledTimes(warnings);
+  });
+});
