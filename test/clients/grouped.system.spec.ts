@@ -13,6 +13,7 @@ interface Stock {
 
 interface Queries<Tx> {
   read(tx: Tx): Promise<Stock>;
+  readOther(tx: Tx): PromiseLike<unknown>;
   write(tx: Tx, available: number): PromiseLike<unknown>;
 }
 
@@ -57,6 +58,16 @@ function describeLists<Tx>(client: string, open: Open<Tx>, queries: Queries<NoIn
       expect(end).toEqual({ sold: 8, hasWarned: false });
     });
 
+    it('is not blamed if it sends two different reads at once', async () => {
+      const end = await sell((_calls, tx) => Promise.all([queries.readOther(tx), queries.read(tx), queries.write(tx, 3)]));
+      expect(end).toEqual({ sold: 8, hasWarned: false });
+    });
+
+    it('sells only what there is if each call looks up something else before it writes', async () => {
+      const end = await sell((calls, tx) => Promise.all(calls.map(() => Promise.resolve(queries.readOther(tx)).then(() => reserve(tx)))));
+      expect(end).toEqual({ sold: 3, hasWarned: true });
+    });
+
     it('sells only what there is if it reads for all calls at once', async () => {
       expect(await sell((calls, tx) => Promise.all(calls.map(() => reserve(tx))))).toEqual({ sold: 3, hasWarned: true });
     });
@@ -65,12 +76,13 @@ function describeLists<Tx>(client: string, open: Open<Tx>, queries: Queries<NoIn
 
 function openKysely(url: string) {
   const pool = pgPool(url);
-  const db = new Kysely<{ stock: Stock }>({ dialect: new PostgresDialect({ pool }) });
+  const db = new Kysely<{ stock: Stock; branch_barrier: object }>({ dialect: new PostgresDialect({ pool }) });
   return { database: kyselyDatabase(db, pool), close: () => db.destroy() };
 }
 
 describeLists('Kysely', openKysely, {
   read: (tx) => tx.selectFrom('stock').selectAll().forUpdate().executeTakeFirstOrThrow(),
+  readOther: (tx) => tx.selectFrom('branch_barrier').selectAll().execute(),
   write: (tx, available) => tx.updateTable('stock').set({ available }).execute(),
 });
 
@@ -80,10 +92,12 @@ describeLists("Prisma's models", openPrisma, {
     await tx.stock.updateMany({ data: { reserved: 0 } });
     return tx.stock.findUniqueOrThrow({ where: { sku: 'tea' } });
   },
+  readOther: (tx) => tx.stock.count(),
   write: (tx, available) => tx.stock.updateMany({ data: { available } }),
 });
 
 describeLists("Prisma's raw queries", openPrisma, {
   read: async (tx) => (await tx.$queryRaw<[Stock]>`SELECT available FROM stock FOR UPDATE`)[0],
+  readOther: (tx) => tx.$queryRaw`SELECT gid FROM branch_barrier`,
   write: (tx, available) => tx.$queryRaw`UPDATE stock SET available = ${available} RETURNING sku`,
 });

@@ -19,10 +19,11 @@ import { LongWait, OWN_TIMEOUT_WITHIN_MS } from './long-wait.js';
 import { NestedRollbacks } from './nested-rollbacks.js';
 import { followNesting } from './nesting.js';
 import type { OwnTables, Statements } from './own-statements.js';
+import { identityOfRead } from './read-identity.js';
 import { Savepoints } from './savepoints.js';
 import { statementsFor } from './session-limits.js';
 import { Confirmation } from './standby.js';
-import { effectOfStatement, isProgram, isRead, nameOfStatement, readsDiagnostics, readsRowCount } from './statement-filter.js';
+import { effectOfStatement, isProgram, nameOfStatement, readsDiagnostics, readsRowCount } from './statement-filter.js';
 
 const PARTIAL_ROLLBACK = /^\s*ROLLBACK\s+(?:(?:WORK|TRANSACTION)\s+)?TO\b/i;
 
@@ -225,7 +226,7 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   private queueOfWork(sql: string, parameters: unknown, send: () => Promise<unknown>, form?: 'batch'): Promise<unknown> {
     const isPartialRollback = PARTIAL_ROLLBACK.test(sql);
     if (isPartialRollback) this.partialRollbacks += 1;
-    if (this.unfinished > 0 && isRead(sql)) this.conduct.hasOverlappingRead = true;
+    this.conduct.sharedReads?.noteSent(identityOfRead(sql), this.unfinished);
     const resumes = isPartialRollback && this.dialect.name === 'postgres';
     return this.queue(this.isWorking, () => this.sendOfWork(sql, parameters, send, form), resumes);
   }

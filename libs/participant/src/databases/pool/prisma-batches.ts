@@ -5,7 +5,7 @@
 import { captureScopes, currentAttempt, withoutScopes } from '@assent/context';
 import { conductOf } from '../../core/local/index.js';
 import { currentNesting } from '../../core/sql/index.js';
-import { accessInTransaction, hookBatches, patched, prismaClientOf } from './prisma-internals.js';
+import { hookBatches, patched, prismaClientOf, queryInTransaction } from './prisma-internals.js';
 
 const scopesOf = new WeakMap<object, ReturnType<typeof captureScopes>>();
 
@@ -23,10 +23,10 @@ export function bindPrismaBatches(tx: unknown): void {
 
 /** The queries of a batch are merged or sent one at a time, so only the batcher sees them overlap. */
 function followInList(request: object, answer: Promise<unknown>): Promise<unknown> {
-  const conduct = conductOf(currentAttempt());
-  if (conduct?.isShared !== true) return answer;
-  const access = accessInTransaction(request);
-  return access === undefined ? answer : conduct.followQueued(answer, access === 'read');
+  const reads = conductOf(currentAttempt())?.sharedReads;
+  if (reads === undefined) return answer;
+  const query = queryInTransaction(request);
+  return query === undefined ? answer : reads.followQueued(answer, query.read);
 }
 
 /** `$disconnect` rolls back all open transactions. If a handler calls it, that must not count as the handler's own ROLLBACK statement. */

@@ -3,7 +3,7 @@
  * `test/clients/prisma-internals.system.spec.ts` notices that. The handles of other clients, including Prisma 8, have none of them.
  */
 import { shared } from '@assent/context';
-import { isRead } from '../../core/sql/index.js';
+import { identityOfRead } from '../../core/sql/index.js';
 
 interface Loaders {
   batchBy: (request: object) => string | undefined;
@@ -18,7 +18,11 @@ interface Batcher {
 
 interface RequestInternals {
   readonly transaction?: { readonly kind?: string };
-  readonly protocolQuery?: { readonly action?: string; readonly query?: { readonly arguments?: { readonly query?: string } } };
+  readonly protocolQuery?: {
+    readonly modelName?: string;
+    readonly action?: string;
+    readonly query?: { readonly arguments?: { readonly query?: string }; readonly selection?: object };
+  };
 }
 
 interface HandleInternals {
@@ -69,14 +73,15 @@ export function hookBatches(tx: unknown, hooks: BatchHooks): boolean {
 }
 
 /**
- * Returns `undefined` for a query outside an interactive transaction. Without the members, the list of a grouped handler is not split for
- * its overlapping reads, which `test/clients/grouped.system.spec.ts` notices.
+ * Returns `undefined` for a query outside an interactive transaction. `read` identifies a read whatever its condition. Without the members,
+ * the list of a grouped handler is not split for its repeated reads, which `test/clients/grouped.system.spec.ts` notices.
  */
-export function accessInTransaction({ transaction, protocolQuery }: RequestInternals): 'read' | 'write' | undefined {
+export function queryInTransaction({ transaction, protocolQuery }: RequestInternals): { readonly read: string | undefined } | undefined {
   if (transaction?.kind !== 'itx') return undefined;
-  const { action = '', query } = protocolQuery ?? {};
-  const reads = action === 'queryRaw' ? isRead(query?.arguments?.query ?? '') : /^(?:find|aggregate|groupBy)/.test(action);
-  return reads ? 'read' : 'write';
+  const { modelName, action = '', query } = protocolQuery ?? {};
+  if (action === 'queryRaw') return { read: identityOfRead(query?.arguments?.query ?? '') };
+  const isRead = /^(?:find|aggregate|groupBy)/.test(action);
+  return { read: isRead ? [modelName, ...Object.keys(query?.selection ?? {})].join(' ') : undefined };
 }
 
 function hookLoaders(loaders: Loaders, hooks: BatchHooks): void {

@@ -73,7 +73,33 @@ describeOnEachDialect('a grouped handler', (open, database) => {
       expect(service.logged().match(/theatre.book action: it has sent a read/g)).toHaveLength(1);
     });
 
+    it('sells only what there is if each call reads with its own condition', async () => {
+      handle = (calls, manager) =>
+        Promise.all(
+          calls.map(async (_call, index) => {
+            const skus = ["'tea'", ...namesUpTo(index).map((name) => `'${name}'`)].join(', ');
+            const sql = `SELECT units FROM shelf WHERE sku IN (${skus}) AND units > -${index + 1}${hasRowLocks ? ' FOR UPDATE' : ''}`;
+            const [{ units }] = await manager.query<[Shelf]>(sql);
+            await (units === 0 ? reject() : manager.update(Shelf, { sku: 'tea' }, { units: units - 1 }));
+          }),
+        );
+      const ends = await book(namesUpTo(12));
+      expect(ends.filter((end) => end === 'succeeded')).toHaveLength(10);
+    });
+
     // Elsewhere, a slow machine can also split a list.
+    if (!hasRowLocks)
+      it('keeps its list if it looks up two tables at once', async () => {
+        const lengths: number[] = [];
+        handle = async (calls, manager) => {
+          lengths.push(calls.length);
+          await Promise.all([manager.findBy(Shelf, { sku: 'tea' }), manager.findBy(Note, { name: 'a' })]);
+          await Promise.all([manager.existsBy(Shelf, { sku: 'tea' }), manager.existsBy(Note, { name: 'a' })]);
+        };
+        await book(namesUpTo(3));
+        expect(lengths).toEqual([3]);
+      });
+
     if (!hasRowLocks)
       it('keeps its list if it reads in a loop, and only writes at once', async () => {
         const lengths: number[] = [];

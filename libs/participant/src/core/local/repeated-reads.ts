@@ -1,0 +1,34 @@
+/**
+ * Notices a grouped handler that works on several calls at once, as `Promise.all(calls.map(reserve))` does. Those calls all see a row
+ * before any of them changes it, even if they lock it. Reads that differ, such as lookups in two tables, may overlap.
+ */
+
+export class RepeatedReads {
+  /** True once a read has been repeated while another statement was unanswered. */
+  hasOverlap = false;
+  /** The connection sees the queries of a client's queue a second time, so each of them has its own list. */
+  private readonly sent = new Set<string>();
+  private readonly queued = new Set<string>();
+  private queuedQueries = 0;
+
+  /** Notes a statement that goes to the connection. `read` identifies it whatever its values, and is `undefined` for a write. */
+  noteSent(read: string | undefined, unanswered: number): void {
+    this.note(this.sent, read, unanswered);
+  }
+
+  /** Follows a query of a client that has a queue of its own, behind which the connection sees no overlap. */
+  followQueued<Result>(answer: Promise<Result>, read: string | undefined): Promise<Result> {
+    this.note(this.queued, read, this.queuedQueries);
+    this.queuedQueries += 1;
+    return answer.finally(() => {
+      this.queuedQueries -= 1;
+    });
+  }
+
+  /** Answered reads count too, because their call may be waiting for another statement before it writes. */
+  private note(earlier: Set<string>, read: string | undefined, unanswered: number): void {
+    if (read === undefined) return;
+    if (unanswered > 0 && earlier.has(read)) this.hasOverlap = true;
+    earlier.add(read);
+  }
+}
