@@ -40,14 +40,20 @@ export function article(sku: string) {
 
 export const quiet = { info() {}, warn() {}, error() {} };
 
-/** Calls the action of a new branch, and returns the status with the members of the body. */
-export async function callStep({ fetch }: Pick<Participant, 'fetch'>, contract: string, payload = {}): Promise<Record<string, unknown>> {
+/** Calls the action of a new branch, unless `call` says otherwise, and returns the status with the members of the body. */
+export async function callStep(
+  { fetch }: Pick<Participant, 'fetch'>,
+  contract: string,
+  payload = {},
+  call: { readonly gid?: string; readonly op?: string } = {},
+): Promise<Record<string, unknown>> {
   const { url, ...request } = new BranchCaller('http://localhost', KEY).sign({
     gid: randomUUID(),
     branch: 'b',
     contract,
     op: 'action',
     payload,
+    ...call,
   });
   const response = await fetch(new Request(url, { method: 'POST', ...request }));
   return { ...(JSON.parse((await response.text()) || '{}') as object), status: response.status };

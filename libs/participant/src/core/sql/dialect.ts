@@ -75,6 +75,8 @@ export interface Dialect<Tx = unknown, Connection = unknown> extends Engine<Tx, 
   sessionOn(connection: Connection, gate: Gate, boundary: TransactionBoundary<Connection> | null): Session<Tx>;
   /** Like `outside`, but if the read fails or takes longer than `limitMs`, closes its connection and replaces all pooled ones. */
   readWithin<T>(limitMs: number, read: (statements: Statements) => Promise<T>): Promise<T>;
+  /** Returns how many rows a transaction's latest write has changed, for a database whose answers may lack that. */
+  readonly lastChangedRows?: () => number;
   /** Returns the object that has a handle's methods for nested transactions, unless that is the handle itself. */
   readonly clientBehind?: (tx: object) => object | undefined;
   /** Identifies the guarded pool from which transactions take their connections. */

@@ -12,6 +12,7 @@ import {
   withinMs,
 } from '../local/index.js';
 import { showCallers } from './caller-stack.js';
+import { changeBy } from './changed-rows.js';
 import { Continuity, type StatementForm } from './continuity.js';
 import { type Dialect, driverErrorOf, type Gate, type Session } from './dialect.js';
 import { mayHaveCommitted, readerOf } from './failures.js';
@@ -57,10 +58,6 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   /** True if the library's own statements have followed the last one of the work. */
   private hasLostRowCount = false;
 
-  private readonly noteAnswer = (result: unknown) => {
-    this.hasAnsweredWork = true;
-    return result;
-  };
   private readonly gate: Gate = (sql, parameters, send, form) =>
     this.ownSavepoints?.pass(sql, () => this.queueOfWork(sql, parameters, send, form)) ?? this.queueOfWork(sql, parameters, send, form);
 
@@ -249,7 +246,16 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
     this.hasLostRowCount = !isPlain && form !== 'batch';
     const proven = isPlain ? send : () => this.sendAndProve(sql, form, send);
     const response = this.longWait?.send(sql, proven) ?? proven();
-    return this.nestedRollbacks.follow(sql, response).then(this.noteAnswer, async (error: unknown) => {
+    // A procedure may have written even if it fails.
+    const isTransparent = effect === 'none' && form === 'single';
+    if (!isTransparent) this.conduct.onChange?.('other');
+    const noteAnswer = (answer: unknown) => {
+      this.hasAnsweredWork = true;
+      const change = isTransparent && this.conduct.onChange !== undefined ? changeBy(sql, answer, this.dialect) : undefined;
+      if (change !== undefined) this.conduct.onChange?.(change);
+      return answer;
+    };
+    return this.nestedRollbacks.follow(sql, response).then(noteAnswer, async (error: unknown) => {
       this.hasAnsweredWork = true;
       showCallers(error);
       this.conduct.noteError(error, [sql, parameters]);
