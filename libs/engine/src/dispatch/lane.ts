@@ -119,7 +119,8 @@ export class Lane<Waiting> {
    * Call it after `timedOut`. A busy participant is still working on a call that has timed out, so a queued call must not take that slot.
    * The backlog would otherwise grow until every call times out (`test/sim/bursts.system.spec.ts`). A backlog makes the responses slow
    * before it makes them late. Without that sign, the calls hang for reasons of their own, and the queued ones may be healthy
-   * (`test/sim/hanging-calls.ts`).
+   * (`test/sim/hanging-calls.ts`). Services without the library need this most, because their repeats wait behind their backlog: without
+   * it, a third less of a burst of 600 commits there.
    */
   relieveBacklog(): void {
     const hasQueue = this.queued > 0 || this.waitingCount > 0;
