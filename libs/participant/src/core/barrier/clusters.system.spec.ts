@@ -1,17 +1,18 @@
 import { initiatorBranch } from '@assent/protocol';
-import { DataSource } from 'typeorm';
+import { DataSource, type EntityManager } from 'typeorm';
 import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
 import { aCall, answer, effectOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
-import { type Barrier, BusinessRejection, LocalTransactions } from '../../index.js';
+import { type Barrier, type BranchWork, BusinessRejection, LocalTransactions } from '../../index.js';
 
 /** Pairs of calls in one test. Without the protection, at least one of ten went wrong. */
 const PAIRS = 40;
 /** Pairs at the same time. */
 const TOGETHER = 10;
+const POOL_SIZE = 20;
 
 describeOnGalera('two instances of a participant, each on its own node of a Galera cluster,', () => {
   let database: ClusterDatabase;
@@ -22,7 +23,7 @@ describeOnGalera('two instances of a participant, each on its own node of a Gale
   beforeAll(async () => {
     database = await createClusterDatabase();
     const open = async (url: string) => {
-      const dataSource = await new DataSource({ type: 'mariadb', url, migrations, poolSize: 20 }).initialize();
+      const dataSource = await new DataSource({ type: 'mariadb', url, migrations, poolSize: POOL_SIZE }).initialize();
       dataSources.push(dataSource);
       return newBarrier(dataSource);
     };
@@ -109,6 +110,56 @@ describeOnGalera('two instances of a participant, each on its own node of a Gale
       return [...answers.map(({ kind }) => kind), ...(await effectsOf(gid))];
     });
     expect(found).toEqual(['["succeeded","succeeded","action"]']);
+  });
+
+  describe('while the pool of one is full,', () => {
+    /** Sends a repeated try to the first instance, and returns when its first attempt has declined. The result gives it its turn. */
+    async function declined(gid: string, work: BranchWork<EntityManager>) {
+      const transactions = LocalTransactions.of(dataSources[0] as DataSource);
+      const [first, others, queuedRuns] = [new Latch(), new Latch(), new Latch()];
+      const holders = Array.from({ length: POOL_SIZE }, (_, index) => transactions.run(() => (index === 0 ? first : others).opened));
+      const queued = transactions.run(() => {
+        queuedRuns.open();
+        return others.opened;
+      });
+      const answered = here.answer(aCall('try', gid, { isRepeat: true }), work);
+      first.open();
+      await queuedRuns.opened;
+      return async () => {
+        others.open();
+        await Promise.all([...holders, queued]);
+        return answered;
+      };
+    }
+
+    it("cause no conflict by an attempt that declines during the other's handler", async () => {
+      const gid = newGid();
+      const [running, mayCommit] = [new Latch(), new Latch()];
+      const handler = jest.fn(async () => {
+        running.open();
+        await mayCommit.opened;
+      });
+      const work = effectOf(aCall('try', gid), handler);
+      const original = there.answer(aCall('try', gid), work);
+      await running.opened;
+      const free = await declined(gid, work);
+      mayCommit.open();
+      const answers = [await original, await free()];
+      expect(answers.map(({ kind }) => kind)).toEqual(['succeeded', 'succeeded']);
+      expect(handler).toHaveBeenCalledTimes(1);
+    });
+
+    it('leave a call all its reruns after an attempt that has declined', async () => {
+      const gid = newGid();
+      let runs = 0;
+      const conflictThrice = async (manager: EntityManager) => {
+        runs += 1;
+        if (runs <= 3) await manager.query("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT = 'Deadlock found'");
+      };
+      const free = await declined(gid, effectOf(aCall('try', gid), conflictThrice));
+      expect((await free()).kind).toBe('succeeded');
+      expect([runs, await effectsOf(gid)]).toEqual([4, ['try']]);
+    });
   });
 
   it('send a message if and only if the local transaction of its initiator has committed', async () => {

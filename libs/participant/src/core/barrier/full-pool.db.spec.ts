@@ -5,8 +5,9 @@ import { describeOnMariadb, describeOnPostgres, mariadb, type TestServer } from 
 import { until } from '../../../../../test/support/until.js';
 import { aCall, DAY_MS, NOW_MS } from '../../../test/support/barriers.js';
 import { Latch } from '../../../test/support/latch.js';
-import { openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
-import { newGid } from '../../../test/support/running-service.js';
+import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
+import { KEY, newGid } from '../../../test/support/running-service.js';
+import { createParticipant } from '../../bindings/standalone/index.js';
 import { openPool } from '../../databases/pool/index.js';
 import { LocalTransactions } from '../../index.js';
 import { answerCommitCall } from '../../service/endpoint/commit-calls.js';
@@ -87,6 +88,24 @@ function suite(server: TestServer, client: 'TypeORM' | 'a guarded pool'): void {
     expect(await answer).toEqual(SUCCEEDED);
     expect(await own.effects(gid)).toHaveLength(earlier.length);
   });
+
+  if (client === 'a guarded pool')
+    it('recognizes a repeat by its attempt', async () => {
+      const participant = createParticipant({ name: 'shop', keys: KEY, database: own.database, logger: keptLog() });
+      participant.step('shop.sell', { action: (_order, branch) => writeEffect(branch.tx, branch), compensate: 'none' });
+      await participant.start();
+      const send = (attempt: number) =>
+        callAt('http://localhost', { gid, contract: 'shop.sell', op: 'action', attempt }, participant.fetch);
+      await send(1);
+      await fill();
+      const lookedAhead = jest.spyOn(SqlBarrierStore.prototype, 'ahead');
+      const answer = send(2);
+      await until('the repeat has arrived', () => lookedAhead.mock.calls.length > 0);
+      lookedAhead.mockRestore();
+      freeOne();
+      expect((await answer).status).toBe(204);
+      await participant.stop();
+    });
 
   it('tells a repeated try that another instance has undone it', async () => {
     await call('try', { remainingMs: () => 0 });

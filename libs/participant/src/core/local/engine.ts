@@ -157,7 +157,7 @@ export interface LocalTransactionLimits {
    * the connection is closed.
    */
   readonly answerMs: number;
-  /** The maximum number of transactions in the SQLite write queue. */
+  /** The maximum number of transactions that wait for SQLite, or for a pool in which the library keeps a connection free. */
   readonly maxWaiting: number;
 }
 
