@@ -13,6 +13,8 @@ export interface TcpProxy {
    * The server has done what it was told, and the client cannot know.
    */
   loseAcknowledgements(count: number, matches: (packet: Buffer) => boolean): void;
+  /** Holds back each further packet of a client for this long. Never shorten the delay, because packets would overtake each other. */
+  delay(delayMs: number): void;
   /** Nothing passes in either direction until `heal`; connections stay open. */
   partition(): void;
   /** Blocks all open connections silently, like a firewall that has dropped their state. New ones work. */
@@ -62,6 +64,7 @@ class MisbehavingProxy implements TcpProxy {
   private readonly links = new Set<Link>();
   private readonly listener = createServer((client) => this.accept(client));
   private toLose = 0;
+  private delayMs = 0;
   private matches: (packet: Buffer) => boolean = () => false;
   private mode: 'open' | 'partitioned' | 'away' = 'open';
 
@@ -84,6 +87,10 @@ class MisbehavingProxy implements TcpProxy {
   loseAcknowledgements(count: number, matches: (packet: Buffer) => boolean): void {
     this.toLose = count;
     this.matches = matches;
+  }
+
+  delay(delayMs: number): void {
+    this.delayMs = delayMs;
   }
 
   partition(): void {
@@ -137,7 +144,8 @@ class MisbehavingProxy implements TcpProxy {
         this.toLose -= 1;
         losing = true;
       }
-      server.write(packet);
+      if (this.delayMs === 0) server.write(packet);
+      else setTimeout(() => server.write(packet), this.delayMs);
     });
     server.on('data', (packet: Buffer) => {
       if (losing) {

@@ -1,6 +1,6 @@
 /**
- * A carrier that takes orders for its own two contracts. The orders for one supplier meet `TROUBLE` until a request to `/calm`. The file is
- * copied into the builds of earlier releases, so it may use only what 0.6.0 offers, and no other file of the campaign.
+ * A carrier that takes orders for its own contracts. The orders for one supplier meet `TROUBLE` until a request to `/calm`. The file is
+ * copied into the builds of earlier releases, so it must load on 0.6.0, and may use no other file of the campaign.
  */
 import { createServer } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,43 +15,72 @@ const env = z
     COORDINATOR_URL: z.string(),
     DATABASE_URL: z.string(),
     KEY: z.string(),
-    DEFAULTS: z.enum(['0.6', '0.7', '0.8']),
-    TROUBLE: z.enum(['hanging', 'slow', 'failing', 'locked']),
+    DEFAULTS: z.enum(['0.6', '0.7', '0.8', '0.9']),
+    TROUBLE: z.enum(['hanging', 'slow', 'failing', 'locked', 'hot', 'stalled', 'grouped']),
   })
   .parse(process.env);
 
 /** Enough for the calls in flight and those that have timed out, so that a healthy call is answered at once. */
-const CONNECTIONS = 130;
+const MANY_CONNECTIONS = 130;
+const USUAL_CONNECTIONS = 10;
+const STALL_MS = 8_000;
 const LOCK = 'SELECT id FROM supplier WHERE id = 1 FOR UPDATE';
+const BOOK_TRUCK = 'UPDATE truck SET bookings = bookings + 1 WHERE id = 1';
 
+const connectionLimit = env.TROUBLE === 'hot' || env.TROUBLE === 'grouped' ? USUAL_CONNECTIONS : MANY_CONNECTIONS;
+const pool = guardPool(mysql.createPool({ uri: env.DATABASE_URL, connectionLimit }));
 const carrier = createParticipant({
   name: 'carrier',
   defaults: env.DEFAULTS,
   keys: env.KEY,
   createTables: true,
   coordinator: { urls: [env.COORDINATOR_URL] },
-  database: poolDatabase<PoolConnection>(guardPool(mysql.createPool({ uri: env.DATABASE_URL, connectionLimit: CONNECTIONS }))),
+  database: { ...poolDatabase<PoolConnection>(pool), isolationLevel: 'REPEATABLE READ' },
 });
 
-const troubles = {
+const troubles: Readonly<Record<string, (tx: PoolConnection) => Promise<unknown>>> = {
   // If the call succeeded, its retry would get the stored result at once, and that success would end the throttle.
   hanging: () => pause(4_000).then(() => Promise.reject(new Error('The supplier has not answered'))),
   slow: () => pause(1_500),
   failing: () => Promise.reject(new Error('The supplier is out of order')),
-  locked: (tx: PoolConnection) => tx.query(LOCK),
+  locked: (tx) => tx.query(LOCK),
 };
 let isCalm = false;
+/** Until it settles, the carrier reads no call of the coordinator. */
+let stall: Promise<unknown> = Promise.resolve();
 
-async function book(_: object, { gid, op, tx }: { readonly gid: string; readonly op: string; readonly tx: PoolConnection }): Promise<void> {
-  if (op === 'try' && gid.startsWith('troubled') && !isCalm) await troubles[env.TROUBLE](tx);
+interface Call {
+  readonly gid: string;
+  readonly op: string;
+  readonly tx: PoolConnection;
+}
+
+async function book(_: object, { gid, op, tx }: Call): Promise<void> {
+  if (op === 'try' && gid.startsWith('troubled') && !isCalm) await troubles[env.TROUBLE]!(tx);
   await tx.query('INSERT INTO effect (gid, op) VALUES (?, ?)', [gid, op]);
 }
 
+async function load(payload: object, call: Call): Promise<void> {
+  await book(payload, call);
+  await call.tx.query(BOOK_TRUCK);
+  if (call.op === 'try') await pause(400);
+}
+
+async function pack(calls: readonly { readonly gid: string }[], { op, tx }: Omit<Call, 'gid'>): Promise<void> {
+  await Promise.all([tx.query('SELECT id FROM supplier'), tx.query('SELECT id FROM truck')]);
+  await tx.query('INSERT INTO effect (gid, op) VALUES ?', [calls.map(({ gid }) => [gid, op])]);
+  await tx.query(BOOK_TRUCK);
+  if (op === 'try') await pause(150);
+}
+
 for (const contract of ['ship', 'insure']) carrier.tcc(contract, { try: book, confirm: book, cancel: book });
+carrier.tcc('load', { try: load, confirm: load, cancel: load });
+if (env.TROUBLE === 'grouped') carrier.tcc('pack', { grouped: true, try: pack, confirm: pack, cancel: pack });
 
 const locker = await mysql.createConnection(env.DATABASE_URL);
 await locker.beginTransaction();
-await locker.query(LOCK);
+// Each instance shares the lock.
+await locker.query('SELECT id FROM supplier WHERE id = 1 LOCK IN SHARE MODE');
 
 /** Each action returns what its customer is told. */
 const actions: Readonly<Record<string, (gid: string, contract: string) => Promise<string>>> = {
@@ -62,7 +91,12 @@ const actions: Readonly<Record<string, (gid: string, contract: string) => Promis
     return 'unknown';
   },
   async buy(gid, contract) {
-    await carrier.client.globalTransaction('order', () => carrier.client.try(contract, {}), { gid });
+    const options = { gid, ...(env.DEFAULTS === '0.9' && { commitsOnReturn: true }) };
+    await carrier.client.globalTransaction('order', () => carrier.client.try(contract, {}), options);
+    return 'success';
+  },
+  async stall() {
+    stall = pause(STALL_MS);
     return 'success';
   },
   async calm() {
@@ -80,6 +114,6 @@ await carrier.start();
 createServer((request, response) => {
   const [, name = '', gid = '', contract = ''] = (request.url ?? '').split('/');
   const answer = actions[name]?.(gid, contract).catch(answerTo);
-  if (answer === undefined) void carrier.listener(request, response);
+  if (answer === undefined) void stall.then(() => carrier.listener(request, response));
   else void answer.then((told) => response.end(told));
 }).listen(env.PORT, '127.0.0.1');

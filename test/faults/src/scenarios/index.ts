@@ -11,6 +11,7 @@ import { duplicateDeliveries } from './deliveries.js';
 import { diskFull } from './disk-full.js';
 import { editedBooks } from './edited-books.js';
 import { embeddedScenarios } from './embedded.js';
+import { flashSaleScenarios } from './flash-sale.js';
 import { galeraServiceScenarios } from './galera-services.js';
 import { greedyCallers } from './greedy-callers.js';
 import { groupedOrders } from './grouped-orders.js';
@@ -24,7 +25,7 @@ import { lockScenarios } from './locks.js';
 import { lostAcknowledgementsScenario } from './lost-acknowledgements.js';
 import { lostCommitScenarios } from './lost-commits.js';
 import { managedPlatform } from './managed-platform.js';
-import { mixedWorkloads } from './mixed-workloads.js';
+import { mixedWorkloadScenarios } from './mixed-workloads.js';
 import { mysqlGroup } from './mysql-group.js';
 import { orderLifeScenarios } from './order-life.js';
 import { orderServiceKilled } from './order-service-killed.js';
@@ -71,7 +72,8 @@ export const scenarios: readonly Scenario[] = [
   subscription,
   reservations,
   ...burstScenarios,
-  mixedWorkloads,
+  ...flashSaleScenarios,
+  ...mixedWorkloadScenarios,
   groupedOrders,
   repeatedOrders,
   ...ownWritesScenarios,

@@ -1,6 +1,6 @@
 /**
- * Healthy orders beside a hundred troubled ones, on this build and on two releases. Each runs its own coordinator, participant library and
- * client, under its newest defaults. A protection against one kind of load must not cost the orders that a release has served.
+ * Workloads that have hurt each other's protections, on this build and on the releases. Each runs its own coordinator, participant library
+ * and client, under its newest defaults. A protection against one kind of load must not cost the orders that a release has served.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { startServer } from '../../../support/chosen-server.js';
@@ -9,69 +9,139 @@ import { type Findings, unmeasured } from '../findings.js';
 import { type Carrier, PreviousBuild, withCarrier } from '../stack/index.js';
 import { type Scenario, whyNoServer } from './scenario.js';
 
-const RELEASES = [
+interface Release {
+  readonly commit: string;
+  readonly defaults: string;
+}
+
+const RELEASES: readonly Release[] = [
   { commit: '47625960', defaults: '0.6' },
   { commit: 'fa48554d', defaults: '0.7' },
+  { commit: '86f81faf', defaults: '0.8' },
 ];
-const TROUBLES = ['hanging', 'slow', 'failing', 'locked'];
-const TROUBLED_ORDERS = 100;
 const LEAST_SHARE = 0.9;
 const MAX_VIOLATIONS = 10;
 
-/** When the healthy orders arrive, after the start of the troubled ones. Those of the same contract come before and after the first timeouts. */
-const HEALTHY = [
-  { title: 'the same contract', contract: 'ship', arrivalsMs: [2_000, 4_500].flatMap((atMs) => Array<number>(20).fill(atMs)) },
-  { title: 'another contract', contract: 'insure', arrivalsMs: Array.from({ length: 40 }, (_, index) => index * 200) },
+/** Orders whose commits are counted. They arrive after the start of the troubled ones. */
+interface Group {
+  readonly title: string;
+  readonly contract: string;
+  readonly arrivalsMs: readonly number[];
+  /** So many must commit even if no release does better. */
+  readonly least?: number;
+}
+
+interface Workload {
+  /** The `TROUBLE` of the service. */
+  readonly trouble: string;
+  readonly troubledOrders: number;
+  readonly groups: readonly Group[];
+  /** The `defaults` of the first release that can run it. */
+  readonly since?: string;
+  readonly prepare?: (carrier: Carrier) => Promise<unknown>;
+}
+
+const everyMs = (intervalMs: number, count: number) => Array.from({ length: count }, (_, index) => index * intervalMs);
+
+function besideTroubled(trouble: string): Workload {
+  // Those of the same contract come before and after the first timeouts.
+  const arrivalsMs = [2_000, 4_500].flatMap((atMs) => Array<number>(20).fill(atMs));
+  const groups = [
+    { title: `healthy orders of the same contract beside ${trouble} ones`, contract: 'ship', arrivalsMs },
+    { title: `healthy orders of another contract beside ${trouble} ones`, contract: 'insure', arrivalsMs: everyMs(200, 40) },
+  ];
+  return { trouble, troubledOrders: 100, groups };
+}
+
+const WORKLOADS: readonly Workload[] = [
+  ...['hanging', 'slow', 'failing', 'locked'].map(besideTroubled),
+  {
+    trouble: 'hot',
+    troubledOrders: 0,
+    groups: [{ title: 'orders that each hold one row for 400 ms', contract: 'load', arrivalsMs: everyMs(0, 100), least: 60 }],
+  },
+  {
+    trouble: 'stalled',
+    troubledOrders: 0,
+    groups: [
+      { title: 'orders through a stall of eight seconds at a busy node', contract: 'ship', arrivalsMs: everyMs(100, 120), least: 108 },
+    ],
+    prepare(carrier) {
+      carrier.slowDownCoordinator(100);
+      return tellAll(carrier, 'stall');
+    },
+  },
+  {
+    trouble: 'grouped',
+    troubledOrders: 0,
+    groups: [{ title: 'orders whose grouped handler reads two tables at once', contract: 'pack', arrivalsMs: everyMs(0, 300), least: 270 }],
+    since: '0.7',
+  },
 ];
 
 type Result = Awaited<ReturnType<typeof runWorkload>>;
 
-async function place({ url }: Carrier, action: 'start' | 'buy', gid: string, contract: string): Promise<AnsweredOrder> {
-  const response = await fetch(`${url}/${action}/${gid}/carrier.${contract}`);
+function tellAll({ urls }: Carrier, action: 'calm' | 'stall'): Promise<unknown> {
+  return Promise.all(urls.map((url) => fetch(`${url}/${action}`)));
+}
+
+async function place({ urls }: Carrier, action: 'start' | 'buy', name: string, index: number, contract = name): Promise<AnsweredOrder> {
+  const gid = `${name}-${index}`;
+  const response = await fetch(`${urls[index % urls.length]}/${action}/${gid}/carrier.${contract}`);
   return { gid, pattern: 'tcc', told: (await response.text()) as AnsweredOrder['told'] };
 }
 
-async function runWorkload(carrier: Carrier) {
-  const first = await place(carrier, 'buy', 'first', 'ship');
+async function runWorkload(carrier: Carrier, { troubledOrders, groups, prepare }: Workload) {
+  const first = await place(carrier, 'buy', 'first', 0, 'ship');
   if (first.told !== 'success') throw new Error('An order has failed before any trouble');
-  const starts = Array.from({ length: TROUBLED_ORDERS }, (_, index) => place(carrier, 'start', `troubled-${index}`, 'ship'));
-  const troubled = await Promise.all(starts);
-  if (troubled.some(({ told }) => told === 'failure')) throw new Error('A troubled order was not started');
-  const groups = HEALTHY.map(({ contract, arrivalsMs }) =>
-    Promise.all(arrivalsMs.map((atMs, index) => pause(atMs).then(() => place(carrier, 'buy', `${contract}-${index}`, contract)))),
+  await prepare?.(carrier);
+  const troubled = await Promise.all(
+    Array.from({ length: troubledOrders }, (_, index) => place(carrier, 'start', 'troubled', index, 'ship')),
   );
-  const healthy = await Promise.all(groups);
-  await fetch(`${carrier.url}/calm`);
+  if (troubled.some(({ told }) => told === 'failure')) throw new Error('A troubled order was not started');
+  const placing = groups.map(({ contract, arrivalsMs }) =>
+    Promise.all(arrivalsMs.map((atMs, index) => pause(atMs).then(() => place(carrier, 'buy', contract, index)))),
+  );
+  const counted = await Promise.all(placing);
+  await tellAll(carrier, 'calm');
   const calmAtMs = performance.now();
   const outcomes = await finalOutcomes((sql) => carrier.query('coordinator', sql));
   const convergedAfterMs = Math.round(performance.now() - calmAtMs);
-  const all = [first, ...troubled, ...healthy.flat()];
+  const all = [first, ...troubled, ...counted.flat()];
   const violations = [...wrongAnswers(all, outcomes), ...(await wrongEffects(all, outcomes, (sql) => carrier.query('carrier', sql)))];
   const committedOf = (orders: readonly AnsweredOrder[]) => orders.filter(({ gid }) => outcomes.get(gid) === 'committed').length;
-  return { orders: all.length, committed: committedOf(all), healthy: healthy.map(committedOf), violations, convergedAfterMs };
+  return { orders: all.length, committed: committedOf(all), ofGroups: counted.map(committedOf), violations, convergedAfterMs };
 }
 
-function compare(trouble: string, own: Result, ofReleases: readonly Result[]) {
-  return HEALTHY.map(({ title, arrivalsMs }, group) => {
-    const committed = own.healthy[group]!;
-    const theirs = ofReleases.map(({ healthy }) => healthy[group]!);
-    const shown = RELEASES.map(({ commit }, index) => `${theirs[index]} on ${commit}`).join(', ');
-    const line = `beside ${trouble} orders, ${committed} of ${arrivalsMs.length} healthy ones of ${title} commit (${shown})`;
-    return { line, isEnough: committed >= LEAST_SHARE * Math.max(...theirs) };
+function compare({ groups }: Workload, own: Result, ofReleases: ReadonlyMap<string, Result>) {
+  return groups.map(({ title, arrivalsMs, least = 0 }, group) => {
+    const committed = own.ofGroups[group]!;
+    const theirs = [...ofReleases].map(([commit, { ofGroups }]) => ({ commit, count: ofGroups[group]! }));
+    const shown = theirs.map(({ commit, count }) => `${count} on ${commit}`).join(', ');
+    const wanted = Math.max(least, ...theirs.map(({ count }) => LEAST_SHARE * count));
+    return { line: `${committed} of ${arrivalsMs.length} ${title} commit (${shown})`, isEnough: committed >= wanted };
   });
 }
 
-async function compareAll(serverUrl: string, builds: readonly PreviousBuild[], troubles: readonly string[]): Promise<Findings> {
+interface Ground {
+  readonly serverUrl: string;
+  readonly instances: number;
+  readonly releases: readonly (Release & { readonly build: PreviousBuild })[];
+}
+
+async function compareAll({ serverUrl, instances, releases }: Ground, workloads: readonly Workload[]): Promise<Findings> {
   const startedAtMs = performance.now();
   const results: Result[] = [];
   const comparisons = [];
-  for (const trouble of troubles) {
-    const own = await withCarrier({ serverUrl, trouble, defaults: '0.8' }, runWorkload);
-    const ofReleases = [];
-    for (const [index, { defaults }] of RELEASES.entries())
-      ofReleases.push(await withCarrier({ serverUrl, trouble, defaults, build: builds[index]!.dist }, runWorkload));
+  for (const workload of workloads) {
+    const { trouble, since = '0.6' } = workload;
+    const run = (defaults: string, build?: string) =>
+      withCarrier({ serverUrl, instances, trouble, defaults, build }, (carrier) => runWorkload(carrier, workload));
+    const own = await run('0.9');
+    const ofReleases = new Map<string, Result>();
+    for (const { commit, defaults, build } of releases) if (defaults >= since) ofReleases.set(commit, await run(defaults, build.dist));
     results.push(own);
-    comparisons.push(...compare(trouble, own, ofReleases));
+    comparisons.push(...compare(workload, own, ofReleases));
   }
   const tooFew = comparisons.flatMap(({ line, isEnough }) => (isEnough ? [] : `too few: ${line}`));
   const violations = [...results.flatMap((result) => result.violations).slice(0, MAX_VIOLATIONS), ...tooFew];
@@ -79,7 +149,7 @@ async function compareAll(serverUrl: string, builds: readonly PreviousBuild[], t
   const committed = results.reduce((sum, result) => sum + result.committed, 0);
   const convergedAfterMs = Math.max(...results.map((result) => result.convergedAfterMs));
   const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
-  const harms = Object.fromEntries(troubles.map((trouble) => [`${trouble} orders`, TROUBLED_ORDERS]));
+  const harms = Object.fromEntries(workloads.map(({ trouble }, index) => [`${trouble} orders`, results[index]!.orders]));
   return {
     audit: { violations, committed, aborted: orders - committed, parked: 0, convergedAfterMs },
     figures: { ...unmeasured, orders, underFault: orders, seconds, harms, repeats: 0, refusals: {} },
@@ -87,20 +157,32 @@ async function compareAll(serverUrl: string, builds: readonly PreviousBuild[], t
   };
 }
 
-export const mixedWorkloads: Scenario = {
-  name: 'mixed-workloads',
-  title: 'Healthy orders run beside hanging, slow, failing and locked ones, on this build and on the releases 0.6.0 and 0.7.0',
-  unable: () => (RELEASES.every(({ commit }) => PreviousBuild.isInHistory(commit)) ? whyNoServer() : 'it needs the whole Git history'),
-  async run(scale) {
-    const builds: PreviousBuild[] = [];
-    try {
-      for (const { commit } of RELEASES) builds.push(PreviousBuild.make(commit));
-      const server = await startServer({ args: ['--max-connections=300'] });
-      // Fewer orders would not fill the slots, so a short run has fewer workloads instead.
-      const troubles = TROUBLES.slice(0, Math.ceil(TROUBLES.length * scale));
-      return await compareAll(server.url, builds, troubles).finally(() => server.stop());
-    } finally {
-      for (const build of builds) build.remove();
-    }
-  },
-};
+function scenarioOf(name: string, title: string, instances: number, compared: readonly Release[]): Scenario {
+  return {
+    name,
+    title,
+    unable: () => (compared.every(({ commit }) => PreviousBuild.isInHistory(commit)) ? whyNoServer() : 'it needs the whole Git history'),
+    async run(scale) {
+      const releases: Ground['releases'][number][] = [];
+      try {
+        for (const release of compared) releases.push({ ...release, build: PreviousBuild.make(release.commit) });
+        const server = await startServer({ args: ['--max-connections=400'] });
+        // Fewer orders would not fill the slots, so a short run has fewer workloads instead.
+        const workloads = WORKLOADS.slice(0, Math.ceil(WORKLOADS.length * scale));
+        return await compareAll({ serverUrl: server.url, instances, releases }, workloads).finally(() => server.stop());
+      } finally {
+        for (const { build } of releases) build.remove();
+      }
+    },
+  };
+}
+
+export const mixedWorkloadScenarios = [
+  scenarioOf(
+    'mixed-workloads',
+    'Orders meet troubled ones, a hot row and a stall, on this build and on 0.6.0, 0.7.0 and 0.8.0',
+    1,
+    RELEASES,
+  ),
+  scenarioOf('mixed-workloads-two-instances', 'Those workloads reach two instances, on this build and on 0.8.0', 2, RELEASES.slice(-1)),
+];

@@ -11,6 +11,7 @@ export { type BankServer, EmbeddedBanks } from './embedded-banks.js';
 export { type FailoverMember, FailoverShop, failoverServices } from './failover-shop.js';
 export { HostedShop } from './hosted-shop.js';
 export { Ledgers } from './ledgers.js';
+export { withLoneService } from './lone-service.js';
 export { lossAlarms } from './loss-alarms.js';
 export type { PairServer } from './lossy-pair.js';
 export { Mariadb } from './mariadb.js';
