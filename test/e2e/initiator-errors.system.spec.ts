@@ -5,10 +5,14 @@ import { GlobalTransactionEntity, openTransactionStore } from '@assent/store';
 import { makeParticipantKey } from '@assent/transport';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { captureConsole, captureWarnings } from '../support/warnings.js';
 import { databaseOf, send, startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 
 const keys = { root: makeApiKey(), eve: makeApiKey(), shop: makeApiKey() };
 const SECRET = 'no row for ada@example.com';
+
+captureWarnings('In the global transaction');
+captureConsole('warn', 'In the global transaction');
 
 async function failIn(client: AssentClient): Promise<string> {
   const [gid, error] = [newGid(), new TypeError(SECRET)];

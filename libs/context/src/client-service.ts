@@ -17,6 +17,11 @@ export class OnceLog {
   warn(message: string, topic = message): void {
     if (this.topics.has(topic) || this.topics.size >= MAX_TOPICS) return;
     this.topics.add(topic);
+    this.warnEachTime(message);
+  }
+
+  /** For a line that concerns one order. */
+  warnEachTime(message: string): void {
     // The application's logger may write to the database, or send a message.
     withoutScopes(() => runInContext({ traceparent: currentContext()?.traceparent }, () => this.write(message)));
   }

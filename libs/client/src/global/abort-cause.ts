@@ -1,35 +1,72 @@
-/** Describes the error that has ended a `globalTransaction` for the coordinator (docs/internals/operators.md#causes). */
-import { BusinessRejection, errorOf, isErrorOf, refusingStatusOf, rejectionFrom4xx, thrownOf } from '@assent/context';
-import { lineOf } from '@assent/protocol';
-import type { AssentClientOptions } from '../client-options.js';
+/** Describes the error that has ended a `globalTransaction` for the coordinator and the log (docs/internals/operators.md#causes). */
+import {
+  BusinessRejection,
+  type CallNumbers,
+  errorOf,
+  isErrorOf,
+  type OnceLog,
+  refusingStatusOf,
+  rejectionFrom4xx,
+  type ServiceSettings,
+  thrownOf,
+} from '@assent/context';
+import { commitBranch, lineOf } from '@assent/protocol';
 import { AssentRequestError, AssentUnavailableError, BranchRejectedError, BranchUndecidedError, localProblems } from '../errors.js';
 import type { AbortOptions } from '../requests.js';
 import type { TransactionResult } from '../transaction-result.js';
+import { failedRequestOf } from './units/index.js';
 
 const MAX_REASON_LENGTH = 200;
 const MAX_NAME_LENGTH = 64;
 const MAX_MESSAGE_LENGTH = 500;
 const THREW = 'the service has thrown an error';
-const WITHHELD = `${THREW}; see its log, or set errorDetails: 'sent'`;
+const SEE_LOG = "; see its log, or set errorDetails: 'sent'";
+const MAX_TARGET_LENGTH = 200;
 
-/** Returns the arguments of the abort after `error`. `begun` is the coordinator's response to the start of the transaction. */
-export function abortAfter(
-  error: unknown,
-  { mode, joinToken }: Pick<TransactionResult, 'mode' | 'joinToken'>,
-  { errorDetails, propagation }: Pick<AssentClientOptions, 'errorDetails' | 'propagation'>,
-): [reason: string, options?: AbortOptions] {
-  // Coordinators up to 0.4.0 name no mode and accept only a text. Those that issue no join token have no viewers to hide it from.
-  const isOlder = mode === undefined;
-  const isSentByDefault = isOlder ? joinToken === undefined : mode === 'development';
-  const isSent = errorDetails === undefined ? isSentByDefault : errorDetails === 'sent';
+/** A transaction whose function has thrown an error. */
+interface FailedRun {
+  /** The coordinator's response to its start. */
+  readonly begun: TransactionResult;
+  readonly settings: ServiceSettings;
+  readonly calls: CallNumbers;
+}
+
+/** Returns the arguments of the abort after `error`. */
+export function abortAfter(error: unknown, run: FailedRun): [reason: string, options?: AbortOptions] {
   const text = lineWithin(MAX_REASON_LENGTH, typeof error === 'string' ? error : errorOf(error).message) || 'aborted by its initiator';
-  // Without the option, an `RpcException` stays an error, whose message can be withheld.
-  const converted = propagation ? rejectionFrom4xx(error) : undefined;
-  const isRejection = isRefusal(converted ?? error);
-  if (isOlder) return [isSent || isRejection ? text : (publicReasonOf(error) ?? WITHHELD)];
+  const isRejection = isRefusal(error, run.settings);
+  const threw = run.settings.reportsFailedRequests ? threwAfterRequest(error, run) : THREW;
+  const withheld = publicReasonOf(error) ?? threw + SEE_LOG;
+  // Coordinators up to 0.4.0 name no mode and accept only a text.
+  if (run.begun.mode === undefined) return [sendsDetails(run) || isRejection ? text : withheld];
   if (isRejection) return [text, { kind: 'rejection' }];
-  if (isSent) return [publicReasonOf(error) ?? THREW, { kind: 'error', error: errorOf(error) }];
-  return [publicReasonOf(error) ?? WITHHELD, { kind: 'error' }];
+  if (sendsDetails(run)) return [publicReasonOf(error) ?? threw, { kind: 'error', error: errorOf(error) }];
+  return [withheld, { kind: 'error' }];
+}
+
+/**
+ * Logs an error that the coordinator does not get, with the gid by which an operator looks for it. `state` is the transaction after the
+ * request to abort it. If a branch or an operator has aborted it, the error is only a consequence.
+ */
+export function logWithheld(log: OnceLog, error: unknown, run: FailedRun, { gid, name, status, cause }: TransactionResult): void {
+  const isFault = cause?.kind === 'error' || cause?.kind === 'deadline';
+  const isOwnFault = isFault && (cause.branch === undefined || cause.branch === commitBranch);
+  if (sendsDetails(run) || isRefusal(error, run.settings) || !(isOwnFault || status === 'active')) return;
+  const { name: kind, message, stack = [] } = thrownOf(error);
+  const line = `In the global transaction ${gid} (${name}), ${threwAfterRequest(error, run)}: ${kind}: ${message} ${stack.join(' ')}`;
+  log.warnEachTime(lineWithin(line.length, line).trim());
+}
+
+function sendsDetails({ begun: { mode, joinToken }, settings: { errorDetails } }: FailedRun): boolean {
+  // Coordinators that name no mode and issue no join token have no viewers to hide the error from.
+  const isSentByDefault = mode === undefined ? joinToken === undefined : mode === 'development';
+  return errorDetails === undefined ? isSentByDefault : errorDetails === 'sent';
+}
+
+/** The request is named in the reason, and not in a field of its own, which an older coordinator would refuse. */
+function threwAfterRequest(error: unknown, { calls }: FailedRun): string {
+  const request = failedRequestOf(calls, error);
+  return request === undefined ? THREW : `${THREW} after ${lineWithin(MAX_TARGET_LENGTH, request.target)} ${request.outcome}`;
 }
 
 /** Converts an error to the member `thrown` of an abort request. */
@@ -38,7 +75,9 @@ export function thrownInAbort(error: unknown): { readonly name: string; readonly
   return { name: lineWithin(MAX_NAME_LENGTH, name), message: lineWithin(MAX_MESSAGE_LENGTH, message) };
 }
 
-function isRefusal(error: unknown): boolean {
+function isRefusal(thrown: unknown, { propagation }: ServiceSettings): boolean {
+  // Without the option, an `RpcException` stays an error, whose message can be withheld.
+  const error = (propagation ? rejectionFrom4xx(thrown) : undefined) ?? thrown;
   return isErrorOf(BusinessRejection, error) || isErrorOf(BranchRejectedError, error) || refusingStatusOf(error) !== undefined;
 }
 

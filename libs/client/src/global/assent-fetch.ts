@@ -2,7 +2,7 @@
 import { contextHeaders, fetchService, refuseInRepeatableWork } from '@assent/context';
 import { currentScope } from './choose-scope.js';
 import type { Send } from './scope.js';
-import { contentOf, headersForFetch, isPropagating, READ_METHODS, uncarriedHeaders } from './units/index.js';
+import { contentOf, headersForFetch, isPropagating, originOf, READ_METHODS, uncarriedHeaders } from './units/index.js';
 
 /**
  * Works like `fetch`, but adds headers that propagate the current transaction and trace, so that the called service can add branches to the
@@ -32,6 +32,6 @@ export async function assentFetch(input: string | URL, init: RequestInit = {}): 
     return fetchService(input, { ...init, headers });
   };
   const scope = currentScope();
-  if (scope !== undefined) return scope.carry({ method, content: contentOf(input, init), signal: init.signal }, send);
-  return send(isPropagating() ? headersForFetch(contextHeaders()) : contextHeaders());
+  if (scope === undefined) return send(isPropagating() ? headersForFetch(contextHeaders()) : contextHeaders());
+  return scope.carry({ method, origin: originOf(String(input)), content: contentOf(input, init), signal: init.signal }, send);
 }

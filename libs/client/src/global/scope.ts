@@ -9,6 +9,7 @@ export type Send = (headers: Readonly<Record<string, string>>) => Promise<Respon
 
 export interface OutgoingRequest {
   readonly method: string;
+  readonly origin: string;
   /** Identifies retries of the request, or is `null` if it cannot be compared. */
   readonly content: string | null;
   readonly signal: AbortSignal | null | undefined;

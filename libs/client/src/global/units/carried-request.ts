@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { types } from 'node:util';
 import { activeTelemetry, activeTraceparent, contextHeaders, type NumberedCall } from '@assent/context';
 import { header, isLegalId } from '@assent/protocol';
+import { noteFailure, noteSuccess, type RequestFailure } from './failed-requests.js';
 import type { Unit, Work } from './unit.js';
 
 export const READ_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
@@ -10,14 +11,17 @@ export const READ_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTION
 interface Description extends Pick<Work, 'name'>, Pick<NumberedCall, 'content'> {
   /** The HTTP method. A unit may end while a read is running. */
   readonly method?: string;
+  /** Describes it together with its receiver, if `name` does not. */
+  readonly target?: string;
 }
 
-/** Only the first call of `succeed` or `fail` decides its outcome. */
+/** Only the first call of `succeed`, `fail` or `failWithStatus` decides its outcome. */
 export class CarriedRequest implements Work {
   readonly name: string;
   readonly headers: Readonly<Record<string, string>>;
   /** Set once the receiver streams responses without branches, which a handler may relay. */
   isIdle = false;
+  private readonly target: string;
   private readonly call: NumberedCall;
   private readonly number: number;
   private readonly end: (() => void) | undefined;
@@ -26,10 +30,11 @@ export class CarriedRequest implements Work {
   /** A unit that has ended is accepted, because a receiver that did not get the transaction might commit on its own. */
   constructor(
     readonly unit: Unit,
-    { name, content, method = '' }: Description,
+    { name, content, method = '', target = name }: Description,
   ) {
     const { context } = unit;
     this.name = name;
+    this.target = target;
     this.call = { kind: '', content };
     this.number = context.calls.take(this.call);
     this.headers = contextHeaders({ ...context, traceparent: activeTraceparent(context.traceparent) }, this.number);
@@ -42,13 +47,26 @@ export class CarriedRequest implements Work {
     const branches = (report ?? '').split(',').filter(isLegalId);
     if (branches.length > 0) this.unit.refuseInLocalTransaction();
     for (const id of branches) this.unit.branches.add(id);
+    noteSuccess(this.unit.context.calls, this.target);
     this.settle();
   }
 
   /** Lets an unchanged repetition reach the same branches. `error` is what the application receives. */
   fail(error?: unknown): void {
     if (typeof error === 'object' && error !== null) this.unit.requestErrors.add(error);
-    if (!this.isSettled) this.unit.context.calls.giveBack(this.call, this.number);
+    this.settleAsFailed({ error });
+  }
+
+  /** Like `fail`, for an HTTP response that the application receives without an error. */
+  failWithStatus(status: number): void {
+    this.settleAsFailed({ status });
+  }
+
+  private settleAsFailed(failure: RequestFailure): void {
+    if (this.isSettled) return;
+    const { calls } = this.unit.context;
+    calls.giveBack(this.call, this.number);
+    noteFailure(calls, this.target, failure);
     this.settle();
   }
 
@@ -80,4 +98,8 @@ export function contentOf(
   if (body instanceof URLSearchParams) return keyOf(body.toString());
   const bytes = types.isArrayBuffer(body) ? new Uint8Array(body) : body;
   return types.isArrayBufferView(bytes) ? keyOf({ sha256: createHash('sha256').update(bytes).digest('hex') }) : null;
+}
+
+export function originOf(url: string): string {
+  return URL.canParse(url) ? new URL(url).origin : 'an unknown host';
 }

@@ -1,5 +1,6 @@
 /** The part of the option `propagation` that does not depend on Nest (docs/internals/calls.md#propagation-of-a-transaction). */
-export { CarriedRequest, contentOf, headersForFetch, isCarriedByHand, READ_METHODS } from './carried-request.js';
+export { CarriedRequest, contentOf, headersForFetch, isCarriedByHand, originOf, READ_METHODS } from './carried-request.js';
+export { failedRequestOf } from './failed-requests.js';
 export { resuming, runOutside } from './leaving.js';
 export { alreadyDecided } from './outcome.js';
 export { refuseIfUncarried, uncarriedHeaders } from './uncarried.js';

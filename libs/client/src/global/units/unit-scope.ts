@@ -36,13 +36,17 @@ export class UnitScope implements Scope {
     return unit.enter(() => call(unit.branches)).finally(end);
   }
 
-  async carry({ method, content, signal }: OutgoingRequest, send: Send): Promise<Response> {
-    const request = new CarriedRequest(this.unit, { name: `a ${method} request of assentFetch`, method, content });
+  async carry({ method, origin, content, signal }: OutgoingRequest, send: Send): Promise<Response> {
+    const target = `a ${method} request to ${origin}`;
+    const request = new CarriedRequest(this.unit, { name: `a ${method} request of assentFetch`, target, method, content });
     const cancel = () => request.fail();
     signal?.addEventListener('abort', cancel);
     try {
       const response = await send(headersForFetch(request.headers));
-      if (!response.ok) return response;
+      if (!response.ok) {
+        request.failWithStatus(response.status);
+        return response;
+      }
       const report = response.headers.get(header.branches);
       const hasBody = response.headers.get('content-length') !== '0';
       // A body that breaks off invites a retry, which must reach the same branches.

@@ -94,7 +94,9 @@ describe('a carried request', () => {
     const unit = aUnit();
     const controller = new AbortController();
     const error = new Error('aborted');
-    const sent = new UnitScope(unit).carry({ method: 'POST', content: 'tea', signal: controller.signal }, () => Promise.reject(error));
+    const sent = new UnitScope(unit).carry({ method: 'POST', origin: 'http://stock', content: 'tea', signal: controller.signal }, () =>
+      Promise.reject(error),
+    );
     expect(unit.isIdle).toBe(false);
     controller.abort();
     expect(unit.isIdle).toBe(true);
@@ -109,7 +111,10 @@ describe('a carried request', () => {
   ])('ends without reading the body of a %i response with the headers %j', async (status, headers, branches) => {
     const unit = aUnit();
     const body = new ReadableStream({ start: (stream) => stream.error(new Error('broken')) });
-    await new UnitScope(unit).carry({ method: 'POST', content: null, signal: null }, async () => new Response(body, { status, headers }));
+    await new UnitScope(unit).carry(
+      { method: 'POST', origin: 'http://stock', content: null, signal: null },
+      async () => new Response(body, { status, headers }),
+    );
     unit.succeed();
     expect([...unit.branches]).toEqual(branches);
   });

@@ -13,12 +13,12 @@ import {
   currentUnit,
   headersForFetch,
   isCarriedByHand,
+  originOf,
   READ_METHODS,
   type Unit,
   uncarriedHeaders,
 } from '../../global/units/index.js';
 import type { Axios, AxiosConfig, AxiosResponse, Redirect } from './axios-types.js';
-import { originOf } from './hosts.js';
 
 interface Listing {
   readonly hosts: readonly string[];
@@ -120,7 +120,10 @@ class AxiosCarrier {
     const stopListening = onCancel(config, () => request.fail());
     try {
       const response = await this.dispatch(config, this.changesFor(config, request));
-      if (response.status >= 300) return response;
+      if (response.status >= 300) {
+        request.failWithStatus(response.status);
+        return response;
+      }
       const report = response.headers.get(header.branches);
       if (report && config.responseType === 'stream') response.data = await completed(response.data);
       request.succeed(report);

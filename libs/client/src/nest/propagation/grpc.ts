@@ -100,10 +100,11 @@ function invoke({ method, stub, messages, metadata, options, callback }: Invocat
 
 function carry(invocation: Invocation, unit: Unit, address: string): ClientCall {
   const { method, metadata, callback } = invocation;
-  const read = (name: string) => metadata.get(name)[0];
+  const read = (key: string) => metadata.get(key)[0];
   const isByHand = isCarriedByHand(unit, read);
   if (isByHand && read(header.gid) !== unit.context.gid) return invoke(invocation);
-  const request = new CarriedRequest(unit, { name: `the call ${method.path}`, content: contentOfCall(invocation, address) });
+  const name = `the call ${method.path}`;
+  const request = new CarriedRequest(unit, { name, target: `${name} to ${address}`, content: contentOfCall(invocation, address) });
   const headers = isByHand ? {} : request.headers;
   try {
     return callback ? carryWithReply(invocation, headers, request) : watchStream(invoke(invocation, headers), request);

@@ -14,10 +14,6 @@ export function hostsOf(unit: Unit | undefined): string[] {
   });
 }
 
-export function originOf(url: string): string {
-  return URL.canParse(url) ? new URL(url).origin : 'an unknown host';
-}
-
 export function addressOfUrl(url: string): string {
   const { hostname, port, protocol } = new URL(url);
   return `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;

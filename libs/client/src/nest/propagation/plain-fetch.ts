@@ -5,8 +5,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { uncarriedReason } from '@assent/context';
 import { header } from '@assent/protocol';
-import { type Application, currentUnit } from '../../global/units/index.js';
-import { originOf } from './hosts.js';
+import { type Application, currentUnit, originOf } from '../../global/units/index.js';
 
 const CHANNEL = 'undici:request:create';
 
