@@ -123,6 +123,17 @@ it.each([
   expect(service.heard(gid)).toEqual(expect.arrayContaining(['order.check seal-try', `order.reserve ${op}`]));
 });
 
+it('needs no confirm from its service after a resolution, and accepts a second one', async () => {
+  const { gid, post, untilStatus } = await orderWithPivot();
+  const resolve = () => post('actions/resolve', { reason, branch: '_commit', outcome: 'succeeded', force: true }, as('root'));
+  await resolve();
+  await untilStatus('committed');
+
+  expect(await resolve()).toMatchObject({ status: 200 });
+  const ofPivot = service.heard(gid).filter((call) => call.startsWith('order.check') && call !== 'order.check try');
+  expect(ofPivot).toEqual(['order.check seal-try']);
+});
+
 it('is not resolved by a job', async () => {
   const { gid } = await orderWithPivot();
   const job = { action: 'resolve', reason, query: { key: gid }, parameters: { branch: '_commit', outcome: 'failed', force: true } };

@@ -15,6 +15,7 @@ import {
   hasCommitPivot,
   hasEnded,
   initiatorBranch,
+  isCommitPivot,
   isFinal,
   isGoingForward,
   patternOf,
@@ -96,13 +97,14 @@ export function resolve(tx: Transaction, event: EventOf<'resolvedByHand'>): Step
   const isCancelled = ref?.kind === 'end' && opState?.state.kind === 'open' && event.outcome === 'failed' && isDelayed(tx, event.atMs);
   if (ref?.kind === 'next' && awaitsParent(tx)) return resolveHeld(tx, event);
   if (isLocalCommit(tx, ref) && !event.force) return refused(tx, 'force_required', LOOK_FOR_ROWS);
+  if (repeatsLocalCommit(tx, event)) return repeated(tx);
   const isForcible = ref !== null && isOutstanding(tx, ref, event.atMs);
   if (ref === null || opState === null || (opState.state.kind !== 'parked' && !isCancelled && !(isForcible && event.force))) {
     if (!hasBranch(tx, event.branch)) return refused(tx, 'not_parked', noBranch(tx, event.branch));
     const what = `branch "${event.branch}"`;
     const why = ref === null ? `No operation of ${what} is parked` : `The operation ${event.op} of ${what} is not parked`;
     const rule = isForcible
-      ? 'If its service is permanently gone, resolve it with "force".'
+      ? 'If its service is permanently gone, or you have repaired its data by hand, resolve it with "force".'
       : 'Only parked operations can be resolved, and with "force" those that the transaction is waiting for.';
     return refused(tx, 'not_parked', `${why}. ${rule}`);
   }
@@ -116,11 +118,26 @@ export function resolve(tx: Transaction, event: EventOf<'resolvedByHand'>): Step
     return done(event.outcome === 'succeeded' ? decideCommit(tx, event.atMs) : decideAbort(tx, refusal, event.atMs));
   }
   if (ref.kind === 'next') return resolveFunction(tx, ref, event, refusal);
-  if (event.outcome === 'succeeded') return resolved(tx, ref, succeededByHand(opState, event.result), event.atMs);
+  if (event.outcome === 'succeeded') return resolveAsSucceeded(tx, ref, event);
   const state =
     ref.kind === 'forward' ? ({ kind: 'rejected', refusal } as const) : ({ kind: 'failed', refusal, sinceMs: event.atMs } as const);
   const failed = withOpState(tx, ref, endCall(opState, state, event.atMs));
   return done(settle(persistNow(ref.kind === 'forward' && mayHaveEffect(tx, ref.index) ? undone(failed, ref.index) : failed), event.atMs));
+}
+
+/** The confirm of a local transaction has nothing to do, and the service that could not be asked would not acknowledge it either. */
+function resolveAsSucceeded(tx: Transaction, ref: OpRef, { result, atMs }: EventOf<'resolvedByHand'>): StepResult {
+  const next = settle(persistNow(withOpState(tx, ref, succeededByHand(opStateAt(tx, ref), result))), atMs);
+  if (!isLocalCommit(tx, ref)) return done(next);
+  const confirm = { kind: 'end', index: tx.graph.pivot } as const;
+  return done(settle(withOpState(next, confirm, succeededByHand(opStateAt(next, confirm), undefined)), atMs));
+}
+
+/** Scripts for 0.8.0 resolve a local transaction twice, the second time for its confirm. */
+function repeatsLocalCommit(tx: Transaction, { branch, outcome }: EventOf<'resolvedByHand'>): boolean {
+  if (outcome !== 'succeeded' || !isCommitPivot(tx, branch)) return false;
+  const { state } = tx.branches[tx.graph.pivot]!.end;
+  return state.kind === 'succeeded' && state.by === 'hand';
 }
 
 function refusalBy({ by }: EventOf<'resolvedByHand'>): Refusal {
@@ -241,10 +258,6 @@ const noBranch = ({ gid }: Transaction, id: string) => `Transaction ${gid} has n
 
 function withDefinition(tx: Transaction, definition: Definition): Transaction {
   return withChanges(tx, { definition, definitionText: definitionTextOf(definition) });
-}
-
-function resolved(tx: Transaction, ref: OpRef, opState: OpState, atMs: number): StepResult {
-  return done(settle(persistNow(withOpState(tx, ref, opState)), atMs));
 }
 
 function allWaitingOps(tx: Transaction): readonly OpRef[] {
