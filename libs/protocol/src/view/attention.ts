@@ -55,9 +55,12 @@ type ParticipantOf = (endpoint: Endpoint) => string;
 /** `at rest` means that the transaction is idle: it exists only in the database until its next call is due. */
 type Residence = 'in memory' | 'at rest';
 
+/** Under a policy with short intervals, a transaction never becomes idle. Briefer failures are not worth the write of a row. */
+const KEEPS_FAILING_MS = 10_000;
+
 /**
- * Returns the `attention` rows for this state, which list what is parked, paused or mixed. For an idle transaction, they also list the ops
- * that are waiting for a retry or a poll.
+ * Returns the `attention` rows for this state, which list what is parked, paused or mixed. They also list the ops that keep failing
+ * and, for an idle transaction, all that are waiting for a retry or a poll.
  */
 export function attentionOf(tx: Transaction, residence: Residence, participantOf: ParticipantOf): readonly Attention[] {
   const ofOps = currentOpsOf(tx, participantOf).map((currentOp) => rowOf(tx, currentOp, residence));
@@ -181,8 +184,9 @@ function reasonOf(opState: OpState, residence: Residence): Pick<Attention, 'kind
       return { kind: 'mixed', code: state.refusal.code, sinceMs: state.sinceMs };
     case 'retrying':
     case 'pending': {
-      if (residence === 'in memory') return null;
       const failure = failureOf(opState);
+      const keepsFailing = failure !== undefined && failure.failedAtMs - failure.sinceMs >= KEEPS_FAILING_MS;
+      if (residence === 'in memory' && !keepsFailing) return null;
       if (failure === undefined) return { kind: 'retrying', code: 'pending', sinceMs: state.sinceMs };
       return {
         kind: 'retrying',

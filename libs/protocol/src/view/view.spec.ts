@@ -147,6 +147,12 @@ describe('the attention rows', () => {
     expect(attentionOf(answer(begin(origin, definition, policy), ok), 'at rest', participantOf)).toEqual([]);
   });
 
+  it('list a call that has failed for ten seconds, even if its transaction never rests', () => {
+    const failedOnce = answer(begin(origin, definition, policy), away, 1_000);
+    const rows = attentionOf(answer(failedOnce, away, 11_000), 'in memory', participantOf);
+    expect(rows).toMatchObject([{ kind: 'retrying', code: 'connect_failed', sinceMs: 1_000 }]);
+  });
+
   it('list a retry only while its transaction rests', () => {
     const tx = answer(begin(origin, definition, policy), away, 1_000);
     expect(attentionOf(tx, 'in memory', participantOf)).toEqual([]);
