@@ -1068,3 +1068,121 @@ tests:
               summary: 'New transactions are refused because pay is overloaded'
               runbook: docs/alerts.md#assentparticipantoverloaded
               console: /participants/pay
+
+  - name: a problem of the kind flow_failing that the console shows for half a minute, and later for longer
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="flow_failing",severity="critical",flow="checkout"}'
+        values: '1 1 0 0 1x56'
+      - series: 'assent_problems{kind="flow_failing",severity="warning",flow="mild"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 75s
+        alertname: AssentFlowFailing
+        exp_alerts: []
+      - eval_time: 90s
+        alertname: AssentFlowFailing
+        exp_alerts:
+          - exp_labels: { flow: 'checkout', severity: 'critical' }
+            exp_annotations:
+              summary: 'Most of the transactions named checkout abort because of errors or deadlines'
+              runbook: docs/alerts.md#assentflowfailing
+              console: /
+
+  - name: a problem of the kind failing that the console shows for half a minute, and later for longer
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="failing",severity="critical",participant="payment"}'
+        values: '1 1 0 0 1x56'
+      - series: 'assent_problems{kind="failing",severity="warning",participant="mild"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 105s
+        alertname: AssentCallsCannotSucceed
+        exp_alerts: []
+      - eval_time: 120s
+        alertname: AssentCallsCannotSucceed
+        exp_alerts:
+          - exp_labels: { participant: 'payment', severity: 'critical' }
+            exp_annotations:
+              summary: 'Calls to payment fail in a way that retries do not cure'
+              runbook: docs/alerts.md#assentcallscannotsucceed
+              console: /
+
+  - name: a problem of the kind retrying that the console shows for half a minute, and later for longer
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="retrying",severity="warning",participant="payment"}'
+        values: '1 1 0 0 1x56'
+    alert_rule_test:
+      - eval_time: 105s
+        alertname: AssentCallsKeepFailing
+        exp_alerts: []
+      - eval_time: 120s
+        alertname: AssentCallsKeepFailing
+        exp_alerts:
+          - exp_labels: { participant: 'payment', severity: 'warning' }
+            exp_annotations:
+              summary: 'A call to payment keeps failing'
+              runbook: docs/alerts.md#assentcallskeepfailing
+              console: /
+
+  - name: a problem of the kind overloaded that the console shows for half a minute, and later for longer
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="overloaded",severity="critical"}'
+        values: '1 1 0 0 1x56'
+      - series: 'assent_problems{kind="overloaded",severity="warning"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 225s
+        alertname: AssentOverloaded
+        exp_alerts: []
+      - eval_time: 240s
+        alertname: AssentOverloaded
+        exp_alerts:
+          - exp_labels: { kind: 'overloaded', severity: 'critical' }
+            exp_annotations:
+              summary: 'Requests keep being refused because of an overload'
+              runbook: docs/alerts.md#assentoverloaded
+              console: /
+
+  - name: a problem of the kind breaker_open that the console shows for half a minute, and later for longer
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="breaker_open",severity="critical",participant="payment"}'
+        values: '1 1 0 0 1x56'
+      - series: 'assent_problems{kind="breaker_open",severity="warning",participant="mild"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 105s
+        alertname: AssentParticipantDown
+        exp_alerts: []
+      - eval_time: 120s
+        alertname: AssentParticipantDown
+        exp_alerts:
+          - exp_labels: { participant: 'payment', severity: 'critical' }
+            exp_annotations:
+              summary: 'payment does not respond'
+              runbook: docs/alerts.md#assentparticipantdown
+              console: /participants/payment
+
+  - name: a problem of the kind findings that the console shows for half a minute, and later for longer
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="findings",severity="critical",participant="payment"}'
+        values: '1 1 0 0 1x56'
+      - series: 'assent_problems{kind="findings",severity="warning",participant="mild"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 645s
+        alertname: AssentFindingsOpen
+        exp_alerts: []
+      - eval_time: 660s
+        alertname: AssentFindingsOpen
+        exp_alerts:
+          - exp_labels: { participant: 'payment', severity: 'critical' }
+            exp_annotations:
+              summary: 'The records of payment differ from those of the coordinator'
+              runbook: docs/alerts.md#assentfindingsopen
+              console: /participants/payment

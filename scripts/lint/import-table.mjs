@@ -156,7 +156,7 @@ export const rooms = {
   'admin/reconciliation': [...heart, 'admin/actions'],
   'admin/retention': [...heart, 'admin/alerts', 'admin/audit', 'admin/jobs', 'admin/participants'],
   'admin/search': heart,
-  'admin/timeline': [...heart, 'admin/search'],
+  'admin/timeline': [...heart, 'admin/reconciliation', 'admin/search'],
 };
 
 /** The layers that know no database client, transport or framework. */

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { SCREENS } from '../../apps/console/src/frame/screens.js';
+import { criticalAlerts } from '../../apps/coordinator/src/admin/overview/situation.js';
 import { findProgram } from '../support/programs.js';
-import { rules } from './support/alerts.js';
+import { rules, selectorsIn } from './support/alerts.js';
 import { metricsIn } from './support/dashboards.js';
 
 const folder = new URL('../../deploy/prometheus/', import.meta.url);
@@ -63,6 +64,22 @@ describe('the alert rules', () => {
   it.each(rules.map(({ alert, expr }) => [alert, expr] as const))('use existing metrics: %s', (_alert, expr) => {
     const page = readFileSync(new URL('reference/metrics.md', documents), 'utf8');
     for (const name of metricsIn(expr)) expect(page).toContain(`\`${name}\``);
+  });
+});
+
+describe('what the console calls critical', () => {
+  it.each(Object.entries(criticalAlerts))('raises a critical alert: %s', (kind, name) => {
+    const { labels, expr } = rules.find(({ alert }) => alert === name)!;
+    expect(labels.severity).toBe('critical');
+    const ofProblems = selectorsIn(expr).filter((selector) => selector.startsWith('assent_problems'));
+    if (ofProblems.length > 0) expect(ofProblems).toContain(`assent_problems{kind="${kind}",severity="critical"}`);
+  });
+
+  it('is all for which a rule on its problems pages', () => {
+    const paging = rules.filter(({ labels, expr }) => labels.severity === 'critical' && expr.includes('assent_problems'));
+    for (const { alert, expr } of paging)
+      for (const [, kind] of selectorsIn(expr).map((selector) => /kind="(\w+)"/.exec(selector) ?? []))
+        expect(criticalAlerts).toHaveProperty(kind!, alert);
   });
 });
 

@@ -18,6 +18,7 @@ export {
   registerCertificates,
   registerClock,
   registerGauges,
+  registerProblems,
   registerProtection,
 } from './metrics/gauges.js';
 export { type Reading, ServiceMetrics } from './metrics/instruments.js';

@@ -11,6 +11,7 @@ import {
   registerCertificates,
   registerClock,
   registerGauges,
+  registerProblems,
   registerProtection,
 } from '../index.js';
 import { metricSections } from './catalogue.js';
@@ -168,6 +169,7 @@ describe('the page about metrics', () => {
     registerCertificates(metrics.registry, () => ({ server: new Date() }));
     registerClock(metrics.registry, () => 0);
     registerProtection(metrics.registry, () => [protectedPayment]);
+    registerProblems(metrics.registry, [], async () => [{ kind: 'parked', severity: 'critical' }]);
     new EventMetrics(metrics.registry).published(5);
     new RetentionMetrics(metrics.registry).showLags(async () => ({ emptied: 0, deleted: 1_000 }));
     new ReconciliationMetrics(metrics.registry, ['inventory'], async () => ({

@@ -117,6 +117,40 @@ function registerStoreStats(registry: Registry, read: () => Promise<StoreStats>)
   });
 }
 
+/** A problem of the console's overview. */
+interface ShownProblem {
+  readonly kind: string;
+  readonly severity: string;
+  readonly participant?: string | null;
+  readonly flow?: string | undefined;
+}
+
+/** Registers the gauge of the console's problems. `series` are reported as 0 while there is no such problem. */
+export function registerProblems(registry: Registry, series: readonly ShownProblem[], read: () => Promise<readonly ShownProblem[]>): void {
+  // A slow read must not end an alert, so its result serves the next scrape.
+  let latest: readonly ShownProblem[] | null = null;
+  const refresh = recentReading(async () => {
+    latest = await read();
+  });
+  gauge(registry, storeStatsMetrics.problems, async (write) => {
+    await refresh();
+    if (latest === null) return;
+    const labelsOf = ({ kind, severity, participant, flow }: ShownProblem) => ({
+      kind,
+      severity,
+      participant: participant ?? '',
+      flow: flow ?? '',
+    });
+    for (const one of series) write(labelsOf(one), 0);
+    const counts = new Map<string, number>();
+    for (const labels of latest.map(labelsOf)) {
+      const key = JSON.stringify(labels);
+      counts.set(key, (counts.get(key) ?? 0) + 1);
+      write(labels, counts.get(key)!);
+    }
+  });
+}
+
 /** The states of a circuit breaker. Each has its own series, whose value is 1 for the current state and 0 otherwise. */
 const BREAKER_STATES = ['closed', 'half_open', 'open'];
 

@@ -21,6 +21,8 @@ export type FlowState = (typeof flowStates)[number];
 const TOLERATED_SHARE = 0.05;
 /** Customers can cause a few invalid payloads, so the alert tolerates this many too. More suggest a broken contract. */
 const TOLERATED_PAYLOADS = 9;
+/** Fewer outcomes page nobody, so that one failed order at night can wait until the morning. */
+const MIN_OUTCOMES_TO_PAGE = 10;
 
 export interface Flow {
   readonly total: FlowCounts;
@@ -86,6 +88,13 @@ function isFailing({ total, series }: Flow): boolean {
   if (inARow >= SEVERAL_FAULTS || (inARow > 0 && hasTooManyFaults(total))) return true;
   const lately = sumOf(null, series.slice(-2));
   return faultsOf(lately) >= SEVERAL_FAULTS && hasTooManyFaults(lately);
+}
+
+/** True if errors and deadlines are more than half of the outcomes, either lately or, for a flow with little traffic, in the whole period. */
+export function mostlyFails(flow: Flow): boolean {
+  const { total, series } = withoutTolerated(flow);
+  const periods = [sumOf(null, series.slice(-2)), total];
+  return periods.some((counts) => outcomesOf(counts) >= MIN_OUTCOMES_TO_PAGE && 2 * faultsOf(counts) > outcomesOf(counts));
 }
 
 /** Counts at most `SEVERAL_FAULTS`. */

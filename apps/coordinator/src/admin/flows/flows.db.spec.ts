@@ -6,6 +6,7 @@ import type { EngineHandle, Observers, StoreHandle } from '../../rest/handles.js
 import { MINUTE_MS, Minutes } from '../participants/node-reports.js';
 import { flowsBody } from './flow-body.js';
 import { FlowCounter } from './flow-counter.js';
+import { flowsIn, mostlyFails } from './flow-health.js';
 import { FlowHistory } from './flow-history.js';
 
 const START_MS = Date.UTC(2026, 10, 22, 8);
@@ -127,6 +128,22 @@ describeEveryDatabase('A flow', (opened) => {
   ])('is %s after nothing but %i aborts with %j', async (expected, times, reason) => {
     a.abort(times, reason);
     expect(await state()).toBe(expected);
+  });
+
+  it.each([
+    [true, { errors: 6, declined: 4, committedEarlier: 0 }],
+    [true, { errors: 10, declined: 0, committedEarlier: 500 }],
+    [false, { errors: 5, declined: 5, committedEarlier: 0 }],
+    [false, { errors: 9, declined: 0, committedEarlier: 0 }],
+    [false, { errors: 0, declined: 50, committedEarlier: 0 }],
+  ])('mostly fails: %s for %j', async (expected, { errors, declined, committedEarlier }) => {
+    a.commit(committedEarlier);
+    await pass(2);
+    a.abort(errors, ERROR);
+    b.abort(declined, DECLINED);
+    await pass(0);
+    const [flow] = flowsIn(await new FlowHistory(store, engine).recent.get());
+    expect(mostlyFails(flow!)).toBe(expected);
   });
 
   it('is stalled from a failed call until a retry succeeds', async () => {

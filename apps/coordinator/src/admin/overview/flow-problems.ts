@@ -2,12 +2,13 @@
 import { count, textOrNull } from '../../rest/api/schemas.js';
 import { flowName, flowState, queryForAborts, unknownCount } from '../flows/flow-body.js';
 import { faultKinds, faultsOf, outcomesOf, SEVERAL_FAULTS } from '../flows/flow-counts.js';
-import { exampleOf, faultsSinceCommit, type JudgedFlow, judge } from '../flows/flow-health.js';
+import { exampleOf, faultsSinceCommit, type JudgedFlow, judge, mostlyFails } from '../flows/flow-health.js';
 import { type Period, RECENT_MINUTES, unknownIn } from '../flows/flow-history.js';
 import type { Problem } from './situation.js';
 
 /** Keeps flows from crowding out other problems. */
 const MAX_PROBLEMS = 5;
+const MAX_NAMED_PARTICIPANTS = 3;
 
 export const recentFlowsSchema = {
   title: 'RecentFlows',
@@ -31,26 +32,48 @@ export const recentFlowsSchema = {
   },
 } as const;
 
-export function flowOverviewOf(recent: Period): { readonly body: object; readonly problems: readonly Problem[] } {
-  const flows = judge(recent);
-  const items = flows.map((flow) => {
+export function recentFlowsBody(recent: Period): object {
+  const items = judge(recent).map((flow) => {
     const { total, state } = flow;
     return { name: total.name, state, outcomes: outcomesOf(total), faults: faultsOf(total), gid: exampleOf(flow) };
   });
-  const worstOf = (wanted: JudgedFlow['state']) =>
-    flows.filter(({ state }) => state === wanted).sort((a, b) => faultsOf(b.total) - faultsOf(a.total));
-  const troubled = [...worstOf('failing'), ...worstOf('degraded')].slice(0, MAX_PROBLEMS);
-  return { body: { unknown: unknownIn(recent), items }, problems: troubled.map((flow) => problemOf(flow, recent)) };
+  return { unknown: unknownIn(recent), items };
 }
 
-function problemOf({ total, state }: JudgedFlow, { fromMs }: Period): Problem {
+/** Returns a problem for every flow in trouble, the worst first. */
+export function flowProblemsOf(recent: Period): readonly Problem[] {
+  const flows = judge(recent);
+  const worstOf = (wanted: JudgedFlow['state']) =>
+    flows.filter(({ state }) => state === wanted).sort((a, b) => faultsOf(b.total) - faultsOf(a.total));
+  return [...worstOf('failing'), ...worstOf('degraded')]
+    .map((flow) => problemOf(flow, recent))
+    .sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'));
+}
+
+/**
+ * Keeps the worst flows, and names the unreachable participants in their titles. If the initiator makes the failing call, no transaction
+ * waits for such a participant, so it has no problem of its own.
+ */
+export function withUnreachable(problems: readonly Problem[], unreachable: readonly string[]): readonly Problem[] {
+  const shown = problems.filter(({ kind }) => kind === 'flow_failing').slice(0, MAX_PROBLEMS);
+  const others = problems.filter(({ kind }) => kind !== 'flow_failing');
+  if (unreachable.length === 0) return [...others, ...shown];
+  const more = unreachable.length - MAX_NAMED_PARTICIPANTS;
+  const names = [...unreachable.slice(0, MAX_NAMED_PARTICIPANTS), ...(more > 0 ? [`${more} more`] : [])];
+  const clause = `${new Intl.ListFormat('en').format(names)} ${unreachable.length === 1 ? 'is' : 'are'} unreachable`;
+  return [...others, ...shown.map((problem) => ({ ...problem, title: `${problem.title}, and ${clause}` }))];
+}
+
+function problemOf(flow: JudgedFlow, { fromMs }: Period): Problem {
+  const { total, state } = flow;
   const isFailing = state === 'failing';
   const share = `${faultsOf(total).toLocaleString('en')} of ${outcomesOf(total).toLocaleString('en')}`;
   const streak = faultsSinceCommit(total) >= SEVERAL_FAULTS ? 'Its transactions no longer commit. ' : '';
   const noun = outcomesOf(total) === 1 ? 'transaction' : 'transactions';
   return {
     kind: 'flow_failing',
-    severity: isFailing ? 'critical' : 'warning',
+    severity: isFailing && mostlyFails(flow) ? 'critical' : 'warning',
+    flow: total.name ?? undefined,
     participant: null,
     sinceMs: null,
     count: faultsOf(total),

@@ -1,5 +1,5 @@
 import type { NodeReport, StoredReport } from '../participants/node-reports.js';
-import { hourBody, hourOf } from './overview.js';
+import { hourBody, hourOf } from './hour.js';
 
 const FROM_MS = Date.UTC(2026, 10, 22, 8);
 

@@ -4,8 +4,8 @@ import type { EngineHandle, Observers, StoreHandle } from '../../rest/handles.js
 import { RefusedWaits } from '../../rest/http/problems.js';
 import { MINUTE_MS, reportIn, type StoredMinute } from '../participants/node-reports.js';
 import type { ParticipantService } from '../participants/participant.service.js';
+import { hourOf } from './hour.js';
 import { MinuteRecorder } from './minute-recorder.js';
-import { hourOf } from './overview.js';
 
 it('counts each transaction once if a node gets a new incarnation within a minute', async () => {
   const rows = new Map<string, StoredMinute>();

@@ -14,6 +14,7 @@ import { lastMinuteSchema, responsesSchema } from './evidence.js';
 import { recentFlowsSchema } from './flow-problems.js';
 import { MinuteRecorder } from './minute-recorder.js';
 import { OverviewService } from './overview.js';
+import { ProblemFinder } from './problem-finder.js';
 import { RecentAborts, recentAbortsSchema } from './recent-aborts.js';
 import { problemKinds } from './situation.js';
 
@@ -26,9 +27,9 @@ const alertSchema = {
 
 const problemSchema = {
   title: 'PresentProblem',
-  ...partialObject(['gid'], {
+  ...partialObject(['gid', 'flow'], {
     kind: { type: 'string', enum: problemKinds },
-    severity: { type: 'string', enum: ['critical', 'warning'] },
+    severity: { type: 'string', enum: ['critical', 'warning'], description: 'A critical problem that lasts raises a critical alert.' },
     participant: { ...textOrNull, description: 'The participant that causes the problem.' },
     since: timeOrNull,
     count: { ...count, description: 'Number of affected transactions, or of events for `dead_letters`.' },
@@ -38,7 +39,8 @@ const problemSchema = {
     firstDeadlineAt: timeOrNull,
     alert: { ...orNull(alertSchema), description: 'The unresolved alert about the problem.' },
     query: { ...textOrNull, description: 'Parameters of `GET /v1/transactions` that find the affected transactions.' },
-    gid: { ...text, description: 'For `flow_failing`: the latest of these transactions, which shows the error.' },
+    gid: { ...text, description: 'For `flow_failing` and `retrying`: one of these transactions, which shows the error.' },
+    flow: { ...text, description: 'For `flow_failing`: the name of these transactions.' },
   }),
 } as const;
 
@@ -141,5 +143,5 @@ class NowController {
 
 export const now: Feature = {
   controllers: [NowController],
-  providers: [OverviewService, NodeReports, MinuteRecorder, DeadLetterOverview, RecentAborts],
+  providers: [OverviewService, ProblemFinder, NodeReports, MinuteRecorder, DeadLetterOverview, RecentAborts],
 };

@@ -45,6 +45,14 @@ describe('The problems', () => {
     expect(kindsOf({ participants: [{ name: 'shipping', pause: null, state: silent('contract_unserved') }] })).toEqual(['unserved']);
   });
 
+  it('page nobody for an open breaker that nothing waits for, because its participant may be back', () => {
+    const state = { ...silent(), held: 0, breaker: { ...silent().breaker, state: 'half_open' as const, idleMs: 15_000 } };
+    const severityWith = (causes: AttentionCount[]) =>
+      problemsOf({ ...calm, causes, participants: [{ name: 'shipping', pause: null, state }] })[0]?.severity;
+    expect(severityWith([])).toBe('warning');
+    expect(severityWith([aCause({ kind: 'retrying', code: 'timeout', participant: 'shipping' })])).toBe('critical');
+  });
+
   it('name the cause of refused transactions, and are critical while the refusals go on', () => {
     const refusals = [
       { participant: null, count: 1, sinceMs: 5, lastMs: NOW_MS - 40_000 },

@@ -14,12 +14,13 @@ const LONG_PAUSE_MS = 3_600_000;
 const OLD_MS = 900_000;
 /** An overload stays critical until nothing has been rejected for this many milliseconds, which covers the lag of other nodes' reports. */
 const REFUSING_MS = 15_000;
+/** A breaker that has had no call to probe with for this long may be open although its participant is back. In milliseconds. */
+const UNPROBED_MS = 15_000;
 const MAX_PROBLEMS = 20;
 
-/** At most 20 problems, critical ones first, then by kind and count. */
-export function problemsOf(situation: Situation, others: readonly Problem[] = []): readonly Problem[] {
-  const found = [
-    ...others,
+/** The most severe come first. */
+export function problemsOf(situation: Situation): readonly Problem[] {
+  return bySeverity([
     ...goneNodes(situation),
     ...infrastructureProblems(situation),
     ...silentParticipants(situation),
@@ -31,9 +32,18 @@ export function problemsOf(situation: Situation, others: readonly Problem[] = []
     ...pausedParticipants(situation),
     ...pausedTransactions(situation),
     ...oldestUnfinished(situation),
-  ];
+  ]);
+}
+
+/** At most 20 problems, the most severe first. */
+export function worstOf(problems: readonly Problem[]): readonly Problem[] {
+  return bySeverity(problems).slice(0, MAX_PROBLEMS);
+}
+
+/** Critical ones first, then by kind and count. */
+function bySeverity(problems: readonly Problem[]): readonly Problem[] {
   const weight = ({ severity, kind }: Problem) => (severity === 'critical' ? 0 : problemKinds.length) + problemKinds.indexOf(kind);
-  return found.toSorted((a, b) => weight(a) - weight(b) || b.count - a.count).slice(0, MAX_PROBLEMS);
+  return problems.toSorted((a, b) => weight(a) - weight(b) || b.count - a.count);
 }
 
 function goneNodes({ nodes }: Situation): readonly Problem[] {
@@ -64,7 +74,7 @@ function silentParticipants({ nowMs, participants, causes, probeEveryMs }: Situa
     return [
       {
         kind: isUnserved ? 'unserved' : 'breaker_open',
-        severity: 'critical',
+        severity: count > 0 || breaker.idleMs < UNPROBED_MS ? 'critical' : 'warning',
         participant: name,
         sinceMs: breaker.sinceMs ?? nowMs,
         count,
@@ -161,7 +171,7 @@ function stuckCauses({ causes }: Situation, kind: keyof typeof STUCK): readonly 
 }
 
 /** The parameters that tell a cause from the other causes of its participant. */
-function filterOf({ code, op, cause, errorCode, saga, step }: AttentionCount): string {
+export function filterOf({ code, op, cause, errorCode, saga, step }: AttentionCount): string {
   const parameters = Object.entries({ code, op, cause: errorCode ?? cause, function: saga, step });
   return parameters.map(([name, value]) => (value ? `&${name}=${encodeURIComponent(value)}` : '')).join('');
 }
@@ -247,11 +257,11 @@ function sumOf(causes: readonly AttentionCount[]) {
   };
 }
 
-function transactionsOf(count: number): string {
+export function transactionsOf(count: number): string {
   return count === 1 ? '1 transaction' : `${count.toLocaleString('en')} transactions`;
 }
 
-function abortsOf(firstDeadlineMs: number | null): string {
+export function abortsOf(firstDeadlineMs: number | null): string {
   return firstDeadlineMs === null ? '' : ' The first aborts when its deadline passes.';
 }
 

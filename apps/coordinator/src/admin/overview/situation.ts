@@ -48,6 +48,7 @@ export const problemKinds = [
   'mixed',
   'findings',
   'failing',
+  'retrying',
   'flow_failing',
   'dead_letters',
   'paused',
@@ -56,9 +57,35 @@ export const problemKinds = [
   'events_late',
 ] as const;
 
-export interface Problem {
-  readonly kind: (typeof problemKinds)[number];
-  readonly severity: 'critical' | 'warning';
+/**
+ * The kinds that can be critical, each with the critical alert in deploy/prometheus/alerts.yml that it raises if it lasts. The type `Problem`
+ * allows no other critical problem, and test/deploy/alerts.system.spec.ts checks the alerts.
+ */
+export const criticalAlerts = {
+  node_gone: 'AssentTakeoverStuck',
+  lost_commits: 'AssentIntegrityAlarm',
+  participant_lost_commits: 'AssentParticipantLostCommits',
+  integrity: 'AssentIntegrityAlarm',
+  breaker_open: 'AssentParticipantDown',
+  unserved: 'AssentParticipantDown',
+  overloaded: 'AssentOverloaded',
+  parked: 'AssentParked',
+  lock_blocked: 'AssentParked',
+  mixed: 'AssentMixed',
+  findings: 'AssentFindingsOpen',
+  failing: 'AssentCallsCannotSucceed',
+  flow_failing: 'AssentFlowFailing',
+} as const;
+
+export type Problem = ProblemFacts &
+  (
+    | { readonly kind: keyof typeof criticalAlerts; readonly severity: 'critical' }
+    | { readonly kind: (typeof problemKinds)[number]; readonly severity: 'warning' }
+  );
+
+interface ProblemFacts {
+  /** The name of the transactions, for `flow_failing`. */
+  readonly flow?: string | undefined;
   readonly participant: string | null;
   readonly sinceMs: number | null;
   /** Number of affected transactions or, for `integrity`, `dead_letters` and `findings`, of alarms, events or findings. */

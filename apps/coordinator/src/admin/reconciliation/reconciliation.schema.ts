@@ -112,7 +112,7 @@ export const runSchema = {
   }),
 } as const;
 
-const finding = {
+export const findingSchema = {
   title: 'Finding',
   ...partialObject(['detail'], {
     id: text,
@@ -129,7 +129,7 @@ const finding = {
   }),
 } as const;
 
-export const findingsSchema = pageOf(finding);
+export const findingsSchema = pageOf(findingSchema);
 
 export const repairPreviewSchema = {
   title: 'RepairPreview',
@@ -142,7 +142,11 @@ export const repairPreviewSchema = {
     first: {
       type: 'array',
       description: 'The first findings, in the order of repair, with the operations that are resent.',
-      items: { ...finding, title: 'FindingToRepair', properties: { ...finding.properties, operations: { type: 'array', items: text } } },
+      items: {
+        ...findingSchema,
+        title: 'FindingToRepair',
+        properties: { ...findingSchema.properties, operations: { type: 'array', items: text } },
+      },
     },
     payloads: { type: 'object', description: 'Payloads of these findings, by `gid/branch`.' },
   },

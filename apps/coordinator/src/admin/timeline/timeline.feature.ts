@@ -11,6 +11,7 @@ import {
   localTransactionOf,
   momentInWords,
   momentsOf,
+  participantOfContract,
   type Summary,
   summaryOf,
   type TimelineCall,
@@ -18,8 +19,8 @@ import {
 } from '@assent/protocol';
 import { Controller, Param, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
-import { Configuration } from '../../configuration/index.js';
-import { Ownership, openTo, principalOf, senderOf } from '../../rest/access/index.js';
+import { Configuration, participantsOf } from '../../configuration/index.js';
+import { LOCAL_PRINCIPAL, Ownership, openTo, principalOf, senderOf } from '../../rest/access/index.js';
 import { callsFor, viewFor } from '../../rest/api/masking.js';
 import { readGid } from '../../rest/api/requests.js';
 import { participantErrorSchema, refusalSchema } from '../../rest/api/response-schemas.js';
@@ -28,6 +29,8 @@ import { type Feature, Route } from '../../rest/api/route.js';
 import { count, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 import { readHistory } from '../../transactions/get.js';
+import { type Finding, Findings } from '../reconciliation/findings.js';
+import { findingBody, findingSchema } from '../reconciliation/reconciliation.schema.js';
 import { inheritedAttention, MAX_FAMILY_ROWS, rootBody, troubledDescendantsOf } from '../search/families.js';
 import { attentionBody } from '../search/list-body.js';
 import { attention, childSaga, rootSaga } from '../search/search.feature.js';
@@ -136,15 +139,17 @@ const lastErrorSchema = {
 
 export const timelineSchema = {
   title: 'Timeline',
-  ...partialObject(['root', 'abortKind', 'lastError'], {
+  ...partialObject(['root', 'startedBy', 'abortKind', 'lastError', 'findings'], {
     gid: text,
     status: text,
     version: { type: 'integer' },
     asOf: time,
     root: rootSaga,
+    startedBy: { ...text, description: 'The principal that started the transaction. It is absent without access control.' },
     headline: text,
     abortKind: { type: 'string', enum: abortKinds, description: 'Kind of cause of an abort, as in the filter `abortedBy`.' },
     lastError: lastErrorSchema,
+    findings: { type: 'array', items: findingSchema, description: 'Its open findings, if it has any. Services do not get them.' },
     summary: summarySchema,
     attention: { type: 'array', items: attention, description: 'Why the transaction or one of its child sagas needs attention or waits.' },
     entries: { type: 'array', items: entry },
@@ -189,6 +194,9 @@ class TimelineController {
     const troubled = await troubledDescendantsOf(search, view.code === undefined ? [] : [view], MAX_FAMILY_ROWS);
     const childWaits = await childWaitsOf(view, troubled, read, asOfMs);
     const roots = await rootsOf(search, view.code?.parent === undefined ? [] : [gid]);
+    const creator = await engine.creatorOf(gid, '');
+    const startedBy = creator === null || creator === LOCAL_PRINCIPAL.name ? undefined : creator;
+    const findings = role === 'service' ? [] : await this.openFindingsOf(view);
     const { status, version } = view;
     reply.header('etag', `"${version}"`);
     return {
@@ -197,19 +205,34 @@ class TimelineController {
       version,
       asOf: isoTime(asOfMs),
       root: rootBody(roots.get(gid)),
-      headline: headlineWithChildren(headlineOf(view, asOfMs, attention), childWaits),
+      startedBy,
+      headline: headlineWithChildren(headlineOf(view, asOfMs, attention), childWaits) + findingsInWords(findings),
       abortKind: abortKindOf(view) ?? undefined,
-      lastError: lastErrorBody(view, attempts),
+      lastError: handlerErrorBody(view, attempts) ?? initiatorErrorBody(view, startedBy),
+      findings: findings.length === 0 ? undefined : findings.map(findingBody),
       summary: summaryBody(view, summaryWithChildren(summaryOf(view, asOfMs, attention, attempts), view, childWaits)),
       attention: [...attention, ...inheritedAttention(troubled)].map(attentionBody),
       entries: momentsOf(view, attempts.map(withoutStack), actions).map((moment) => entryOf(view, moment)),
     };
   }
+
+  /** A finding can also concern a participant at which the coordinator knows no branch. */
+  private async openFindingsOf({ gid, branches }: TransactionView): Promise<readonly Finding[]> {
+    const configured = participantsOf(this.configuration).map(({ name }) => name);
+    const called = branches.flatMap(({ contract }) => (contract === undefined ? [] : participantOfContract(contract)));
+    const found = await this.store.table(Findings).of(gid, [...new Set([...configured, ...called])]);
+    return found.filter(({ state }) => state === 'open');
+  }
 }
 
-function lastErrorBody(view: TransactionView, attempts: readonly TimelineCall[]): object | undefined {
+function findingsInWords(findings: readonly Finding[]): string {
+  const participants = [...new Set(findings.map(({ participant }) => participant))];
+  return findings.length === 0 ? '' : `; the records of ${participants.join(', ')} DIFFER (open finding)`;
+}
+
+function handlerErrorBody(view: TransactionView, attempts: readonly TimelineCall[]): object | undefined {
   const call = lastErrorOf(view, attempts);
-  if (call === undefined) return initiatorErrorBody(view);
+  if (call === undefined) return undefined;
   const { startedAtMs, branch, op, message = '', error } = call;
   const contract = view.branches.find(({ id }) => id === branch)?.contract ?? branch;
   const code = error?.code === ACTION_REPEATED ? `the repeated action of ${branch}` : `${branch} ${op}`;
@@ -219,10 +242,11 @@ function lastErrorBody(view: TransactionView, attempts: readonly TimelineCall[])
 }
 
 /** The failure for which the initiator has aborted the transaction. A handler's error takes precedence, because it is usually the cause. */
-function initiatorErrorBody({ decision, erased }: TransactionView): object | undefined {
+function initiatorErrorBody({ decision, erased }: TransactionView, startedBy: string | undefined): object | undefined {
   if (decision?.reason?.kind !== 'error' || erased) return undefined;
   const { message, error } = decision.reason;
-  return { at: isoTime(decision.atMs), branch: initiatorBranch, op: 'abort', where: 'the initiating service', message, error };
+  const where = startedBy === undefined ? 'the initiating service' : `the initiating service ${startedBy}`;
+  return { at: isoTime(decision.atMs), branch: initiatorBranch, op: 'abort', where, message, error };
 }
 
 /** A timeline can have 1,000 failed calls, which would all repeat the same frames. */
