@@ -52,7 +52,10 @@ describeInBrowser('The screen Participants', () => {
     const gid = await committed('order-2');
     await compare(new Date(Date.parse(String(createdAt)) + 1).toISOString());
     const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
-    await page.goto(`${stage.assent.url}/console/participants/payment`);
+    await page.goto(`${stage.assent.url}/console/transactions/${gid}`);
+    await page.getByRole('region', { name: 'Open findings' }).getByText('charge: Committed, but missing').waitFor();
+    expect(await page.locator('main').innerText()).not.toMatch(/All branches agree|Nothing remains to be done/);
+    await page.getByRole('link', { name: 'Repair or accept it at payment' }).click();
     await page.getByText('Committed, but missing: 2').waitFor();
     const dialog = page.getByRole('dialog');
 
@@ -70,6 +73,8 @@ describeInBrowser('The screen Participants', () => {
     await dialog.getByRole('button', { name: 'Accept all' }).click();
     await dialog.getByText('Accepted findings: 1.').waitFor();
     await page.getByText('No open finding.').waitFor();
+    await page.goto(`${stage.assent.url}/console/transactions/${gid}`);
+    await page.getByText('All branches agree').waitFor();
     expect(complaints).toEqual([]);
     await context.close();
   });

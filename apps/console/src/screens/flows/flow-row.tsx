@@ -31,7 +31,7 @@ export function FlowRow({ flow, asOf }: { readonly flow: Flow; readonly asOf: st
   const bars = outcomes.map((all, place) => ({ good: all - faults[place]!, failed: faults[place]! }));
   return (
     <tr>
-      <td className="cut">
+      <td className="flow-name">
         <ListLink query={started.query}>
           <FlowName name={name} />
         </ListLink>

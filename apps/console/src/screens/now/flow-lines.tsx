@@ -14,7 +14,7 @@ export function FlowLines({ flows }: { readonly flows: RecentFlows | undefined }
   return (
     <Panel title="Flows in the last 10 minutes" more={<Link href="/flows">All flows</Link>}>
       {flows.items.slice(0, SHOWN_FLOWS).map(({ name, state, outcomes, faults, gid }) => (
-        <Link key={JSON.stringify(name)} className="line" href={gid === null ? '/flows' : `/transactions/${gid}`}>
+        <Link key={JSON.stringify(name)} className="line flow" href={gid === null ? '/flows' : `/transactions/${gid}`}>
           <span data-tone={flowSigns[state].tone}>
             <Icon shape={flowSigns[state].shape} />
           </span>

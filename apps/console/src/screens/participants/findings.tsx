@@ -12,25 +12,11 @@ import { ApprovalNote } from '../../parts/approval-note.js';
 import { ChangeButton } from '../../parts/change-button.js';
 import type { Change } from '../../parts/confirm.js';
 import { fieldText } from '../../parts/field-text.js';
+import { FINDING_CLASSES } from '../../parts/finding-classes.js';
 import { Further } from '../../parts/further.js';
 import { Answer, Panel } from '../../parts/panels.js';
 import { count, Id, IsolatedText, Since } from '../../parts/text.js';
 import { Comparison } from './comparison.js';
-
-/** The classes of findings. `repair` describes the coordinator's automatic repair, and is `null` if an operator must correct the data. */
-const CLASSES: Readonly<Record<string, { readonly title: string; readonly repair: string | null }>> = {
-  unconfirmed: { title: 'Committed, but only reserved', repair: 'resends the confirmation' },
-  unreleased: { title: 'Aborted, but still reserved', repair: 'resends the cancellation' },
-  not_undone: { title: 'Aborted, but not undone', repair: 'resends the compensation' },
-  missing: { title: 'Committed, but missing', repair: 'resends the whole branch' },
-  contradiction: { title: 'Finished with the opposite outcome', repair: null },
-  unknown: { title: 'Unknown to the coordinator', repair: null },
-  total_differs: { title: 'Total differs from another participant', repair: null },
-  lost_call: { title: 'Acknowledged, but lost', repair: null },
-  not_repeated: { title: 'Lost, and could not be repeated', repair: null },
-  result_changed: { title: 'Repeated with another result', repair: null },
-  left_paused: { title: 'Left paused by a recovery', repair: null },
-};
 
 const BY_HAND = 'No repair is possible. Correct the data of both sides, then accept the findings.';
 /** The classes without a repair for which there is a better remedy. */
@@ -84,7 +70,7 @@ const SHOWN_AT_FIRST = 5;
 
 function FindingGroup({ name, findingClass, found, asOf, refusal }: GroupProps) {
   const [isWhole, showWhole] = useState(false);
-  const { title, repair } = CLASSES[findingClass] ?? { title: findingClass, repair: null };
+  const { title, repair } = FINDING_CLASSES[findingClass] ?? { title: findingClass, repair: null };
   // Run ids sort by time. Use the latest run, because a repair would stop at older findings whose branches have since been deleted.
   const latestRun = found
     .map(({ run }) => run)

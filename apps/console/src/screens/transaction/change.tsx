@@ -11,6 +11,7 @@ import { type Effect, pauseWords } from '../../parts/effects.js';
 import { fieldText } from '../../parts/field-text.js';
 import { currentCall, outcomeSigns } from '../../parts/tones.js';
 import { noteName, noteSign } from './code.js';
+import { LocalCommitQuery } from './local-commit-query.js';
 import type { Offer } from './offered.js';
 import { ParameterFields, parametersOf } from './parameters.js';
 
@@ -30,7 +31,7 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
   const textsOf = ({ consequence, approval }: Pick<Offer, 'consequence' | 'approval'>) =>
     approval
       ? { consequence: `${consequence} A second person must approve it.`, verb: 'Request approval' }
-      : { consequence, verb: verbOf(choice) };
+      : { consequence, verb: verbOf(choice, shown) };
   // A saga with children changes whenever one of them makes progress, which must not keep an operator from stopping it.
   const isForAnyVersion = ['pause', 'retry', 'abort'].includes(choice.name) && shown.branches.some(({ kind }) => kind === 'child');
   // Reloaded after a version conflict, so that the user can confirm the action for the new version.
@@ -40,7 +41,12 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
     ...textsOf(choice),
     undo: choice.undo,
     safety: choice.safety,
-    fields: <ParameterFields choice={choice} waits={shown.waitsFor} />,
+    fields: (
+      <>
+        {choice.decidesLocalCommit && <LocalCommitQuery tx={shown} />}
+        <ParameterFields choice={choice} tx={shown} />
+      </>
+    ),
     preview: async (values) => {
       const body = { ...bodyOf(values), reason: 'preview', dryRun: true };
       const {
@@ -91,8 +97,8 @@ function decisiveState({ status, paused, mixed, policy, branches, code }: Transa
 }
 
 /** The text of the button: `Resolve charge` if only one branch is affected, else the title of the action. */
-function verbOf({ title, targets = [] }: ActionChoice): string {
-  return targets.length === 1 ? `${title.split(' ')[0]} ${targets[0]!.branch}` : title;
+function verbOf({ title, targets = [] }: ActionChoice, tx: Transaction): string {
+  return targets.length === 1 ? `${title.split(' ')[0]} ${branchName(tx, targets[0]!.branch)}` : title;
 }
 
 /** Describes how the transaction has changed since the dialog was opened. */

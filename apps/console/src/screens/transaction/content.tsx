@@ -25,6 +25,11 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
             {(hasPivot || decision !== null) && `, without effect after the ${hasPivot ? 'pivot' : 'decision'}`}
           </Fact>
         )}
+        {decision?.reason !== undefined && (
+          <Fact term="Abort code">
+            <code>{decision.reason.code}</code>
+          </Fact>
+        )}
         {typeof finishedAt === 'string' && (
           <Fact term="Ended">
             <Moment at={finishedAt} asOf={asOf} />

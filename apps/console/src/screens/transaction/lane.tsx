@@ -1,6 +1,6 @@
 /** One row of the call chart: a branch's calls as bars, followed by its current state, such as "parked". */
 import type { Branch, Note, Outcome, Transaction } from '../../data/types.js';
-import { localTransactionOf } from '../../parts/branch-name.js';
+import { branchName, localTransactionOf } from '../../parts/branch-name.js';
 import { IsolatedText } from '../../parts/text.js';
 import { outcomeSigns, type Tone } from '../../parts/tones.js';
 import type { Scale } from './call-scale.js';
@@ -28,7 +28,7 @@ export function Lane({ branch, ...row }: RowProps & { readonly branch: Branch })
   return (
     <Row
       {...row}
-      name={branch.id}
+      name={branchName(row.tx, branch.id)}
       contract={
         localTransactionOf(row.tx, branch.id) ??
         (branch.kind === 'inline' ? 'inline step' : branch.contract) ??
@@ -85,7 +85,7 @@ function Row({ name, contract, never, presentState, tx, calls, scale, endMs }: R
         <b>
           <IsolatedText>{name}</IsolatedText>
         </b>
-        <code title={contract}>{contract}</code>
+        {contract !== name && <code>{contract}</code>}
       </div>
       <div className="track">
         {calls.length === 0 && never !== null && <span className="never">{never}</span>}

@@ -1,10 +1,12 @@
 /** Adapts an action to one transaction: offers what is possible only with `force` or `children`, and hides parameters that do not apply. */
 import type { ActionChoice, Transaction } from '../../data/types.js';
-import { hasLocalTransaction } from '../../parts/branch-name.js';
+import { COMMIT_BRANCH, hasLocalTransaction } from '../../parts/branch-name.js';
 
 export interface Offer extends ActionChoice {
   /** Parameters that are always sent, and have no field. */
   readonly fixed?: object;
+  /** Set if the outcome is that of the initiator's local transaction, which its database can tell. */
+  readonly decidesLocalCommit?: true;
 }
 
 const FOR_CHILDREN: Readonly<Record<string, string>> = {
@@ -46,7 +48,8 @@ function withForceTargets(choice: ActionChoice, tx: Transaction): Offer {
   const forced = forceTargets.toSorted((a, b) => Number(stepOf(b)?.attention === 'parked') - Number(stepOf(a)?.attention === 'parked'));
   const all = { ...choice, legal: true, targets: [...targets, ...forced] };
   if (legal) return all;
-  if (tx.decision === null && hasLocalTransaction(tx)) return { ...all, ...FORCED.local };
+  if (tx.decision === null && hasLocalTransaction(tx)) return { ...all, ...FORCED.local, decidesLocalCommit: true };
+  if (hasLocalTransaction(tx) && forced[0]?.branch === COMMIT_BRANCH) return { ...all, ...FORCED.localConfirm };
   const kind = stepOf(forced[0])?.kind;
   if (kind !== 'inline') return { ...all, ...FORCED[kind === 'child' ? kind : 'other'] };
   const description = 'I have checked what the step has done. A call that is still in flight cannot be blocked.';
@@ -70,11 +73,16 @@ const FORCED = {
   local: {
     title: 'Resolve by force',
     consequence:
-      "First look for the order's row in the initiator's database. Its local transaction has succeeded only if branch_barrier there has a succeeded try of _commit for this gid.",
+      "First look for the order's row in the initiator's database, with the SQL that this action offers. The order then commits or aborts without that service.",
+  },
+  localConfirm: {
+    title: 'Resolve by force',
+    consequence: "The local transaction has committed, and only its service's acknowledgement is missing. Resolve it as succeeded.",
   },
   other: {
     title: 'Resolve by force',
-    consequence: 'For an operation whose service is permanently gone: the transaction continues with the outcome that you set.',
+    consequence:
+      'For an operation whose data you have repaired by hand, or whose service is permanently gone: the transaction continues with the outcome that you set.',
   },
 } as const;
 

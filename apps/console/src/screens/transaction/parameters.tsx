@@ -1,7 +1,8 @@
 /** Makes form fields for the parameters of an operator action from its JSON schema, and reads the values that the user has entered. */
 import { useLive } from '../../data/live.js';
 import { ServerProblem } from '../../data/server.js';
-import type { ActionChoice, Page, Policy, Wait } from '../../data/types.js';
+import type { ActionChoice, Page, Policy, Transaction, Wait } from '../../data/types.js';
+import { branchName } from '../../parts/branch-name.js';
 import { fieldList, fieldText } from '../../parts/field-text.js';
 import { roundedNumber } from '../../parts/json.js';
 
@@ -27,12 +28,12 @@ interface ParametersSchema {
   readonly required?: readonly string[];
 }
 
-export function ParameterFields({ choice, waits = [] }: { readonly choice: ActionChoice; readonly waits?: readonly Wait[] | undefined }) {
+export function ParameterFields({ choice, tx }: { readonly choice: ActionChoice; readonly tx: Transaction }) {
   const { properties = {}, required = [] }: ParametersSchema = choice.parameters;
   // The field for the branch also sets `op`: each choice is a branch with an operation. Without `targets` there is nothing to choose.
   const names = Object.keys(properties).filter((name) => name !== 'op' && !(name === 'branch' && choice.targets === undefined));
   return names.map((name) => (
-    <Field key={name} name={name} schema={properties[name]!} isRequired={required.includes(name)} targets={choice.targets} waits={waits} />
+    <Field key={name} name={name} schema={properties[name]!} isRequired={required.includes(name)} targets={choice.targets} tx={tx} />
   ));
 }
 
@@ -41,16 +42,17 @@ interface FieldProps {
   readonly schema: ParameterSchema;
   readonly isRequired: boolean;
   readonly targets?: ActionChoice['targets'] | undefined;
-  /** What the saga is waiting for. The form suggests the names of signals and sleeps from this list. */
-  readonly waits: readonly Wait[];
+  /** The form takes the names of branches, signals and sleeps from it. */
+  readonly tx: Transaction;
 }
 
-function Field({ name, schema, isRequired, targets = [], waits }: FieldProps) {
+function Field({ name, schema, isRequired, targets = [], tx }: FieldProps) {
+  const waits = tx.waitsFor ?? [];
   const { type, description, pattern } = schema;
   if (schema.enum !== undefined) return <Choice name={name} values={schema.enum} isRequired={isRequired} />;
   if (name === 'accept') return <KeyDoubtField />;
   if (name === 'policy') return <PolicyField />;
-  if (name === 'branch') return <TargetField targets={targets} isRequired={isRequired} />;
+  if (name === 'branch') return <TargetField targets={targets} isRequired={isRequired} tx={tx} />;
   if (name === 'sleep') return <SleepField sleeps={waits.filter(({ kind }) => kind === 'sleep')} />;
   const offered = name === 'name' ? waits.flatMap((wait) => wait.name ?? []) : [];
   const title = name.charAt(0).toUpperCase() + name.slice(1);
@@ -108,7 +110,7 @@ function SleepField({ sleeps }: { readonly sleeps: readonly Wait[] }) {
   );
 }
 
-function TargetField({ targets, isRequired }: Pick<Required<FieldProps>, 'targets' | 'isRequired'>) {
+function TargetField({ targets = [], isRequired, tx }: Pick<FieldProps, 'targets' | 'isRequired' | 'tx'>) {
   return (
     <label className="field">
       Branch
@@ -116,7 +118,7 @@ function TargetField({ targets, isRequired }: Pick<Required<FieldProps>, 'target
         {!isRequired && <option value="">all</option>}
         {targets.map(({ branch, op }) => (
           <option key={`${branch} ${op ?? ''}`} value={`${branch} ${op ?? ''}`}>
-            {op === undefined ? branch : `${branch}: ${op}`}
+            {op === undefined ? branchName(tx, branch) : `${branchName(tx, branch)}: ${op}`}
           </option>
         ))}
       </select>

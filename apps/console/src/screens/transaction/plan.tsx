@@ -57,12 +57,7 @@ function Forward({ branch, forward, tx, place, isOneByOne }: ForwardProps) {
   const op = local === undefined ? forward.op : 'commit';
   const label = `${tx.pattern === 'saga' ? `do ${place}` : op}${order}${branch.pivot ? ', pivot' : ''}`;
   return (
-    <Step
-      name={local ?? branch.contract ?? nameOf(tx, branch, forward)}
-      label={label}
-      sign={signOf(forward, isParked)}
-      outcome={forward.outcome}
-    >
+    <Step name={nameOf(tx, branch, forward)} label={label} sign={signOf(forward, isParked)} outcome={forward.outcome}>
       <RejectionDetails call={forward} />
     </Step>
   );
@@ -83,8 +78,13 @@ export function End(props: { readonly branch: Branch; readonly end: Call; readon
   );
 }
 
+/** The same for a call and its rollback. A saga as code names its steps by their ids, as its function does. */
 function nameOf(tx: Transaction, branch: Branch, { op }: Call): string {
-  return `${branchName(tx, branch.id)} ${endpointName(branch, op) ?? ''}`.trimEnd();
+  const { id, contract } = branch;
+  const name = branchName(tx, id);
+  if (contract === undefined || tx.code !== undefined) return `${name} ${endpointName(branch, op) ?? ''}`.trimEnd();
+  if (name !== id || id.startsWith(contract)) return name;
+  return tx.branches.some((other) => other.id !== id && other.contract === contract) ? `${contract} (${id})` : contract;
 }
 
 interface StepProps {

@@ -1,7 +1,8 @@
 /** The summary at the top of a transaction's page: its decision, its progress, what it is waiting for, and what happens if no one acts. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import type { Summary, Transaction, WaitKind } from '../../data/types.js';
+import type { Finding, Summary, Transaction, WaitKind } from '../../data/types.js';
+import { abortWords } from '../../parts/abort-words.js';
 import { branchName, hasLocalTransaction, localTransactionOf } from '../../parts/branch-name.js';
 import { CallFailure } from '../../parts/call-failure.js';
 import { duration, IsolatedText, Moment } from '../../parts/text.js';
@@ -13,19 +14,22 @@ interface StateSummaryProps {
   readonly summary: Summary;
   /** Set if an error or a deadline has aborted the transaction. */
   readonly fault: Sign | null;
+  /** Its open findings. */
+  readonly findings: readonly Finding[];
   /** The coordinator's time when it responded. */
   readonly asOf: string;
 }
 
 export function StateSummary(props: StateSummaryProps) {
-  const { tx, summary, asOf } = props;
+  const { tx, summary, findings, asOf } = props;
+  const hasOnlyFindings = findings.length > 0 && typeof tx.finishedAt === 'string';
   // A transaction with a mixed outcome still needs attention after it has finished, until an operator settles it.
   return (
     <section className="standing panel" aria-label="State">
       <DecisionCell {...props} />
       <Progress {...props} />
       {typeof tx.finishedAt === 'string' && summary.waits.length === 0 ? <Ended {...props} /> : <Waits {...props} />}
-      <Cell title="Without action" words={summary.withoutAction.message}>
+      <Cell title="Without action" words={hasOnlyFindings ? 'It may stay half done.' : summary.withoutAction.message}>
         {summary.withoutAction.at !== null && <AtTime at={summary.withoutAction.at} asOf={asOf} />}
       </Cell>
     </section>
@@ -76,20 +80,18 @@ function DecisionCell({ tx, summary: { decision }, asOf }: StateSummaryProps) {
   );
   return (
     <Cell title="Decision" words={words}>
-      {reason && (
-        <IsolatedText>
-          {[
-            reason.step ?? (reason.branch === '_initiator' ? tx.code?.contract : localTransactionOf(tx, reason.branch)) ?? reason.branch,
-            reason.code,
-            reason.message,
-          ]
-            .filter(Boolean)
-            .join(': ')}
-        </IsolatedText>
-      )}
+      {reason && <IsolatedText>{reasonWords(tx, reason)}</IsolatedText>}
       {reason && <RejectionDetails call={tx.branches.find(({ id }) => id === (reason.step ?? reason.branch))?.forward ?? tx.code?.call} />}
     </Cell>
   );
+}
+
+function reasonWords(
+  tx: Transaction,
+  { step, branch, code, message, kind }: NonNullable<NonNullable<Summary['decision']>['reason']>,
+): string {
+  const where = step ?? (branch === '_initiator' ? (tx.code?.contract ?? 'its initiator') : branch && branchName(tx, branch));
+  return [where, abortWords(code, kind ?? 'operator'), message].filter(Boolean).join(': ');
 }
 
 function Progress({ tx, summary: { decision, done, total, remaining } }: StateSummaryProps) {
@@ -111,8 +113,14 @@ function Progress({ tx, summary: { decision, done, total, remaining } }: StateSu
   );
 }
 
-function Ended({ tx: { createdAt, finishedAt, mixed }, fault }: StateSummaryProps) {
+function Ended({ tx: { createdAt, finishedAt, mixed }, fault, findings }: StateSummaryProps) {
   const after = `after ${duration(Date.parse(finishedAt!) - Date.parse(createdAt))}`;
+  if (findings.length > 0)
+    return (
+      <Cell title="Ended" words="The records of a participant differ" tone="bad">
+        {after}
+      </Cell>
+    );
   if (fault !== null && !mixed)
     return (
       <Cell title="Ended" words={fault.word} tone={fault.tone}>
@@ -166,7 +174,7 @@ function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {
   const failure =
     kind === 'mixed' ? (
       <>
-        <b>{first.branch}</b> did not end as decided
+        <b>{branchName(tx, first.branch ?? '')}</b> did not end as decided
       </>
     ) : (
       <>

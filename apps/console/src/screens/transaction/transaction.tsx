@@ -3,17 +3,19 @@ import { Link } from 'wouter';
 import { useLive } from '../../data/live.js';
 import { ServerProblem } from '../../data/server.js';
 import type { ActionChoice, Timeline, Transaction } from '../../data/types.js';
+import { initiatorOf } from '../../parts/branch-name.js';
 import { Icon } from '../../parts/icon.js';
 import { usePageTitle } from '../../parts/page-title.js';
 import { Answer, Panel, Pill } from '../../parts/panels.js';
 import { IsolatedText, shortId } from '../../parts/text.js';
-import { faultSign, needsOperator, statusSigns, waitSign } from '../../parts/tones.js';
+import { attentionSigns, faultSign, needsOperator, statusSigns, waitSign } from '../../parts/tones.js';
 import { titleOf } from '../../parts/transaction-title.js';
 import { Actions } from './actions.js';
 import { CallChart } from './call-chart.js';
 import { CodePlan, Signals } from './code-plan.js';
 import { Content } from './content.js';
 import { ParkedChild, ShownTimeline } from './family.js';
+import { FindingsPanel } from './findings.js';
 import { History } from './history.js';
 import { LastErrorPanel } from './last-error.js';
 import { LockPanel } from './lock.js';
@@ -36,9 +38,12 @@ export function TransactionScreen({ gid }: { readonly gid: string }) {
         <>
           <Heading tx={tx} timeline={timeline.data} />
           <div className="detail acting">
+            {timeline.data !== undefined && <FindingsPanel tx={tx} timeline={timeline.data} />}
             {timeline.data !== undefined && <LastErrorPanel tx={tx} timeline={timeline.data} />}
             <Answer query={timeline}>
-              {(found) => <StateSummary tx={tx} summary={found.summary} fault={faultSign(found)} asOf={found.asOf} />}
+              {(found) => (
+                <StateSummary tx={tx} summary={found.summary} fault={faultSign(found)} findings={found.findings ?? []} asOf={found.asOf} />
+              )}
             </Answer>
             <div className="stack">
               <LockPanel tx={tx} />
@@ -99,14 +104,17 @@ function TimelinePanels({ tx, timeline }: { readonly tx: Transaction; readonly t
 }
 
 function Heading({ tx, timeline }: { readonly tx: Transaction; readonly timeline: Timeline | undefined }) {
-  const { attention = [], root } = timeline ?? {};
+  const { attention = [], findings = [], root, startedBy } = timeline ?? {};
+  const initiator = initiatorOf(tx, startedBy);
   const { gid, workflow, name, status, pattern, policy, mixed, links } = tx;
   const worst = attention.find(needsOperator) ?? attention[0];
-  const sign = worst === undefined ? (faultSign(timeline ?? {}) ?? statusSigns[status]) : waitSign(worst);
+  const ownSign = worst === undefined ? (faultSign(timeline ?? {}) ?? statusSigns[status]) : waitSign(worst);
+  const sign = findings.length > 0 ? attentionSigns.mixed : ownSign;
   const words = new Set([
     status,
     ...attention.map((one) => `${one.child === undefined ? '' : 'child '}${waitSign(one).word}`),
     ...(mixed ? ['mixed'] : []),
+    ...(findings.length > 0 ? ['open finding'] : []),
     ...(tx.rerunAs === undefined ? [] : ['rerun']),
   ]);
   usePageTitle(titleOf({ ...tx, root }));
@@ -134,6 +142,11 @@ function Heading({ tx, timeline }: { readonly tx: Transaction; readonly timeline
         <span>
           {workflow === undefined ? pattern : 'workflow'}, {policy.name} v{policy.version}
         </span>
+        {initiator !== undefined && (
+          <span>
+            started by <IsolatedText>{initiator}</IsolatedText>
+          </span>
+        )}
         {tx.rerunOf !== undefined && <Link href={`/transactions/${tx.rerunOf}`}>Rerun of {shortId(tx.rerunOf)}</Link>}
         {tx.rerunAs !== undefined && <Link href={`/transactions/${tx.rerunAs}`}>Open its rerun</Link>}
         {root !== undefined && <Link href={`/transactions/${root.gid}`}>Root saga</Link>}

@@ -4,6 +4,7 @@ import { Link } from 'wouter';
 import { useParameters } from '../../data/address.js';
 import { linkToTransactions } from '../../data/cause-filter.js';
 import type { Cause, ListedTransaction, TransactionPage } from '../../data/types.js';
+import { abortWords } from '../../parts/abort-words.js';
 import { Icon } from '../../parts/icon.js';
 import { Answer, Empty, Panel } from '../../parts/panels.js';
 import { count, IsolatedText, inWords, Since } from '../../parts/text.js';
@@ -83,7 +84,7 @@ export function AbortReasons({ items }: { readonly items: readonly ListedTransac
           >
             <Icon shape="undo" />
             <b>
-              <IsolatedText>{code}</IsolatedText>
+              <IsolatedText>{abortWords(code)}</IsolatedText>
             </b>
             <span className="number">{count(number)}</span>
           </Link>

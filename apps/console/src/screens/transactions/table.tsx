@@ -4,6 +4,7 @@ import { useVirtualizer } from '@tanstack/react-virtual';
 import { memo, useRef } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { ListedTransaction } from '../../data/types.js';
+import { abortWords } from '../../parts/abort-words.js';
 import { COMMIT_BRANCH } from '../../parts/branch-name.js';
 import { Icon } from '../../parts/icon.js';
 import { openRow } from '../../parts/open-row.js';
@@ -13,7 +14,7 @@ import { attentionSigns, outcomeSigns, type Sign, statusSigns, waitReason, waitS
 import { titleOf } from '../../parts/transaction-title.js';
 import type { Changes } from './changes.js';
 
-/** Height of a row; the same as `--row` in tokens.css. */
+/** Height of a row whose key and name do not wrap; the same as `--row` in tokens.css. */
 const ROW_PX = 36;
 /** The next page is loaded when the user scrolls to within this many pixels of the end. */
 const NEAR_END_PX = 1_000;
@@ -55,8 +56,9 @@ export function Table({ items, changes, asOf, chosen, choose, loadMore }: TableP
         <Head items={items.filter(({ gid }) => !changes.gone.has(gid))} chosen={chosen} choose={choose} />
         <tbody>
           {above > 0 && <tr style={{ height: above }} />}
-          {shown.map((item) => (
+          {shown.map((item, place) => (
             <Row
+              virtual={isVirtual ? { index: visible[place]!.index, measure: rows.measureElement } : undefined}
               key={item.gid}
               item={changes.present.get(item.gid) ?? item}
               isGone={changes.gone.has(item.gid)}
@@ -105,15 +107,22 @@ interface RowProps {
   readonly asOf: string;
   readonly isChosen: boolean;
   readonly toggle: (gid: string) => void;
+  /** A virtualized list must learn the height of each row. */
+  readonly virtual: { readonly index: number; readonly measure: (row: Element | null) => void } | undefined;
 }
 
-function Row({ item, isGone, asOf, isChosen, toggle }: RowProps) {
+function Row({ item, isGone, asOf, isChosen, toggle, virtual }: RowProps) {
   const { gid, name, createdAt } = item;
   const [, go] = useLocation();
   // The name has a column of its own, and would not tell the rows apart.
   const label = item.key === null && !item.root?.key ? gid : titleOf(item);
   return (
-    <tr className={isGone ? 'opens gone' : 'opens'} onClick={(event) => openRow(event, () => go(`/transactions/${gid}`))}>
+    <tr
+      ref={virtual?.measure}
+      data-index={virtual?.index}
+      className={isGone ? 'opens gone' : 'opens'}
+      onClick={(event) => openRow(event, () => go(`/transactions/${gid}`))}
+    >
       <td className="check">
         <input type="checkbox" aria-label={`Choose ${label}`} checked={isChosen} disabled={isGone} onChange={() => toggle(gid)} />
       </td>
@@ -172,11 +181,6 @@ function intendedWait({
   return { words: words[kind], until };
 }
 
-/** Every requested abort has the same code, whatever has made the initiator request it. */
-function reasonOf(code: string, kind = 'operator'): string {
-  return code === 'aborted_by_request' && kind !== 'operator' ? `${kind} in the initiator` : code;
-}
-
 /** Two cells: what the transaction waits for, and for how long. If it has ended: why it aborted, and how long it took. */
 function ReasonCells({ item, asOf }: { readonly item: ListedTransaction; readonly asOf: string }) {
   const { attention, decision, createdAt, finishedAt } = item;
@@ -194,7 +198,7 @@ function ReasonCells({ item, asOf }: { readonly item: ListedTransaction; readonl
   if (waits === undefined)
     return (
       <>
-        <td className="soft why">{decision?.code && <IsolatedText>{reasonOf(decision.code, decision.abortKind)}</IsolatedText>}</td>
+        <td className="soft why">{decision?.code && <IsolatedText>{abortWords(decision.code, decision.abortKind)}</IsolatedText>}</td>
         <td className="right">{finishedAt && duration(Date.parse(finishedAt) - Date.parse(createdAt))}</td>
       </>
     );

@@ -18,7 +18,7 @@ export const VIEWS: Readonly<
   Record<ViewName, { readonly title: string; readonly filter: (today: string) => Readonly<Record<string, string>> }>
 > = {
   manual: { title: 'Need attention', filter: () => ({ recovery: 'manual' }) },
-  automatic: { title: 'Recovering', filter: () => ({ recovery: 'automatic' }) },
+  automatic: { title: 'Retrying', filter: () => ({ recovery: 'automatic' }) },
   waiting: { title: 'All waiting', filter: () => ({ attention: 'any' }) },
   running: { title: 'In progress', filter: () => ({ status: 'active,committing,aborting' }) },
   ended: { title: 'Finished today', filter: (today) => ({ status: 'committed,aborted', endedFrom: today }) },
