@@ -12,7 +12,7 @@ export function modulesOf(name: string, entities: Entities) {
     TypeOrmModule.forRoot(databaseOptions(setting('DATABASE'), entities)),
     ParticipantModule.forRoot({
       name,
-      defaults: '0.8',
+      defaults: '0.9',
       coordinator: { urls: [ASSENT_URL], key: ASSENT_KEY || undefined },
       keys: SIGNING_KEY,
       listen: BRANCH_PORT ? { host: HOST, port: Number(BRANCH_PORT) } : undefined,
