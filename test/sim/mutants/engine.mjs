@@ -152,6 +152,12 @@ export const engineMutants = [
     name: 'claims a polled order during an outage',
     file: 'libs/engine/src/driver/calls.ts',
     original: 'dispatch.acceptsAny(invokes)',
-    mutated: 'invokes.length > 0',
+    mutated: 'true',
+  },
+  {
+    name: 'forgets a polled order whose deadline has passed',
+    file: 'libs/engine/src/driver/calls.ts',
+    original: ' || (wakeAtMs !== null && wakeAtMs <= time.nowMs());',
+    mutated: ';',
   },
 ];
