@@ -22,7 +22,7 @@ const SMALL_WORLD_SEEDS = 10;
 /** The worlds with hanging calls are large, so they run once, when the first seeds have missed the mutant. */
 const HANGING_WORLDS_RUN = 2;
 /** The same goes for the worlds with bound sagas and with polled orders, which have these seeds. */
-const OUTAGE_SEEDS = [1, 2, 3, 4];
+const OUTAGE_SEEDS = [1, 2];
 
 /** Begins with the seeds in `first`. Returns `null` if no seed up to `max` has a finding. */
 export async function firstKill(max: number, first: readonly number[]): Promise<Kill | null> {

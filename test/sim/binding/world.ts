@@ -17,9 +17,9 @@ const DEADLINE_MS = 30_000;
 /** Covers the takeover after a crash. */
 const LATE_MS = DEADLINE_MS + 10_000;
 /** The shorter outage outlasts the default deadline, and the longer one the default attempts too. */
-const OUTAGES_MS = [45_000, 480_000];
+const [OUTAGE_MS, LONG_OUTAGE_MS] = [45_000, 480_000];
 const OPERATOR_AFTER_MS = 540_000;
-const SILENCES = ['refuses_connection', 'lost', 'answer_lost', 'fails', 'fails'] as const;
+const FAILURES = ['refuses_connection', 'lost', 'answer_lost', 'fails', 'fails'] as const;
 
 interface Saga {
   readonly gid: string;
@@ -68,10 +68,10 @@ function requestOf({ gid, program, limits }: Saga) {
 
 function troubleOf(random: SimRandom): Trouble {
   if (random.chance(0.1)) return { at: 'step', answer: { kind: 'refuses', code: 'NO' }, forMs: Number.POSITIVE_INFINITY };
-  const forMs = random.pick(OUTAGES_MS);
-  return random.chance(0.25)
-    ? { at: 'function', answer: { kind: 'fails' }, forMs }
-    : { at: 'step', answer: { kind: random.pick(SILENCES) }, forMs };
+  const at = random.chance(0.25) ? 'function' : 'step';
+  const kind = at === 'function' ? 'fails' : random.pick(FAILURES);
+  // Calls without a response use no attempts, so a long silence would only take longer to simulate.
+  return { at, answer: { kind }, forMs: kind === 'fails' && random.chance(0.7) ? LONG_OUTAGE_MS : OUTAGE_MS };
 }
 
 function serve({ branches, clock }: TroubledWorld, troubles: ReadonlyMap<string, Trouble>): void {
