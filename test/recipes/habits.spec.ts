@@ -36,7 +36,7 @@ const wired: unknown[] = [];
 const warn = jest.fn();
 const stubs = { 'bank.wire': ({ amount }: { amount?: number }) => void wired.push(amount) };
 const coordinator = new TestCoordinator(stubs, { handlerTimeoutMs: 60_000 });
-const teller = createParticipant({ name: 'teller', coordinator, strict: true, logger: { info() {}, warn, error: warn } });
+const teller = createParticipant({ name: 'teller', defaults: '0.9', coordinator, logger: { info() {}, warn, error: warn } });
 const accounts = teller.saga('account', { policy: 'patient' }, account);
 const auction = teller.saga('auction', { policy: 'patient' }, async (_: object, saga) => {
   const bids: object[] = [];
@@ -99,7 +99,7 @@ it.each([
 ])('looks for an earlier cancellation among %j', async (signals, expected) => {
   async function transfer({ amount }: { amount: number }, saga: SagaContext) {
     const cancellation = await saga.signal('cancel', { timeoutMs: 0 });
-    if (cancellation === undefined) await saga.step('bank.wire', { amount }, { compensate: 'none' });
+    if (cancellation === undefined) await saga.step('bank.wire', { amount }, { pivot: true });
   }
   await playSaga(transfer, { amount: 5 }, stubs, { strict: true, signals });
   expect(wired).toEqual(expected);

@@ -50,7 +50,7 @@ export interface Fault<Contract extends ContractRef = string> {
   readonly restart?: () => unknown;
 }
 
-/** How long an outage lasts. It outlasts the `standard` policy's deadline, and so forces an abort. */
+/** How long an outage lasts. It outlasts the `standard` policy's deadline, and so aborts a saga that is not bound. */
 export const OUTAGE_MS = 60_000;
 
 /** Completes the sentence "This usually reveals ...". */
