@@ -3,7 +3,7 @@
  * is deployed node by node runs beside it for a while.
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -60,6 +60,7 @@ export class PreviousBuild {
       execFileSync('tar', ['-xf', archive, '-C', source], { stdio: 'pipe' });
       symlinkSync(join(root, 'node_modules'), join(source, 'node_modules'));
       installRemovedDependencies(source, build.folder);
+      liftConsoleLimit(source);
       execFileSync(process.execPath, ['--input-type=module', '--eval', "(await import('./scripts/build.mjs')).build('faults')"], {
         cwd: source,
         stdio: 'pipe',
@@ -89,6 +90,12 @@ function installRemovedDependencies(source: string, parent: string): void {
   if (removed.length === 0) return;
   const packages = removed.map(([name, range]) => `${name}@${range}`);
   execFileSync('npm', ['install', '--prefix', parent, '--ignore-scripts', '--no-audit', '--no-fund', ...packages], { stdio: 'pipe' });
+}
+
+/** A console that was just within its size limit can exceed it with today's versions of its packages. */
+function liftConsoleLimit(source: string): void {
+  const script = join(source, 'scripts/build-console.mjs');
+  if (existsSync(script)) writeFileSync(script, readFileSync(script, 'utf8').replace(/MAX_BYTES = [\d_]+/, 'MAX_BYTES = Infinity'));
 }
 
 function git(...args: readonly string[]): string {
