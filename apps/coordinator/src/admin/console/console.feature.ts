@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { Body, Controller, Injectable, Req, Res } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
-import { AccessControl, ApiKeys, Caller, hashOfKey, openTo, type Principal, Refusals, refusalOf } from '../../rest/access/index.js';
+import { AccessControl, ApiKeys, Caller, openTo, type Principal, Refusals, refusalOf } from '../../rest/access/index.js';
 import { checked } from '../../rest/api/requests.js';
 import { isoTime } from '../../rest/api/responses.js';
 import { type Feature, Route } from '../../rest/api/route.js';
@@ -75,25 +75,25 @@ const MAX_CODES = 100;
  */
 @Injectable()
 class SignInCodes {
-  private readonly codes = new Map<string, { readonly keyHash: string; readonly expiresAtMs: number }>();
+  private readonly codes = new Map<string, { readonly key: string; readonly expiresAtMs: number }>();
 
   constructor(private readonly clock: WallClock) {}
 
-  /** Creates a code that signs in with the API key of this hash. */
-  make(keyHash: string): { readonly code: string; readonly expiresAtMs: number } {
+  /** Creates a code that signs in with this API key. */
+  make(key: string): { readonly code: string; readonly expiresAtMs: number } {
     const [oldest] = this.codes.keys();
     if (oldest !== undefined && this.codes.size >= MAX_CODES) this.codes.delete(oldest);
     const code = randomBytes(CODE_BYTES).toString('base64url');
     const expiresAtMs = this.clock.nowMs() + LASTS_MS;
-    this.codes.set(code, { keyHash, expiresAtMs });
+    this.codes.set(code, { key, expiresAtMs });
     return { code, expiresAtMs };
   }
 
-  /** Consumes a code. Returns the hash of its API key, or `null` if the code is unknown or expired. */
+  /** Consumes a code. Returns its API key, or `null` if the code is unknown or expired. */
   take(code: string): string | null {
     const found = this.codes.get(code);
     this.codes.delete(code);
-    return found === undefined || found.expiresAtMs <= this.clock.nowMs() ? null : found.keyHash;
+    return found === undefined || found.expiresAtMs <= this.clock.nowMs() ? null : found.key;
   }
 }
 
@@ -123,12 +123,11 @@ class SessionController {
     answers: [{ status: 201, meaning: 'The code.', schema: { type: 'object', properties: { code: text, expiresAt: time } } }],
     errors: ['forbidden'],
   })
-  makeCode(@Caller() { credential }: Principal): object {
+  makeCode(@Caller() { credential }: Principal, @Req() { headers }: FastifyRequest): object {
     if (this.configuration.mode !== 'development') throw new ApiError('forbidden', 'Codes exist only in development mode.');
     if (credential !== undefined && !('keyHash' in credential))
       throw new ApiError('forbidden', 'A code signs in with the API key of its creator. You sent a token instead of a key.');
-    // While access control is off, the caller has no key, and signing in needs none.
-    const { code, expiresAtMs } = this.codes.make(credential?.keyHash ?? '');
+    const { code, expiresAtMs } = this.codes.make(this.access.secretOf(headers));
     return { code, expiresAt: isoTime(expiresAtMs) };
   }
 
@@ -162,15 +161,15 @@ class SessionController {
       this.refusals.refused(refusalOf(request, error.code, principal));
       return error;
     };
-    const keyHash = this.codes.take(key) ?? hashOfKey(key);
-    const principal = await this.keys.findByHash(keyHash);
+    const apiKey = this.codes.take(key) ?? key;
+    const principal = await this.keys.find(apiKey);
     if (principal === null) throw refuse(new ApiError('invalid_credentials', 'The API key is unknown, revoked or expired.'), null);
     if (principal.role === 'service')
       throw refuse(
         new ApiError('forbidden', 'Keys of the role service cannot sign in. Use the key of a viewer, operator or admin.'),
         principal,
       );
-    void reply.header('set-cookie', sessions.begin(keyHash, !isLoopback(request)));
+    void reply.header('set-cookie', sessions.begin(apiKey, !isLoopback(request)));
   }
 
   @Route('DELETE /console/session', {

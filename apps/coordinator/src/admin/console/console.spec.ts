@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type ApiHarness, startApi } from '../../../../../test/support/coordinator/api-harness.js';
 import { Configuration } from '../../configuration/index.js';
-import { AccessControl, hashOfKey, makeApiKey, type Role } from '../../rest/access/index.js';
+import { AccessControl, Cipher, hashOfKey, makeApiKey, type Role } from '../../rest/access/index.js';
 
 const keys = { viewer: makeApiKey(), service: makeApiKey() };
 const access = {
@@ -15,10 +15,12 @@ const access = {
   publicMetrics: false,
 };
 
+const secret = randomBytes(32);
+
 let api: ApiHarness;
 beforeAll(async () => {
   api = await startApi({}, access);
-  api.app.get(AccessControl).sessions.open(randomBytes(32));
+  api.app.get(AccessControl).sessions.open(secret);
 });
 afterAll(() => api.app.close());
 
@@ -46,6 +48,29 @@ it('refuses keys of services, unknown keys and forged sessions', async () => {
   const cookie = cookieOf(await signIn(keys.viewer)).split(';')[0]!;
   const forged = await api.app.inject({ url: '/v1/me', headers: { cookie: `${cookie.slice(0, -4)}AAAA` } });
   expect(forged.json()).toMatchObject({ status: 401, code: 'invalid_credentials' });
+});
+
+describe('a session that is made from the secret in the database', () => {
+  const made = (content: object) => `assent_session=${new Cipher(secret).encrypt(JSON.stringify({ ...content, untilMs: 2 ** 50 }))}`;
+  const statusWith = async (cookie: string) => (await api.app.inject({ url: '/v1/me', headers: { cookie } })).statusCode;
+  const keyHash = hashOfKey(keys.viewer);
+
+  it("is valid with the key, but not with the key's hash, which the database has too", async () => {
+    expect(await statusWith(made({ key: keys.viewer }))).toBe(200);
+    expect(await statusWith(made({ keyHash }))).toBe(401);
+    expect(await statusWith(made({ key: keyHash, keyHash }))).toBe(401);
+  });
+
+  it('does not hide a valid session if an earlier version has left it in the browser', async () => {
+    const cookie = cookieOf(await signIn(keys.viewer)).split(';')[0]!;
+    expect(await statusWith(`${made({ keyHash })}; ${cookie}`)).toBe(200);
+  });
+});
+
+it('makes a code for a caller with a session', async () => {
+  const cookie = cookieOf(await signIn(keys.viewer)).split(';')[0]!;
+  const answer = await api.app.inject({ method: 'POST', url: '/console/codes', headers: { cookie, 'sec-fetch-site': 'same-origin' } });
+  expect((await signIn(answer.json<{ readonly code: string }>().code)).statusCode).toBe(204);
 });
 
 it('lets a code in once, in development mode only', async () => {

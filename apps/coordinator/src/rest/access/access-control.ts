@@ -3,6 +3,7 @@
  * answers 503 to sessions and to API keys that are not in the configuration, and there are no join tokens.
  */
 import { createHmac, randomBytes } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
 import { StoreUnavailableError } from '@assent/engine';
 import { isDatabaseUnavailable, type OpenedStore, sharedSecret } from '@assent/store';
 import { DocumentReader } from '@assent/transport';
@@ -11,11 +12,11 @@ import { Configuration } from '../../configuration/index.js';
 import { egressPolicy } from '../egress-log.js';
 import { Log, WallClock } from '../handles.js';
 import { ApiKeys, ApiKeyTable } from './api-keys.js';
-import { HeaderAuthenticator } from './authenticator.js';
+import { credentialOf, HeaderAuthenticator, hasCredential } from './authenticator.js';
 import { type GuardParts, Refusals } from './guard.js';
 import { JoinTokens, Ownership } from './ownership.js';
 import type { Credential } from './principal.js';
-import { Sessions } from './sessions.js';
+import { Sessions, sessionsIn } from './sessions.js';
 import { Tokens } from './tokens.js';
 
 /** Name of the secret in the database, from which the keys for join tokens, page cursors and sessions are derived. */
@@ -63,6 +64,12 @@ export class AccessControl implements OnApplicationShutdown {
     if (this.configuration.access === null) return true;
     if (credential === undefined) return false;
     return 'keyHash' in credential ? this.keys.isInForce(credential.keyHash) : credential.expiresAtMs > this.clock.nowMs();
+  }
+
+  /** The API key or token of an authenticated request, from its header or its session. Empty while access control is off. */
+  secretOf(headers: IncomingHttpHeaders): string {
+    if (this.guarding === null) return '';
+    return hasCredential(headers) ? credentialOf(headers) : (this.sessions.keyOf(sessionsIn(headers.cookie)) ?? '');
   }
 
   onApplicationShutdown(): Promise<void> {

@@ -55,15 +55,12 @@ export class ApiKeys implements CredentialSource {
     await this.task?.stop();
   }
 
-  find(key: string): Principal | null | Promise<Principal | null> {
-    return this.findByHash(hashOfKey(key));
-  }
-
   /**
    * An unknown key may be new, created at another node. So the table is read again before it is rejected, but at most once a second.
    * Throws `ApiError` `not_ready` or `store_unavailable` if the table could not be read: clients retry after these, but not after a 401.
    */
-  findByHash(keyHash: string): Principal | null | Promise<Principal | null> {
+  find(key: string): Principal | null | Promise<Principal | null> {
+    const keyHash = hashOfKey(key);
     const found = this.findKnown(keyHash);
     if (found !== null) return found;
     if (!this.mayRefresh()) return this.reject();

@@ -53,7 +53,7 @@ function ownAuthorizationOf({ authorization }: IncomingHttpHeaders): string | un
 }
 
 /** Reads the API key or token from `authorization: Bearer ...` or `x-api-key`. */
-function credentialOf(headers: IncomingHttpHeaders): string {
+export function credentialOf(headers: IncomingHttpHeaders): string {
   const authorization = ownAuthorizationOf(headers);
   const apiKey = headers['x-api-key'];
   if (authorization !== undefined && apiKey !== undefined) {

@@ -3,8 +3,8 @@
  * cookies and page cursors.
  */
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
+import { hashOfKey } from '../../configuration/index.js';
 import { ApiError } from '../errors.js';
-import type { ApiKeys } from './api-keys.js';
 import type { CredentialSource, Principal } from './principal.js';
 
 /** The prefix of session cookie names. An older build used it as the whole name. */
@@ -14,13 +14,16 @@ const SESSION_LASTS_MS = 12 * 3_600_000;
 const MAX_SESSIONS = 50;
 
 interface SessionContent {
+  /** Absent in the sessions of 0.8.0 and earlier, which a reader of the database could have made. */
+  readonly key?: string;
+  /** Only nodes of those versions read it, during a rolling update. */
   readonly keyHash: string;
   readonly untilMs: number;
 }
 
 /**
- * The cookie itself holds the session, encrypted: the hash of the key, and when the session expires. So no table is needed, every node
- * accepts it, and it ends when the key is revoked.
+ * The cookie itself holds the session, encrypted: the API key, and when the session expires. So no table is needed, every node accepts it,
+ * and it ends when the key is revoked. The key's hash would prove nothing, because the database has both it and the cipher's secret.
  */
 export class Sessions {
   private cipher: Cipher | null = null;
@@ -28,7 +31,7 @@ export class Sessions {
   private cookieName = COOKIE;
 
   constructor(
-    private readonly keys: Pick<ApiKeys, 'findByHash'>,
+    private readonly keys: CredentialSource,
     private readonly clock: { readonly nowMs: () => number },
   ) {}
 
@@ -39,8 +42,8 @@ export class Sessions {
   }
 
   /** Returns the header `set-cookie` of a new session for the principal of this key. Throws `ApiError` `not_ready` before `open`. */
-  begin(keyHash: string, isSecure: boolean): string {
-    const content: SessionContent = { keyHash, untilMs: this.clock.nowMs() + SESSION_LASTS_MS };
+  begin(key: string, isSecure: boolean): string {
+    const content: SessionContent = { key, keyHash: hashOfKey(key), untilMs: this.clock.nowMs() + SESSION_LASTS_MS };
     return cookie(this.cookieName, this.openedCipher().encrypt(JSON.stringify(content)), isSecure);
   }
 
@@ -54,13 +57,22 @@ export class Sessions {
    * `not_ready`, because a 401 would make the console ask the user to sign in again.
    */
   find(sessions: readonly string[]): ReturnType<CredentialSource['find']> {
-    const cipher = this.openedCipher();
-    const text = sessions.map((session) => cipher.decrypt(session)).find((one) => one !== null) ?? null;
-    if (text === null) return null;
-    const { keyHash, untilMs } = JSON.parse(text) as SessionContent;
-    if (untilMs <= this.clock.nowMs()) return null;
-    const owner = this.keys.findByHash(keyHash);
+    const content = this.contentOf(sessions);
+    if (content?.key === undefined) return null;
+    const { key, untilMs } = content;
+    const owner = this.keys.find(key);
     return owner instanceof Promise ? owner.then((found) => endingBy(untilMs, found)) : endingBy(untilMs, owner);
+  }
+
+  /** The API key with which the user of a request has signed in. */
+  keyOf(sessions: readonly string[]): string | undefined {
+    return this.contentOf(sessions)?.key;
+  }
+
+  private contentOf(sessions: readonly string[]): SessionContent | undefined {
+    const cipher = this.openedCipher();
+    const contents = sessions.flatMap((session) => cipher.decrypt(session) ?? []).map((text) => JSON.parse(text) as SessionContent);
+    return contents.find(({ key, untilMs }) => key !== undefined && untilMs > this.clock.nowMs());
   }
 
   private openedCipher(): Cipher {
