@@ -136,7 +136,7 @@ export const rooms = {
   'admin/approvals': [...heart, 'admin/actions'],
   'admin/audit': heart,
   'admin/console': heart,
-  'admin/erasure': heart,
+  'admin/erasure': [...heart, 'admin/search'],
   'admin/events': heart,
   'admin/flows': [...heart, 'admin/participants'],
   'admin/jobs': [...heart, 'admin/actions', 'admin/search'],
@@ -196,7 +196,7 @@ const clientRooms = {
   http: ['http', 'client-options', 'errors', 'requests', 'transaction-result'],
   global: [
     ...['global', 'compat', 'http/requester', 'http/responses'],
-    ...['assent-client', 'builders', 'client-options', 'errors', 'requests', 'transaction-result'],
+    ...['assent-client', 'builders', 'client-options', 'errors', 'requests', 'tags', 'transaction-result'],
   ],
 };
 

@@ -1,6 +1,6 @@
 /** During a rolling upgrade or downgrade, the requests of one TCC order reach released and current engines in any sequence. */
 import { noHints } from '@assent/engine';
-import { noFailpoints } from '@assent/protocol';
+import { type Definition, noFailpoints } from '@assent/protocol';
 import { commitPivot, triedOrder } from '../../libs/engine/test/commit-pivot.js';
 import { RecordingMonitor } from '../../libs/engine/test/recording-monitor.js';
 import { branch, initiatorTcc } from '../../libs/engine/test/requests.js';
@@ -39,11 +39,12 @@ async function startNode(world: TroubledWorld, nodeName: Age, { Engine, MemoryTr
   return { engine, crash: () => clock.stop() };
 }
 
-async function anOrder(released: Build, begunAt: Age) {
+async function anOrder(released: Build, begunAt: Age, more: Partial<Definition> = {}) {
   const world = aTroubledWorld();
   const nodes = { old: await startNode(world, 'old', released), new: await startNode(world, 'new', currentBuild) };
   await world.clock.advance(1_000);
-  await world.clock.settled(nodes[begunAt].engine.begin(initiatorTcc('g')));
+  const start = initiatorTcc('g');
+  await world.clock.settled(nodes[begunAt].engine.begin({ ...start, definition: { ...start.definition, ...more } }));
   const register = (age: Age, id: string) => nodes[age].engine.register('g', { branch: branch(id, { hash: id }), waitMs: 30_000 });
   const promptly = <Value>(request: Promise<Value>) => world.clock.settled(request, PROMPTLY_MS);
   const decide = async (age: Age, op: 'confirm' | 'cancel', branches = ids) => {
@@ -86,6 +87,14 @@ for (const [version, commit] of Object.entries(releases)) {
       await promptly(Promise.all(twelve.map((id, index) => register(ages[index % 2]!, id))));
       const end = await decide(age, 'confirm', twelve);
       expect(end).toEqual(eachCalledOnce('confirm', twelve));
+    });
+
+    it('keep the tags of an order whose branches and decision go to the old one', async () => {
+      const { world, register, promptly, decide } = await anOrder(released, 'new', { tags: ['customer:ada'] });
+      for (const id of ids) await promptly(register('old', id));
+      const end = await decide('old', 'confirm');
+      expect(end).toEqual(eachCalledOnce('confirm'));
+      expect(JSON.parse(world.row('g').definition)).toMatchObject({ tags: ['customer:ada'] });
     });
 
     it('need no takeover if the current one dies between two tries', async () => {

@@ -1,7 +1,7 @@
 /** Finding the members of a family of sagas, and sagas by their function or signal, on every adapter. The rows come from a real engine. */
 import { everyTransaction, type SearchFilter, type SearchPosition, type StoredTransaction } from '@assent/engine';
 import { withFamilies } from '../../apps/coordinator/src/admin/search/families.js';
-import { findPage } from '../../apps/coordinator/src/admin/search/list-query.js';
+import { findPage } from '../../apps/coordinator/src/admin/search/find-page.js';
 import { Family, gidAt } from '../../libs/engine/test/family.js';
 import { aBegin, anAttention, Node } from './support/rows.js';
 import { describeEveryStore } from './support/stores.js';

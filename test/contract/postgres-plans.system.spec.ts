@@ -3,7 +3,7 @@
  * reveal nothing, and PostgreSQL has no hints that a test could check instead.
  */
 import { everyTransaction, type SearchFilter, type SearchPosition } from '@assent/engine';
-import { type OpenedStore, openTransactionStore, readEndedBefore, readStoreStats } from '@assent/store';
+import { deleteStrayTags, type OpenedStore, openTransactionStore, readEndedBefore, readStoreStats } from '@assent/store';
 import pg from 'pg';
 import { AlertCandidates } from '../../apps/coordinator/src/admin/alerts/alert-tables.js';
 import { Minutes, readDrivingNodes } from '../../apps/coordinator/src/admin/participants/node-reports.js';
@@ -11,6 +11,7 @@ import { SqlTransactionHistory } from '../../apps/coordinator/src/admin/reconcil
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
 import { packBatch } from '../../libs/store/src/postgres/batch.js';
 import { FLUSH_PROCEDURE } from '../../libs/store/src/postgres/procedure.js';
+import { hashOfTag } from '../../libs/store/src/tags.js';
 import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
 import { aBegin, aCommand, anAttempt, anAttention, anAudit, anUpdate, bits63, Node } from './support/rows.js';
 
@@ -29,12 +30,17 @@ const history = (from: number, to: number) => `INSERT INTO global_transaction
 SELECT 'tx-' || lpad(n::text, 6, '0'), CASE WHEN n % 5000 = 0 THEN 'aborted' ELSE 'committed' END, 'saga', false, false, 2, 1, 'checkout',
   'order-' || n, 'local', '', '{"branches":[]}', '', n, n FROM generate_series(${from}, ${to}) n`;
 
+/** Five transactions have the customer's tag, and all others one that they share. */
+const tags = (from: number, to: number) => `INSERT INTO transaction_tag SELECT n, 'tx-' || lpad(n::text, 6, '0'),
+  CASE WHEN n % 20000 = 7 THEN '${hashOfTag('customer:ada')}' ELSE '${hashOfTag('shop:main')}' END,
+  CASE WHEN n % 20000 = 7 THEN '${hashOfTag('ada')}' ELSE '${hashOfTag('main')}' END FROM generate_series(${from}, ${to}) n`;
+
 /** What the planner last saw of the tables. */
 const staleness: readonly (readonly [string, readonly string[]])[] = [
   ['no statistics', []],
   ['statistics of empty tables', ['VACUUM ANALYZE']],
   ['statistics of tables that were emptied', [history(1, 500), 'DELETE FROM global_transaction', 'VACUUM ANALYZE']],
-  ['statistics of a thousand transactions', [history(ROWS + 1, ROWS + 1_000), 'VACUUM ANALYZE']],
+  ['statistics of a thousand transactions', [history(ROWS + 1, ROWS + 1_000), tags(ROWS + 1, ROWS + 1_000), 'VACUUM ANALYZE']],
 ];
 
 interface Plan {
@@ -77,7 +83,7 @@ class Database {
     const event = { gid, version: 2, name: 'checkout', status: 'committed', body: '{}', atMs: 1 } as const;
     const sideRows = { attempts: [anAttempt(gid)], audit: [anAudit(gid)], events: [event], applied: [{ id: command.id, gid }] };
     for (const content of [
-      { begins: [aBegin(gid, node.incarnation)], attention: [{ gid, rows: [anAttention()] }], commands: [command] },
+      { begins: [aBegin(gid, node.incarnation, { tags: ['order:7'] })], attention: [{ gid, rows: [anAttention()] }], commands: [command] },
       { updates: [anUpdate(gid, node.incarnation)], attention: [{ gid, rows: [] }], ...sideRows },
     ]) {
       const call = `CALL ${FLUSH_PROCEDURE}('assent', '2000', $1, $2, $3, $4, NULL, NULL, NULL, NULL)`;
@@ -119,6 +125,10 @@ const cheap: readonly Use[] = [
   ],
   ['the keys of a reconciliation', ({ dataSource, store }) => new SqlTransactionHistory(dataSource, store).readKeys(range, null, 100)],
   ['emptying old transactions', ({ dataSource }) => new Retention(dataSource, { keepFinishedMs: 1, retentionMs: 1 }).purge('empty', 10)],
+  [
+    'finding stray tags',
+    ({ dataSource }) => deleteStrayTags(dataSource.manager, { after: { createdAtMs: 0, gid: '' }, beforeMs: ROWS, limit: 20 }),
+  ],
   ['deleting old transactions', ({ dataSource }) => new Retention(dataSource, { keepFinishedMs: 1, retentionMs: 1 }).purge('delete', 5)],
 ];
 
@@ -138,6 +148,10 @@ const searches: readonly (readonly [string, Partial<SearchFilter>, SearchPositio
   ['a business key', { businessKey: 'order-777' }, null, FEW_PAGES],
   ['a term', { term: { gids: [gidOf(777)], businessKey: 'Order-777' } }, null, FEW_PAGES],
   ['a key prefix', { term: { gids: [], businessKey: 'ORDER-7777', isKeyPrefix: true } }, null, FEW_PAGES],
+  ['a tag', { tag: 'customer:ada' }, null, FEW_PAGES],
+  ['the value of a tag', { tagOrValue: 'ada' }, null, FEW_PAGES],
+  ['a tag that nearly all have', { tag: 'shop:main' }, middle, 2 * WINDOW_PAGES],
+  ['a term without a tag', { term: { gids: [], businessKey: 'order-777' }, exceptTagOrValue: 'order-777' }, null, FEW_PAGES],
   ['what needs attention', { attention: 'any' }, null, FEW_PAGES],
   ['a name that no transaction has', { name: 'unknown' }, middle, WINDOW_PAGES],
 ];
@@ -156,6 +170,7 @@ describeOnPostgres('the plans', (server) => {
       for (const statement of preparation) await client.query(statement);
       await database.flushEverything('while-small');
       await client.query(history(1, ROWS));
+      await client.query(tags(1, ROWS));
       const { node } = database;
       const newest = { createdAtMs: ROWS + 2_000 };
       const begins = [

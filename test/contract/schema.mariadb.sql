@@ -480,6 +480,16 @@ CREATE TABLE `transaction_lock` (
   PRIMARY KEY (`id`)
 ) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 
+CREATE TABLE `transaction_tag` (
+  `created_at` bigint(20) NOT NULL,
+  `gid` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  `tag_hash` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  `value_hash` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+  PRIMARY KEY (`created_at`,`gid`,`tag_hash`),
+  KEY `by_tag` (`tag_hash`,`created_at`,`gid`),
+  KEY `by_value` (`value_hash`,`created_at`,`gid`)
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
+
 CREATE TABLE `transaction_text` (
   `gid` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
   `hash` varchar(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,

@@ -497,6 +497,18 @@ CREATE TABLE transaction_lock (
   PRIMARY KEY (id)
 ) STRICT;
 
+CREATE TABLE transaction_tag (
+  created_at INTEGER NOT NULL,
+  gid TEXT NOT NULL,
+  tag_hash TEXT NOT NULL,
+  value_hash TEXT NOT NULL,
+  PRIMARY KEY (created_at, gid, tag_hash)
+) STRICT;
+
+CREATE INDEX transaction_tag_by_tag ON transaction_tag (tag_hash, created_at, gid);
+
+CREATE INDEX transaction_tag_by_value ON transaction_tag (value_hash, created_at, gid);
+
 CREATE TABLE transaction_text (
   gid TEXT NOT NULL,
   hash TEXT NOT NULL,

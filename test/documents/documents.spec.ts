@@ -71,7 +71,7 @@ describe('The documentation of the API', () => {
 
   it('has examples that are accepted unchanged', async () => {
     const administered =
-      /^\/v1\/(keys|approvals|approval-rules|escalation-rules|alerts|reconciliations|recovery|findings|signals)\b|\/(retire|retry|erase)$/;
+      /^\/v1\/(keys|approvals|approval-rules|escalation-rules|alerts|reconciliations|recovery|findings|signals|erasures)\b|\/(retire|retry|erase)$/;
     const all = [...apiDocument().matchAll(/curl -s localhost:4100(\S+) [^']*'content-type: application\/json'[^']*-d '([^']*)'/g)];
     // Examples of administration, and the signal that searches for its saga, are sent to a complete coordinator in other suites.
     const sent = all.filter(([, path = '']) => !administered.test(path));

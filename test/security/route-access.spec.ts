@@ -97,6 +97,7 @@ const table: Readonly<Record<string, 'public' | readonly string[]>> = {
   'GET /v1/retention': readers,
   'POST /v1/retention/run': ['admin'],
   'POST /v1/transactions/:gid/erase': ['admin'],
+  'POST /v1/erasures': ['admin'],
   'GET /v1/registry': readers,
   // Asks for the signature of the participant instead.
   'POST /v1/registry/announcements': 'public',

@@ -7,6 +7,8 @@ export interface ListQuery {
   readonly name?: string;
   /** The business key. */
   readonly key?: string;
+  /** One whole tag, such as `customer:42`. */
+  readonly tag?: string;
   readonly pattern?: PatternName;
   /** The name of a saga function. */
   readonly saga?: string;
@@ -57,7 +59,7 @@ const time = {
 
 /** Throws `OptionError` for an invalid filter. */
 export function listPathOf(query: ListQuery): string {
-  const texts = { name: text, key: text, pattern: text, saga: text, order: text, cursor: text };
+  const texts = { name: text, key: text, tag: text, pattern: text, saga: text, order: text, cursor: text };
   checkOptions<ListQuery>('list', query, {
     ...texts,
     status: oneOrMore,

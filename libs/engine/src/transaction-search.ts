@@ -52,6 +52,11 @@ export interface SearchFilter {
   readonly signal: string | null;
   /** Only the transactions that were started with a lock of this name, by any principal. There is no index for it. */
   readonly lock: string | null;
+  /** Only the transactions with this tag. */
+  readonly tag: string | null;
+  /** Only the transactions that have this text as a tag or as the value of a tag, and only those that do not. */
+  readonly tagOrValue: string | null;
+  readonly exceptTagOrValue: string | null;
   /** Only these transactions. */
   readonly gids: readonly string[];
   readonly term: SearchTerm | null;
@@ -109,10 +114,18 @@ export const everyTransaction: SearchFilter = {
   saga: null,
   signal: null,
   lock: null,
+  tag: null,
+  tagOrValue: null,
+  exceptTagOrValue: null,
   gids: [],
   term: null,
   traceId: null,
 };
+
+/** True if the search reads the index of tags, in the order of start times, because nothing else in the filter names its transactions. */
+export function isByTag({ tag, tagOrValue, gids, term }: SearchFilter): boolean {
+  return (tag !== null || tagOrValue !== null) && gids.length === 0 && term === null;
+}
 
 /** The last transaction that a page examined. */
 export interface SearchPosition {
@@ -124,7 +137,7 @@ export interface SearchPosition {
 
 export interface SearchRequest {
   readonly filter: SearchFilter;
-  /** Sorts by start time. Searches with `attention`, `gids` or `term` sort by gid instead, which is the same order for UUIDv7 gids. */
+  /** Sorts by start time. Searches with `gids`, `term`, or `attention` without a tag sort by gid, as UUIDv7 gids do by time. */
   readonly order: 'newest' | 'oldest';
   /** The position after which the page starts, or `null` for the first page. */
   readonly after: SearchPosition | null;
@@ -195,8 +208,8 @@ export interface Relative extends Pick<StoredTransaction, 'gid' | 'businessKey' 
 /** All methods throw `StoreUnavailableError` while the database is unavailable. They take no locks and examine a limited number of rows. */
 export interface TransactionSearch {
   /**
-   * Returns one page of matching transactions. Indexes: primary, (created_at, gid), (aborted_at, gid), (business_key), or the primary and
-   * (participant) indexes of `attention`.
+   * Returns one page of matching transactions. Indexes: primary, (created_at, gid), (aborted_at, gid), (business_key), those of
+   * `transaction_tag`, or the primary and (participant) indexes of `attention`.
    */
   page(request: SearchRequest): Promise<SearchPage>;
   /** Counts the transactions that match the filter. Uses the same indexes as `page`. */

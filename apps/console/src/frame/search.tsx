@@ -1,4 +1,4 @@
-/** The search field in the top bar. It opens the list of transactions with the business key, gid or trace id that the user has typed. */
+/** The search field in the top bar. It opens the list of transactions with the business key, tag, gid or trace id that the user has typed. */
 import { useState } from 'react';
 import { useLocation } from 'wouter';
 import { Icon } from '../parts/icon.js';
@@ -19,7 +19,7 @@ export function Search() {
         <Icon shape="search" />
         <input
           type="search"
-          placeholder="Key, gid or trace id"
+          placeholder="Key, tag, gid or trace id"
           aria-label="Find a transaction"
           aria-keyshortcuts="/"
           value={text}

@@ -31,6 +31,7 @@ const VERBS: Readonly<Record<string, string>> = {
   'job-create': 'started',
   'job-stop': 'stopped',
   'job-retry': 'retried',
+  'job-erase-tag': 'erased the tag of',
   'policy-create': 'created the policy',
   'policy-change': 'changed the policy',
   'policy-retire': 'retired the policy',

@@ -5,6 +5,7 @@ import {
   AttentionEntity,
   CommandEntity,
   databaseNow,
+  deleteTags,
   dialectOf,
   GlobalTransactionEntity,
   inChunks,
@@ -250,7 +251,10 @@ async function setAside(manager: EntityManager, gids: readonly string[], keepBef
   for (const { gid } of [...asleep, ...pausedOrOld]) await holdDeadline(manager, gid, nowMs);
   const paused = kept.map(({ gid }) => gid);
   const deleted = gids.filter((gid) => !paused.includes(gid));
-  if (deleted.length > 0) for (const table of tables) await manager.delete(table, { gid: In(deleted) });
+  if (deleted.length === 0) return paused;
+  const among = { gid: In(deleted) };
+  await deleteTags(manager, await manager.find(GlobalTransactionEntity, { select: { gid: true, createdAtMs: true }, where: among }));
+  for (const table of tables) await manager.delete(table, among);
   return paused;
 }
 

@@ -2,7 +2,8 @@
 import { everyTransaction, type SearchFilter } from '@assent/engine';
 import type { Status } from '@assent/protocol';
 import type { FastifyReply } from 'fastify';
-import { fillPage, readCursor, writeCursor } from '../admin/search/list-query.js';
+import { fillPage } from '../admin/search/find-page.js';
+import { readCursor, writeCursor } from '../admin/search/list-query.js';
 import { creatorFilterOf, type Ownership, principalOf } from '../rest/access/index.js';
 import type { StoreHandle } from '../rest/handles.js';
 import { DtmError, failure } from './answers.js';

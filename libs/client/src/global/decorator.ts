@@ -12,6 +12,7 @@ import { checkOptions, type OptionRule, trueOrFalse } from '@assent/protocol';
 import { AssentClient } from '../assent-client.js';
 import { refuseUnknownOptions } from '../client-options.js';
 import { checkWaiting } from '../requests.js';
+import { type TagsOfCall, tagsOfCall } from '../tags.js';
 import { joinableScope } from './choose-scope.js';
 import type { GlobalTransaction as RunningTransaction } from './global-transaction.js';
 import type { IdempotencyKey } from './idempotency.js';
@@ -25,7 +26,8 @@ import { refuseIfUncarried } from './units/index.js';
  */
 export type GlobalTransaction<C extends ContractMap<C>> = RunningTransaction<C>;
 
-export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOptions, 'gid' | 'key' | 'idempotencyKey' | 'onRepeat'> {
+export interface GlobalTransactionMethodOptions
+  extends Omit<GlobalTransactionOptions, 'gid' | 'key' | 'tags' | 'idempotencyKey' | 'onRepeat'> {
   /** The name of the transaction. Defaults to the name of the method, or to `Class.method` with `idempotencyKey`. */
   readonly name?: string;
   /**
@@ -39,15 +41,25 @@ export interface GlobalTransactionMethodOptions extends Omit<GlobalTransactionOp
    * With `'run'`, the method runs again instead. By default, the call gets the final error `already_decided`.
    */
   readonly onRepeat?: ((this: never, ...parameters: never[]) => unknown) | 'run' | undefined;
+  /**
+   * Derives the transaction's tags, such as `customer:42`, from the method's arguments. If the function throws, the transaction starts
+   * without tags. It is ignored if the method joins a transaction.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: programs assign these options and a builder's, whose tags are a list, to each other.
+  readonly tags?: any;
   /** The name of the class property that holds the client. It can be omitted if exactly one property holds an `AssentClient`. */
   readonly client?: string;
 }
+
+/** Lets the compiler check tags that are written in the call. */
+type WrittenOptions = Omit<GlobalTransactionMethodOptions, 'tags'> & { readonly tags?: TagsOfCall | readonly string[] | undefined };
 
 /** The type leaves out `gid` and `key`, but both take effect. */
 const methodOptions = {
   name: {},
   client: {},
   ...transactionOptions,
+  tags: { method: true },
   idempotencyKey: { method: true },
   onRepeat: {},
 } satisfies OptionTable<GlobalTransactionMethodOptions>;
@@ -82,10 +94,10 @@ type Method = (this: object, ...parameters: unknown[]) => Promise<unknown>;
  * }
  * ```
  */
-export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}): MethodDecorator {
+export function GlobalTransaction(options: WrittenOptions = {}): MethodDecorator {
   return (_prototype, methodName, descriptor) => {
-    const given: GlobalTransactionMethodOptions = { ...options, ...readOptions(methodOptions, options) };
-    const { name, client: property, idempotencyKey, onRepeat, ...passedOn } = given;
+    const given: WrittenOptions = { ...options, ...readOptions(methodOptions, options) };
+    const { name, client: property, tags, idempotencyKey, onRepeat, ...passedOn } = given;
     const { isFailure, commitsOnReturn } = passedOn;
     const joiner = { name: String(methodName), isFailure };
     const owner = `@GlobalTransaction() on ${joiner.name}`;
@@ -114,7 +126,8 @@ export function GlobalTransaction(options: GlobalTransactionMethodOptions = {}):
       methodNames.set(work, fullName);
       // The name tells the users of a key apart, and the methods of all cqrs handlers are called `execute`.
       const defaultName = key ? fullName : joiner.name;
-      const { value } = await client.globalTransaction(name ?? defaultName, work, { ...passedOn, ...key, ...repeat });
+      const tagged = tags && { tags: tagsOfCall(name ?? defaultName, tags, parameters) };
+      const { value } = await client.globalTransaction(name ?? defaultName, work, { ...passedOn, ...tagged, ...key, ...repeat });
       return value;
     };
     copyMetadata(method, wrapped);

@@ -3,7 +3,7 @@
  * after the one before was seen aborted and not final.
  */
 import { BusinessRejection, gidsOfKey, isErrorOf, rejectionFrom4xx, type ServiceSettings, WarningThrottle } from '@assent/context';
-import { lineOf, OptionError } from '@assent/protocol';
+import { OptionError, searchKeyOf } from '@assent/protocol';
 import { AssentError, AssentRequestError, AssentUnavailableError, EARLIER_RUN_UNFINISHED } from '../errors.js';
 import { hasCommitted } from '../http/responses.js';
 import type { BeginRequest, BuiltRequest, Commands } from '../requests.js';
@@ -16,9 +16,6 @@ const DECISION_WAIT_MS = 30_000;
 const CANCEL_WAIT_MS = 5_000;
 /** A call gives up once other calls have started this many runs ahead of it. */
 const MAX_OVERTAKES = 100;
-
-/** The content of stored start requests depends on this length, so it must never change. */
-const SEARCH_KEY_CHARACTERS = 64;
 
 /** What a template makes of a missing value or an object. Different orders would share such a key. */
 const ACCIDENTAL_TEXT = /\[object |(?<![\p{L}\p{N}])(?:undefined|null|NaN)$/u;
@@ -118,12 +115,6 @@ async function findLastRun(exists: (run: number) => Promise<boolean>): Promise<n
     else absent = middle;
   }
   return present;
-}
-
-/** Returns the start of the text as the coordinator accepts it: in one line, and without lone surrogates. */
-function searchKeyOf(text: string): string | undefined {
-  const start = [...text].slice(0, SEARCH_KEY_CHARACTERS).join('');
-  return lineOf(start.replace(/\p{Cs}/gu, ' ')) || undefined;
 }
 
 function rethrowConflict(error: unknown): never {

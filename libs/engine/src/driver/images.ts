@@ -202,6 +202,7 @@ function writeBegin(active: ActiveTransaction, image: Image, batch: Batch, owner
     createdBy: tx.createdBy,
     contentHash: active.contentHash,
     createdAtMs: tx.createdAtMs,
+    tags: tx.definition.tags,
   });
 }
 

@@ -57,7 +57,7 @@ export class Batch {
 
   begin(row: BeginRow): void {
     this.begins.push(row);
-    this.chars += ROW_OVERHEAD + row.definition.length + row.progress.length;
+    this.chars += ROW_OVERHEAD * (1 + (row.tags?.length ?? 0)) + row.definition.length + row.progress.length;
   }
 
   update(row: RowUpdate): void {

@@ -35,7 +35,7 @@ export function childGidOf(parent: Gid, step: BranchId): Gid {
 export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 'createdAtMs'> & { readonly definition: Definition } {
   const index = parent.graph.indexOf.get(step)!;
   const { endpoint, payload, child, key = null, signalsFrom, isDetached, lock } = parent.definition.branches[index]!;
-  const { policy, trace, code } = parent.definition;
+  const { policy, trace, code, tags } = parent.definition;
   const isHeld = endOpOf(parent, index, 'abort') !== null;
   const bound = bindsChild(parent, index) && { isBound: true as const };
   const origin = { gid: parent.gid, step, isHeld, depth: (code?.parent?.depth ?? 0) + 1, ...(isDetached && { isDetached }), ...bound };
@@ -51,6 +51,7 @@ export function childBeginOf(parent: Transaction, step: BranchId): Omit<Origin, 
     code: { endpoint: { ...endpoint }, payload, notes: [], journal: true, parent: origin, ...senders, ...offers },
     ...(trace !== undefined && { trace }),
     ...(lock && { lock }),
+    ...(tags && { tags }),
     branches: [],
   };
   const name = 'contract' in endpoint ? endpoint.contract : parent.name;

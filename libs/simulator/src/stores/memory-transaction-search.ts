@@ -6,6 +6,7 @@ import {
   type FoundTransaction,
   formsOf,
   isAbortedBy,
+  isByTag,
   linksIn,
   MAX_LISTED_IMAGE,
   type Relative,
@@ -19,7 +20,7 @@ import {
   type TransactionSearch,
   type WaitingCounts,
 } from '@assent/engine';
-import { type Attention, type Definition, type Recovery, recoveryOf, type Status } from '@assent/protocol';
+import { type Attention, type Definition, normalTag, type Recovery, recoveryOf, type Status, valueOfTag } from '@assent/protocol';
 import type { MemoryDatabase } from '@assent/testing/memory';
 
 const MAX_GROUPS = 1_000;
@@ -90,7 +91,7 @@ export class MemoryTransactionSearch implements TransactionSearch {
 
   private found(filter: SearchFilter): readonly StoredTransaction[] {
     return [...this.database.transactions.values()]
-      .filter((row) => this.matches(row, filter) && isSuchSaga(row, filter))
+      .filter((row) => this.matches(row, filter) && isSuchSaga(row, filter) && hasSuchTags(row, filter))
       .toSorted((a, b) => newestFirst(a, b, filter));
   }
 
@@ -139,6 +140,17 @@ function isSuchSaga(row: StoredTransaction, { parent, saga, signal }: SearchFilt
   );
 }
 
+function hasSuchTags(row: StoredTransaction, { tag, tagOrValue, exceptTagOrValue }: SearchFilter): boolean {
+  if (tag === null && tagOrValue === null && exceptTagOrValue === null) return true;
+  const { tags = [] } = JSON.parse(row.definition) as Definition;
+  const texts = [...tags, ...tags.map(valueOfTag)];
+  return (
+    (tag === null || tags.includes(normalTag(tag))) &&
+    (tagOrValue === null || texts.includes(normalTag(tagOrValue))) &&
+    (exceptTagOrValue === null || !texts.includes(normalTag(exceptTagOrValue)))
+  );
+}
+
 function asksFor(one: Attention, { attention, participant, errorCode, op, cause, recovery, stuckIn, step }: SearchFilter): boolean {
   return (
     (attention === 'any' || one.kind === attention) &&
@@ -174,8 +186,9 @@ function involves(row: StoredTransaction, { participant, errorCode }: SearchFilt
 }
 
 /** `attention` and named transactions are read in the order of their gid. */
-function keyTime(row: StoredTransaction, { attention, gids, term }: SearchFilter): number {
-  return attention === null && gids.length === 0 && term === null ? row.createdAtMs : 0;
+function keyTime(row: StoredTransaction, filter: SearchFilter): number {
+  const { attention, gids, term } = filter;
+  return isByTag(filter) || (attention === null && gids.length === 0 && term === null) ? row.createdAtMs : 0;
 }
 
 function newestFirst(a: StoredTransaction, b: StoredTransaction, filter: SearchFilter): number {

@@ -19,7 +19,7 @@ import {
   standaloneAudit,
   transactionText,
 } from './sql/side-rows.js';
-import { begin, groupKey, shapeOf, type UpdateShape, updateEach, updateGroup } from './sql/transactions.js';
+import { begin, groupKey, shapeOf, tags, type UpdateShape, updateEach, updateGroup } from './sql/transactions.js';
 
 export interface FlushPacket {
   readonly sql: string;
@@ -64,7 +64,7 @@ export function packFlush(batch: FlushBatch, maxBytes: number): FlushPacket {
     ...batch.declarations.flatMap(declare),
     ...(batch.begins.length === 0 ? [] : [{ sql: begin(batch.begins, batch.flush, batch.fence.incarnation) }]),
     ...updateAll(batch),
-    ...[...sideRows(batch), ...standaloneRows(batch), ...commandRows(batch)].map((sql) => ({ sql })),
+    ...[...tags(batch.begins), ...sideRows(batch), ...standaloneRows(batch), ...commandRows(batch)].map((sql) => ({ sql })),
     { sql: 'COMMIT' },
   ];
   const sql = statements.map((statement) => statement.sql).join(';');

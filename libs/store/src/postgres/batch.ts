@@ -12,6 +12,7 @@ import {
   UnstorableError,
   writtenGids,
 } from '../rows.js';
+import { tagRowsOf } from '../tags.js';
 import { escapeNul } from './values.js';
 
 function id(value: string): string {
@@ -127,6 +128,7 @@ export function packBatch(batch: FlushBatch): string {
   const parts = {
     declarations: batch.declarations,
     begins: sorted(batch.begins).map(beginRow),
+    tags: batch.begins.flatMap(tagRowsOf).map((row) => ({ gid: row.gid, at: row.createdAtMs, tag: row.tagHash, value: row.valueHash })),
     updates: sorted(batch.updates).map(updateRow),
     cleared: [...batch.attention.map(({ gid }) => ({ gid: id(gid) })), ...flagged],
     // Of two rows with the same key, the later one is kept.

@@ -57,6 +57,10 @@ BEGIN
       ROLLBACK;
       RETURN;
     END IF;
+    IF batch ? 'tags' THEN
+      INSERT INTO transaction_tag (created_at, gid, tag_hash, value_hash)
+      SELECT d.at, d.gid, d.tag, d.value FROM ${rows('tags', 'at bigint, tag text, value text')};
+    END IF;
   END IF;
   IF batch ? 'updates' THEN
     UPDATE global_transaction g SET version = d.version + 1, flush = this, owner = d.owner, due_at = d.due_at,

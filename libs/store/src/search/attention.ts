@@ -1,7 +1,8 @@
 /** The SQL with which `SqlTransactionSearch` reads and counts the rows of `attention`, which say why transactions are not progressing. */
 import type { Recovery } from '@assent/protocol';
 import type { Dialect } from '../dialect.js';
-import { isOneOf, recoveries, type Statement } from './statements.js';
+import type { Statement } from './conditions.js';
+import { isOneOf, recoveries } from './statements.js';
 
 /** The columns that tell failures of sagas as code apart. Rows of the kind `waiting` have none of them. */
 const DETAILS = ['saga', 'step', 'error_code'];

@@ -4,11 +4,12 @@ import mysql from 'mysql2/promise';
 import { aBegin, bits63 } from '../../../../test/contract/support/rows.js';
 import { describeOnEachServer, type TestDatabase } from '../../../../test/support/databases.js';
 import { mysqlDialect } from '../dialect.js';
-import { begin } from '../mysql/sql/transactions.js';
+import { begin, tags } from '../mysql/sql/transactions.js';
 import { openTransactionStore } from '../open.js';
 import { inChunks } from '../rows.js';
 import { groupAttention, readAttentionOf } from './attention.js';
-import { countByStatus, countUnfinished, countWindow, readEndOfWindow, readFirstKeyFrom, readPage, type Statement } from './statements.js';
+import type { Statement } from './conditions.js';
+import { countByStatus, countUnfinished, countWindow, readEndOfWindow, readFirstKeyFrom, readPage } from './statements.js';
 
 const after = { createdAtMs: 700, gid: 'tx-00700' };
 const pageOf = (filter: SearchFilter, after: SearchPosition | null, order: SearchRequest['order'] = 'newest') => ({
@@ -25,6 +26,8 @@ const byPrefix = { ...everyTransaction, term: { gids: [], businessKey: 'Order-',
 const prefixPage = (position: SearchPosition | null) => ({ ...pageOf(byPrefix, position), spellings: ['Order-', 'order-'] });
 const afterKey = { ...after, businessKey: 'order-30' };
 const chosen = { ...everyTransaction, gids: ['tx-00003', 'tx-00004'] };
+const tagged = { ...everyTransaction, tag: 'customer:7' };
+const byValue = { ...everyTransaction, tagOrValue: '7' };
 
 const keyOrder = { t: 'PRIMARY', r: 'PRIMARY' };
 const statements: readonly (readonly [string, Statement, Readonly<Record<string, string>>])[] = [
@@ -50,6 +53,9 @@ const statements: readonly (readonly [string, Statement, Readonly<Record<string,
   ['the spellings of a key', readFirstKeyFrom('ORDER-', mysqlDialect), { k: 'by_business_key' }],
   ['a page by key prefix', readPage(prefixPage(null), mysqlDialect), { k: 'by_business_key', ...keyOrder }],
   ['the next page by key prefix', readPage(prefixPage(afterKey), mysqlDialect), { k: 'by_business_key', ...keyOrder }],
+  ['a page by tag', readPage(pageOf(tagged, after), mysqlDialect), { k: 'by_tag', ...keyOrder }],
+  ['a page by value', readPage(pageOf(byValue, after), mysqlDialect), { k: 'by_value', ...keyOrder }],
+  ['counts by tag', countByStatus({ filter: tagged }, mysqlDialect), { k: 'by_tag', t: 'PRIMARY' }],
   ['chosen transactions', readPage(pageOf(chosen, null), mysqlDialect), { k: 'PRIMARY', ...keyOrder }],
   ['a page of what needs attention', readPage(pageOf(waiting, after), mysqlDialect), { a: 'PRIMARY', ...keyOrder }],
   ['the longest waits', readPage(pageOf(waiting, after, 'oldest'), mysqlDialect), { a: 'PRIMARY', ...keyOrder }],
@@ -76,13 +82,16 @@ describeOnEachServer('the indexes of a search on 20,000 transactions', (server) 
     connection = await mysql.createConnection({ uri: database.url });
     const places = Array.from({ length: 20_000 }, (_, place) => place);
     const gid = (place: number) => `tx-${String(place).padStart(5, '0')}`;
-    const row = (place: number) => aBegin(gid(place), null, { createdAtMs: place, businessKey: `order-${place % 50}` });
-    for (const chunk of inChunks(places, 1_000)) await connection.query(begin(chunk.map(row), bits63(), incarnation));
+    const tagsAt = (place: number) => [`customer:${place % 500}`, 'shop:main'];
+    const row = (place: number) =>
+      aBegin(gid(place), null, { createdAtMs: place, businessKey: `order-${place % 50}`, tags: tagsAt(place) });
+    for (const rows of inChunks(places.map(row), 1_000))
+      for (const sql of [begin(rows, bits63(), incarnation), ...tags(rows)]) await connection.query(sql);
     for (const chunk of inChunks(places.slice(0, 5_000), 1_000)) {
       const rows = chunk.map((place) => `('${gid(place)}','a','parked','c','${place % 2 === 0 ? 'payment' : 'inventory'}',1)`);
       await connection.query(`INSERT INTO attention (gid, branch, kind, code, participant, since) VALUES ${rows.join(',')}`);
     }
-    await connection.query('ANALYZE TABLE global_transaction, attention');
+    await connection.query('ANALYZE TABLE global_transaction, attention, transaction_tag');
   });
   afterAll(async () => {
     await connection.end();
@@ -108,6 +117,16 @@ describeOnEachServer('the indexes of a search on 20,000 transactions', (server) 
   it('read at most one window, however few rows match', async () => {
     const page = readPage(pageOf({ ...everyTransaction, name: 'nobody' }, null), mysqlDialect);
     expect(await rowsReadBy(page)).toBeLessThan(3 * mysqlDialect.window + 100);
+  });
+
+  it.each([
+    ['one customer has', tagged],
+    ['every transaction has', { ...tagged, tag: 'shop:main' }],
+    ['is found by its value', { ...byValue, tagOrValue: 'main' }],
+    ['is combined with a search text', { ...byValue, tag: 'shop:main' }],
+    ['is combined with attention', { ...tagged, attention: 'any' as const }],
+  ])('read only the first rows of a tag that %s', async (_name, filter) => {
+    expect(await rowsReadBy(readPage(pageOf(filter, null), mysqlDialect, 200))).toBeLessThan(2_000);
   });
 
   it('read only the first keys of a prefix that every transaction has', async () => {

@@ -1,7 +1,8 @@
 /** The SQL with which `SqlTransactionSearch` reads the links between sagas, and the state of those that may be waiting for a signal. */
 import { linksIn, type Relative } from '@assent/engine';
 import type { Dialect } from '../dialect.js';
-import { isOneOf, type Statement } from './statements.js';
+import type { Statement } from './conditions.js';
+import { isOneOf } from './statements.js';
 
 /** Texts that occur in a definition only as links, because quotes are escaped inside payloads. */
 const PARENT = '"parent":{"gid":"';

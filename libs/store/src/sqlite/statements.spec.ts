@@ -8,7 +8,7 @@ import { openSqlite } from './open-sqlite.js';
 import { sqliteSql } from './statements.js';
 
 /** What reads no table, counts rows up to a bound, or reads every node there is. */
-const writes = ['begin', 'enter', 'attention', 'attempt', 'audit', 'unchained', 'recordCommand', 'event', 'text'];
+const writes = ['begin', 'tag', 'enter', 'attention', 'attempt', 'audit', 'unchained', 'recordCommand', 'event', 'text'];
 const without = ['now', 'nodes', ...writes, 'countEvents', 'countRefused'];
 
 /** What an index finds is put in order, or made distinct, afterwards: events of one moment, those of dead nodes, the waiting of one participant. */

@@ -6,6 +6,8 @@ export interface EndedTransaction {
   readonly gid: string;
   readonly name: string;
   readonly key: string | null;
+  /** Absent if the transaction has none. */
+  readonly tags?: readonly string[];
   readonly status: 'committed' | 'aborted';
   /** The return value of the saga function, for a saga that is written as code. */
   readonly result?: unknown;
@@ -19,7 +21,7 @@ export interface EndedTransaction {
 export function endedTransactionsOf(views: readonly TransactionView[]): EndedTransaction[] {
   const firsts = views.filter(({ chain }) => chain === undefined);
   const ended = firsts.map((first): EndedTransaction => {
-    const { gid, name, key } = first;
+    const { gid, name, key, tags } = first;
     const latest = first.code?.latest;
     const { status, code, decision } = views.find((view) => view.gid === latest) ?? first;
     const result = code?.call?.result;
@@ -27,6 +29,7 @@ export function endedTransactionsOf(views: readonly TransactionView[]): EndedTra
       gid,
       name,
       key,
+      ...(tags && { tags }),
       status: status === 'committed' ? status : 'aborted',
       ...(status === 'committed' && result !== undefined && { result }),
       ...(decision?.reason !== undefined && { rejection: decision.reason }),

@@ -9,7 +9,9 @@ import {
   type Definition,
   type DefinitionProblem,
   type Endpoint,
+  lacksValue,
   lockOf,
+  normalTag,
   type Policy,
   patterns,
 } from '@assent/protocol';
@@ -56,11 +58,22 @@ export function definitionOf(body: BeginBody, policy: Policy, rules: AllowedBran
     ...(body.checkBack === undefined ? {} : { checkBack: endpointOf(body.checkBack, '/checkBack', rules) }),
     ...(body.code === undefined ? {} : { code: codeOf(body.code, rules) }),
     ...(body.lock !== undefined && { lock: lockOf(body.lock) }),
+    ...(body.tags !== undefined && body.tags.length > 0 && { tags: tagsOf(body.tags) }),
     branches: branchesOf(body, rules),
   };
   const problems = checkDefinition(definition, policy);
   if (problems.length > 0) throw refusalOf(problems);
   return definition;
+}
+
+/** The schema has checked everything else. */
+function tagsOf(tags: readonly string[]): readonly string[] {
+  for (const [index, tag] of tags.entries()) {
+    const pointer = `/tags/${index}`;
+    if (lacksValue(tag))
+      throw new ApiError('invalid_request', `The tag "${tag}" lacks its value, so different customers would share it.`, { pointer });
+  }
+  return [...new Set(tags.map(normalTag))];
 }
 
 function codeOf(code: NonNullable<BeginBody['code']>, rules: AllowedBranches): Code {

@@ -1,4 +1,4 @@
-/** The Content panel: the transaction's timestamps, and a button that reveals payloads and results once the user gives a reason. */
+/** The Content panel: the transaction's tags and times, and a button that reveals payloads and results once the user gives a reason. */
 import { Link } from 'wouter';
 import type { Transaction } from '../../data/types.js';
 import { hasLocalTransaction } from '../../parts/branch-name.js';
@@ -16,6 +16,17 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
   return (
     <Panel title="Content">
       <dl className="facts">
+        {tx.tags !== undefined && (
+          <Fact term="Tags">
+            {tx.tags.map((tag) => (
+              <div key={tag}>
+                <Link href={`/transactions?tag=${encodeURIComponent(tag)}`}>
+                  <IsolatedText>{tag}</IsolatedText>
+                </Link>
+              </div>
+            ))}
+          </Fact>
+        )}
         <Fact term="Begun">
           <Moment at={tx.createdAt} asOf={asOf} />, driven by {driver === 'coordinator' && !hasPivot ? 'the coordinator' : 'its initiator'}
         </Fact>

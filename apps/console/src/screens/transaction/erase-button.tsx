@@ -20,7 +20,7 @@ function erasureOf(tx: Transaction): Change {
     title: 'Erase the data',
     subject: titleOf(tx),
     consequence:
-      'Removes the payloads, results, signals, error messages and key of this transaction, its child sagas and the sagas that it continues or that continue it. ' +
+      'Removes the payloads, results, signals, error messages, key and tags of this transaction, its child sagas and the sagas that it continues or that continue it. ' +
       'Backups, events and the services keep their copies. Your reason stays in the audit log, so do not name the person in it.',
     undo: 'Not possible. Reconciliation can no longer repair these transactions.',
     verb: 'Erase',

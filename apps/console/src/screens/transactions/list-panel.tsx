@@ -67,7 +67,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
         <Table items={items} changes={changes} asOf={asOf} chosen={chosen} choose={choose} loadMore={() => void load()} />
       )}
       {items.length === 0 && next === null && (
-        <Empty title={emptyTitle(address)}>Other views may have what you look for; “/” finds a transaction by its key, gid or trace.</Empty>
+        <Empty title={emptyTitle(address)}>Other views may have what you look for; “/” finds a transaction by its key, tag or gid.</Empty>
       )}
       {items.length === 0 && next !== null && (
         <p className="hint">None among the newest transactions. Look further: older ones may match.</p>
@@ -92,8 +92,8 @@ function Searched({ text }: { readonly text: string | null }) {
   if (text === null) return null;
   return (
     <p className="hint">
-      Searched for “<IsolatedText>{text}</IsolatedText>” as a business key or its prefix in any case, as a gid or its first 8 or more
-      characters, and as a trace id.
+      Searched for “<IsolatedText>{text}</IsolatedText>” as a business key or its prefix in any case, as a tag or its value, as a gid or its
+      first 8 or more characters, and as a trace id.
     </p>
   );
 }

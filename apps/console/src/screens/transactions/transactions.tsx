@@ -54,9 +54,12 @@ function useSingleResult(address: URLSearchParams, { loaded }: List): void {
   const isSearch = address.has('find') && address.size === 1;
   const items = isSearch ? (loaded?.items ?? []) : [];
   const ancestors = items.filter(({ root }) => !items.some(({ gid }) => gid === root?.gid));
+  const text = address.get('find') ?? '';
+  // The key 42 of one order must not hide the orders that have the tag customer:42.
+  const isByKeyOrGid = ancestors.every(({ gid, key }) => [gid, key].some((one) => one?.toLowerCase().startsWith(text.toLowerCase())));
   // Child sagas are listed after all transactions with this key, so further pages have none of those.
-  const found = loaded?.next === null || ancestors.length < items.length ? ancestors : [];
-  const candidates = found.length === 1 ? found : found.filter(({ key }) => key === address.get('find'));
+  const found = loaded?.next === null || (isByKeyOrGid && ancestors.length < items.length) ? ancestors : [];
+  const candidates = found.length === 1 ? found : found.filter(({ key }) => isByKeyOrGid && key === text);
   const gid = candidates.length === 1 ? candidates[0]!.gid : null;
   useEffect(() => {
     if (gid !== null) go(`/transactions/${gid}`, { replace: true });

@@ -6,7 +6,7 @@ import type { Cause } from '../../data/types.js';
 /** The filter parameters that the page URL may contain. They have the same names as in the REST API. */
 export const FILTERS = [
   ...(['status', 'abortedBy', 'attention', 'recovery', 'participant', 'op', 'cause', 'code', 'pattern', 'name', 'key', 'find'] as const),
-  ...(['function', 'step', 'parent', 'saga', 'signal', 'lock', 'createdBy', 'from', 'to', 'endedFrom', 'endedTo'] as const),
+  ...(['tag', 'function', 'step', 'parent', 'saga', 'signal', 'lock', 'createdBy', 'from', 'to', 'endedFrom', 'endedTo'] as const),
 ] as const;
 
 export const isTime = (filter: string) => ['from', 'to', 'endedFrom', 'endedTo'].includes(filter);

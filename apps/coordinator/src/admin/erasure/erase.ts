@@ -5,6 +5,7 @@ import {
   ApprovalRequestEntity,
   AttemptLogEntity,
   CommandEntity,
+  deleteTags,
   GlobalTransactionEntity,
   IdempotencyKeyEntity,
   inTransaction,
@@ -24,9 +25,12 @@ interface Erasure {
   readonly reason: string;
 }
 
+const GIDS = /"gid":"([^"]+)"/g;
+
 /** Erases the first of `gids` last, so that after an interruption it is still found by its key and not shown as erased. */
 export async function erase(dataSource: DataSource, gids: readonly string[], erasure: Erasure): Promise<void> {
-  await forgetResponses(dataSource, new Set(gids));
+  const erased = new Set(gids);
+  await forgetResponses(dataSource, 'transaction', (answer) => [...answer.matchAll(GIDS)].some(([, gid = '']) => erased.has(gid)));
   for (let end = gids.length; end > 0; end -= ROWS_AT_ONCE) {
     const batch = gids.slice(Math.max(0, end - ROWS_AT_ONCE), end);
     await inTransaction(dataSource, (manager) => eraseBatch(manager, batch, erasure));
@@ -37,7 +41,8 @@ export async function erase(dataSource: DataSource, gids: readonly string[], era
 
 async function eraseBatch(manager: EntityManager, gids: readonly string[], { gid: root, by, reason }: Erasure): Promise<void> {
   const among = { gid: In([...gids]) };
-  for (const row of await manager.find(GlobalTransactionEntity, { where: among, order: { gid: 'ASC' } })) {
+  const rows = await manager.find(GlobalTransactionEntity, { where: among, order: { gid: 'ASC' } });
+  for (const row of rows) {
     const { gid, version } = row;
     if (isFullyErased(row)) continue;
     // The new version makes the write of a node fail that has loaded the row before, and that would otherwise restore the data.
@@ -46,6 +51,7 @@ async function eraseBatch(manager: EntityManager, gids: readonly string[], { gid
     if (affected === 0) throw new ApiError(notErasable, `Transaction ${gid} has just been changed. Erase again.`, { gid: root });
     await recordAudit(manager, auditEntry(by, 'erase', gid, reason, { outcome: 'done', version, ...(gid !== root && { with: root }) }));
   }
+  await deleteTags(manager, rows);
   await manager.delete(TransactionTextEntity, among);
   await manager.delete(CommandEntity, among);
   await manager.update(AttemptLogEntity, among, { message: '', error: null });
@@ -65,19 +71,19 @@ function withoutData(json: string): string {
 const RESPONSES_AT_ONCE = 500;
 
 /**
- * Drops the stored responses of operator actions that show one of these transactions. A retry of such an action is then answered from the
- * audit log. The table has no index for this, but it holds only the operators' requests of one day.
+ * Drops the stored responses of operators' requests that have this member and show erased data. A retry is then answered from the audit
+ * log or the job. The table has no index for this, but it holds only the operators' requests of one day.
  */
-async function forgetResponses(dataSource: DataSource, gids: ReadonlySet<string>): Promise<void> {
+export async function forgetResponses(dataSource: DataSource, member: string, showsData: (answer: string) => boolean): Promise<void> {
   for (let after: string | undefined = ''; after !== undefined; ) {
-    const where = { actionId: MoreThan(after), answer: Like('%"transaction":%') };
+    const where = { actionId: MoreThan(after), answer: Like(`%"${member}":%`) };
     const rows: IdempotencyKeyEntity[] = await dataSource.manager.find(IdempotencyKeyEntity, {
       where,
       order: { actionId: 'ASC' },
       take: RESPONSES_AT_ONCE,
     });
     for (const { principal, name, answer } of rows) {
-      if (![...(answer ?? '').matchAll(/"gid":"([^"]+)"/g)].some(([, gid = '']) => gids.has(gid))) continue;
+      if (!showsData(answer ?? '')) continue;
       await serializedWrite(dataSource, (manager) => manager.update(IdempotencyKeyEntity, { principal, name }, { answer: null }));
     }
     after = rows[RESPONSES_AT_ONCE - 1]?.actionId;

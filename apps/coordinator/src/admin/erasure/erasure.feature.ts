@@ -1,13 +1,16 @@
-/** `POST /v1/transactions/{gid}/erase`: removes the data of a finished transaction now, instead of when retention would. */
+/** The routes that remove the data of finished transactions now, instead of when retention would: by gid, and by tag. */
 import { everyTransaction } from '@assent/engine';
+import { normalTag } from '@assent/protocol';
 import { Body, Controller, Param, Query } from '@nestjs/common';
 import { Caller, openTo, type Principal } from '../../rest/access/index.js';
 import { checked, type QueryText, readGid } from '../../rest/api/requests.js';
 import { type Feature, Route } from '../../rest/api/route.js';
-import { type BodyOf, count, type ResponseOf, reasonSchema, requestOf, text } from '../../rest/api/schemas.js';
+import { type BodyOf, count, nameSchema, type ResponseOf, reasonSchema, requestOf, text, textOrNull } from '../../rest/api/schemas.js';
 import { StoreHandle } from '../../rest/handles.js';
 import { readDryRun } from '../../rest/operator-requests.js';
+import { readCursor, writeCursor } from '../search/list-query.js';
 import { erase } from './erase.js';
+import { eraseTagged, eraseTagInJobs } from './erase-tag.js';
 import { type Members, membersOf, notErasable } from './members.js';
 
 const MAX_OTHERS = 20;
@@ -32,13 +35,35 @@ export const erasureSchema = {
   },
 } as const;
 
+const eraseTagSchema = requestOf(['tag', 'reason'], {
+  tag: { ...nameSchema, maxLength: 256, description: 'One whole tag, such as "customer:42". Case matters.' },
+  ...eraseSchema.properties,
+  cursor: { type: 'string', maxLength: 1_024, description: 'Value of `next` from the previous response.' },
+});
+
+export const tagErasureSchema = {
+  title: 'TagErasure',
+  type: 'object',
+  properties: {
+    outcome: { type: 'string', enum: ['done', 'dry_run'] },
+    transactions: { ...count, description: 'Number of transactions that this request erases.' },
+    skipped: {
+      type: 'array',
+      items: { type: 'object', properties: { gid: text, detail: text } },
+      description: 'The transactions that have the tag but cannot be erased now, each with the reason.',
+    },
+    jobs: { ...count, description: 'Number of stored jobs and dry runs from which this request removes the tag.' },
+    next: { ...textOrNull, description: 'Send this as `cursor` to continue. It is `null` when the erasure is complete.' },
+  },
+} as const;
+
 @Controller()
 class ErasureController {
   constructor(private readonly store: StoreHandle) {}
 
   @Route('POST /v1/transactions/{gid}/erase', {
     name: 'erase',
-    summary: 'Erases the payloads, results, signals and key of a finished transaction and its children',
+    summary: 'Erases the payloads, results, signals, key and tags of a finished transaction and its children',
     notes:
       'The request covers all sagas of a chain, cannot be undone, and is safe to repeat. Each erased transaction gets an audit record ' +
       'with the action `erase`, and keeps its gid, its branches and their outcomes.',
@@ -70,6 +95,29 @@ curl -s localhost:4100/v1/transactions/signup-9/erase -H 'content-type: applicat
     if (isDryRun) return { ...found, outcome: 'dry_run' };
     await erase(dataSource, members.gids, { gid, by, reason });
     return { ...found, outcome: members.remaining === 0 ? 'repeated' : 'done' };
+  }
+
+  @Route('POST /v1/erasures', {
+    name: 'eraseTag',
+    summary: 'Erases all finished transactions that have a tag',
+    notes:
+      'Each request erases a page of transactions, as `POST /v1/transactions/{gid}/erase` does. Repeat it with `cursor` until `next` is ' +
+      '`null`. The last request also removes the tag from stored jobs. If all counts are 0 and nothing is skipped, nothing has the tag.',
+    example: `curl -s localhost:4100/v1/erasures -H 'content-type: application/json' -d '{ "tag": "customer:ada", "reason": "erasure request 815" }'`,
+    access: openTo.admins,
+    body: eraseTagSchema,
+    query: { dryRun: { type: 'boolean', description: 'Same as `dryRun` in the body.' } },
+    answers: [{ status: 200, meaning: 'What this request has erased and skipped.', schema: tagErasureSchema }],
+  })
+  async eraseTag(
+    @Body(checked(eraseTagSchema)) { tag, reason, dryRun, cursor }: BodyOf<typeof eraseTagSchema>,
+    @Query() query: QueryText<'dryRun'>,
+    @Caller() { name: by }: Principal,
+  ): Promise<ResponseOf<typeof tagErasureSchema>> {
+    const erasure = { tag: normalTag(tag), by, reason, isDryRun: readDryRun(query.dryRun) || dryRun === true };
+    const { next, ...page } = await eraseTagged(this.store.get(), erasure, cursor === undefined ? null : readCursor(cursor));
+    const jobs = next === null ? await eraseTagInJobs(this.store.dataSource, erasure) : 0;
+    return { outcome: erasure.isDryRun ? 'dry_run' : 'done', ...page, jobs, next: next && writeCursor(next) };
   }
 
   private async othersThan({ gids, key, parent }: Members): Promise<string[]> {

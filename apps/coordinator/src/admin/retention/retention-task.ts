@@ -1,7 +1,7 @@
 /** Deletes data that is older than the configured retention times, on the one node that has the lease (docs/internals/storage.md#cleanup). */
 import { RetentionMetrics } from '@assent/observability';
 import { CleanupTask } from '@assent/runtime/tasks';
-import { compactFile, databaseNow, LeaderLeases, truncateLog } from '@assent/store';
+import { compactFile, databaseNow, deleteStrayTags, inTransaction, LeaderLeases, type TaggedKey, truncateLog } from '@assent/store';
 import { Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { Configuration } from '../../configuration/index.js';
 import { isoTime } from '../../rest/api/responses.js';
@@ -184,8 +184,18 @@ export class RetentionTask implements OnApplicationBootstrap, OnModuleDestroy {
     await this.inBatches(async () => (await this.store.table(IdempotencyKeys).forget(nowMs - KEEP_IDEMPOTENCY_KEYS_MS, BATCH)) === BATCH);
     await this.inBatches(async () => (await this.store.table(Minutes).forget(nowMs - KEEP_MINUTES_MS, BATCH)) === BATCH);
     await this.inBatches(() => this.store.get().store.locks.forgetFinished(BATCH));
+    await this.purgeStrayTags(nowMs - this.configuration.retention.retentionMs);
     await this.inBatches(async () => (await forgetAlerts(this.store.table(AlertTables), nowMs, ALERT_BATCH)) === ALERT_BATCH);
     return totals;
+  }
+
+  private async purgeStrayTags(beforeMs: number): Promise<void> {
+    let after: TaggedKey = { createdAtMs: -1, gid: '' };
+    await this.inBatches(async () => {
+      const next = await inTransaction(this.store.dataSource, (manager) => deleteStrayTags(manager, { after, beforeMs, limit: BATCH }));
+      after = next ?? after;
+      return next !== null;
+    });
   }
 
   /** Runs batches while `batch` returns true and this node has the lease. */

@@ -1,22 +1,10 @@
-/** Reads the query of `GET /v1/transactions`, and finds its pages. Jobs use the same filters to select transactions. */
-import { setImmediate } from 'node:timers/promises';
-import {
-  descendantsOf,
-  everyTransaction,
-  GIDS_AT_ONCE,
-  type SearchFilter,
-  type SearchPage,
-  type SearchPosition,
-  type SearchRequest,
-  type SearchTerm,
-  type TransactionSearch,
-} from '@assent/engine';
-import { abortKinds, isLegalId, isLine, type Status } from '@assent/protocol';
+/** Reads the query of `GET /v1/transactions`. Jobs use the same filters to select transactions. */
+import { everyTransaction, type SearchFilter, type SearchPosition, type SearchRequest, type SearchTerm } from '@assent/engine';
+import { abortKinds, isLegalId, isLine, isStorableLine, normalTag, type Status } from '@assent/protocol';
 import type { Cipher } from '../../rest/access/index.js';
-import { bareText, type QueryText, readChoice, readLimit, readMoment, spellingsOf } from '../../rest/api/requests.js';
+import { type QueryText, readChoice, readLimit, readMoment, spellingsOf } from '../../rest/api/requests.js';
 import { LEGAL_ID, LINE } from '../../rest/api/schemas.js';
 import { ApiError } from '../../rest/errors.js';
-import { MAX_FAMILY_ROWS } from './families.js';
 
 const STATUSES: readonly Status[] = ['active', 'committing', 'committed', 'aborting', 'aborted'];
 const ATTENTION = ['any', 'retrying', 'waiting', 'parked', 'paused', 'mixed'] as const;
@@ -24,7 +12,7 @@ const ORDERS = ['newest', 'oldest'] as const;
 const RECOVERIES = ['automatic', 'manual'] as const;
 const PATTERNS = ['saga', 'tcc', 'xa', 'message'] as const;
 const DEFAULT_LIMIT = 50;
-const LARGEST_LIMIT = 200;
+export const LARGEST_LIMIT = 200;
 /** Longer than any column that is searched. */
 const MAX_TEXT_LENGTH = 256;
 
@@ -33,7 +21,7 @@ const text = (description: string) => ({ type: 'string', maxLength: MAX_TEXT_LEN
 /** The query parameters, for the API documentation. */
 export const listQuery = {
   find: text(
-    'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces.',
+    'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), a tag or its value after the first colon (case-sensitive), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces, and then for the business key that equals its first 64 characters.',
   ),
   status: text('Comma-separated list of `active`, `committing`, `committed`, `aborting`, `aborted`.'),
   attention: {
@@ -66,6 +54,7 @@ export const listQuery = {
   pattern: { type: 'string', enum: PATTERNS, description: 'Transaction pattern.' },
   name: text('Only transactions with exactly this name.'),
   key: text('Only transactions with exactly this business key.'),
+  tag: text('Only transactions with exactly this tag, such as `customer:42`.'),
   parent: text('Only the child sagas of the saga with this gid.'),
   saga: text('Only sagas as code that run this function, such as `shop.order`.'),
   signal: text('Only sagas as code that are waiting for a signal with this name.'),
@@ -82,7 +71,7 @@ export const listQuery = {
     type: 'string',
     enum: ORDERS,
     description:
-      'Sort direction. Results are sorted by start time, or by gid if `attention` or `find` is given. Transactions that match `find` only by a prefix of their business key come last, sorted by that key. Default: `newest` first.',
+      'Sort direction. Results are sorted by start time, or by gid if `attention` is given without `tag`. With `find`, the matches by gid or whole key come first, sorted by gid. Those by tag follow, sorted by start time, and those by a prefix of the key come last, sorted by that key. Default: `newest` first.',
   },
   counts: {
     type: 'string',
@@ -134,6 +123,7 @@ export function filterOf(requested: FilterFields): SearchFilter {
     errorCode: shortText('code', requested.code),
     name: shortText('name', requested.name),
     businessKey: shortText('key', requested.key),
+    tag: requested.tag === undefined ? null : readTag(requested.tag),
     parent: legalId('parent', requested.parent),
     saga: shortText('saga', requested.saga),
     signal: legalId('signal', requested.signal),
@@ -157,6 +147,13 @@ function shortText(name: string, value: string | undefined): string | null {
     throw refused(`"${name}" must be ${LINE}, of at most ${MAX_TEXT_LENGTH}.`);
   }
   return value;
+}
+
+/** Unlike other filters, a tag may contain U+FFFD, because whatever a start accepts must be erasable. Throws `invalid_query`. */
+function readTag(value: string): string {
+  const tag = normalTag(value);
+  if (tag.length > MAX_TEXT_LENGTH || !isStorableLine(tag)) throw refused(`"tag" must be ${LINE}, of at most ${MAX_TEXT_LENGTH}.`);
+  return tag;
 }
 
 function legalId(name: string, value: string | undefined): string | null {
@@ -190,118 +187,11 @@ export function readCursor(cursor: string, cipher: Cipher | null = null): Search
 
 /** Leading and trailing line breaks and tabs, which users often copy along with an id. */
 const LINE_ENDS = /^[\r\n\t]+|[\r\n\t]+$/g;
-const TRACE_ID = /^([0-9a-f]{8})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{12})$/i;
+export const TRACE_ID = /^([0-9a-f]{8})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{12})$/i;
 
 /** Builds the search term. A trace id is also tried as a gid, because a transaction started without a trace derives it from its gid. */
-function termOf(text: string | null): SearchTerm | null {
+export function termOf(text: string | null): SearchTerm | null {
   if (text === null) return null;
   const ids = TRACE_ID.test(text) ? [text, text.replace(TRACE_ID, '$1-$2-$3-$4-$5')] : [text];
   return { gids: ids.flatMap(spellingsOf).filter(isLegalId), businessKey: text };
-}
-
-/** Returns a page of results. If the exact search text matches nothing, retries without surrounding characters such as quotes. */
-export async function findPage(search: TransactionSearch, request: SearchRequest): Promise<SearchPage> {
-  const { filter } = request;
-  const text = filter.term?.businessKey ?? '';
-  const page = await findText(search, request);
-  const bare = bareText(text);
-  if (page.items.length > 0 || bare === text || bare === '') return page;
-  return findText(search, { ...request, filter: { ...filter, term: termOf(bare) } });
-}
-
-/**
- * A text that could be a trace id is first looked up as gid and business key, which have indexes. Only if that finds nothing, the stored
- * traces of callers are read, for a few seconds per page.
- */
-async function findText(search: TransactionSearch, request: SearchRequest): Promise<SearchPage> {
-  const { filter, after } = request;
-  const { term } = filter;
-  if (term === null) return fillPage(search, request);
-  if (!TRACE_ID.test(term.businessKey)) return findTerm(search, request, term);
-  // Matches by gid or business key have a cursor with the time 0 or `AMONG_DESCENDANTS`. Any other cursor continues the search by trace.
-  if (after === null || after.createdAtMs <= AMONG_DESCENDANTS) {
-    const page = await findTerm(search, request, term);
-    if (page.items.length > 0) return page;
-  }
-  return fillPage(search, { ...request, filter: { ...filter, term: null, traceId: term.businessKey.toLowerCase() } });
-}
-
-/** Takes the place of the time in a cursor that points to a descendant. */
-const AMONG_DESCENDANTS = 1;
-
-/**
- * Lists the matches by gid or whole key first, so that thousands of other rows cannot hide them. The descendants of the sagas with that key
- * follow, and then the matches by key prefix.
- */
-async function findTerm(search: TransactionSearch, request: SearchRequest, term: SearchTerm): Promise<SearchPage> {
-  const parts = [
-    (rest: SearchRequest) => fillPage(search, rest),
-    (rest: SearchRequest) => findDescendants(search, rest, term),
-    (rest: SearchRequest) => fillPage(search, { ...rest, filter: { ...rest.filter, term: { ...term, isKeyPrefix: true } } }),
-  ];
-  const { after, limit } = request;
-  // The time in a cursor is the number of the part that its row belongs to.
-  let lastPart = after?.businessKey === undefined ? Math.min(after?.createdAtMs ?? 0, AMONG_DESCENDANTS) : 2;
-  let page = await parts[lastPart]!(request);
-  for (let part = lastPart + 1; part < parts.length && page.next === null; part += 1) {
-    const room = limit - page.items.length;
-    const { items, next } = await parts[part]!({ ...request, after: null, limit: Math.max(room, 1) });
-    if (items.length === 0 && next === null) continue;
-    if (room === 0) return { ...page, next: { createdAtMs: lastPart, gid: page.items.at(-1)!.gid } };
-    page = { ...page, items: [...page.items, ...items], next };
-    lastPart = part;
-  }
-  return page;
-}
-
-/** The other filters apply to the descendants and not to their ancestors, so that `find=order-7&attention=any` finds a parked child. */
-async function findDescendants(search: TransactionSearch, request: SearchRequest, { businessKey }: SearchTerm): Promise<SearchPage> {
-  const { filter, order, after, limit } = request;
-  const byKey = { ...everyTransaction, pattern: 'saga', createdBy: filter.createdBy, term: { gids: [], businessKey } };
-  const { items: sagas, asOfMs } = await search.page({ filter: byKey, order: 'newest', after: null, limit: LARGEST_LIMIT });
-  // All sagas of a chain have the key, and its first one leads to the others.
-  const firsts = sagas.filter(({ definition }, place) => place === 0 || !definition.includes('"chain":{'));
-  const descendants = await descendantsOf(
-    search,
-    firsts.map(({ gid }) => gid),
-    { maxRows: MAX_FAMILY_ROWS },
-  );
-  // The other parts of the search list those whose own key matches.
-  const unlisted = descendants.filter((one) => !one.businessKey?.toLowerCase().startsWith(businessKey.toLowerCase()));
-  const isAhead = (gid: string) => after === null || (order === 'newest' ? gid < after.gid : gid > after.gid);
-  const gids = [...new Set(unlisted.map(({ gid }) => gid))].filter(isAhead).sort();
-  if (order === 'newest') gids.reverse();
-  const items: SearchPage['items'][number][] = [];
-  while (gids.length > 0) {
-    if (items.length === limit) return { items, asOfMs, next: { createdAtMs: AMONG_DESCENDANTS, gid: items.at(-1)!.gid } };
-    const some = { ...filter, term: null, gids: gids.splice(0, GIDS_AT_ONCE) };
-    const page = await fillPage(search, { filter: some, order, after: null, limit: limit - items.length });
-    items.push(...page.items);
-    if (page.next !== null) return { items, asOfMs, next: { createdAtMs: AMONG_DESCENDANTS, gid: page.next.gid } };
-  }
-  return { items, asOfMs, next: null };
-}
-
-/** Maximum search time for a page without a match yet; a few hundred thousand transactions are read per second. */
-const UNTIL_FOUND_MS = 5_000;
-/** Maximum search time for a page that has a match. */
-const UNTIL_FULL_MS = 1_000;
-
-/**
- * Repeats the store query until the page is full. One query scans a few thousand transactions and may find no match, yet the first page
- * should show the one aborted transaction among hundreds of thousands of committed ones. After a few seconds, returns what it has and
- * leaves the rest to the next page.
- */
-export async function fillPage(search: TransactionSearch, request: SearchRequest): Promise<SearchPage> {
-  const begunMs = performance.now();
-  let page = await search.page(request);
-  while (page.next !== null && page.items.length < request.limit) {
-    if (performance.now() - begunMs >= (page.items.length === 0 ? UNTIL_FOUND_MS : UNTIL_FULL_MS)) break;
-    // SQLite runs in this process, and must not block its other work.
-    await setImmediate();
-    const { asOfMs, items } = page;
-    const more = await search.page({ ...request, after: page.next, limit: request.limit - items.length });
-    page = { items: [...items, ...more.items], next: more.next, asOfMs };
-  }
-  return page;
 }

@@ -11,8 +11,9 @@ import { type Feature, Route } from '../../rest/api/route.js';
 import { count, flag, orNull, partialObject, text, textOrNull, time, timeOrNull } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 import { withFamilies } from './families.js';
+import { findPage } from './find-page.js';
 import { type CountsBody, countsBody, listBody } from './list-body.js';
-import { findPage, listQuery, readCounts, readListQuery } from './list-query.js';
+import { listQuery, readCounts, readListQuery } from './list-query.js';
 
 export const childSaga = {
   title: 'ChildSaga',
@@ -132,6 +133,7 @@ class ListController {
     summary: 'Searches transactions',
     example: `curl -s 'localhost:4100/v1/transactions?attention=any&participant=payment&limit=20'
 curl -s 'localhost:4100/v1/transactions?status=aborted&code=INSUFFICIENT_FUNDS&from=2026-11-22T00:00:00Z'
+curl -s 'localhost:4100/v1/transactions?tag=customer:ada'
 curl -s 'localhost:4100/v1/transactions?find=order-77&counts=no'`,
     access: openTo.allRoles,
     query: listQuery,
