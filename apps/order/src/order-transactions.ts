@@ -22,7 +22,7 @@ import type { PaymentContracts } from '../../payment/src/contracts/index.js';
 import type { ShippingContracts } from '../../shipping/src/contracts/index.js';
 import { OrderOptions } from './configuration.js';
 import type { OpenOrder, OrderContracts, PayOrder, ReturnOrder } from './contracts/index.js';
-import { byInventory, Order, pointsOf, type Refund, withoutPrices } from './orders/order.js';
+import { byInventory, Order, pointsOf, type Refund, tagsOf, withoutPrices } from './orders/order.js';
 
 type Message = MessageBuilder<ShopContracts>;
 type Saga = SagaBuilder<ShopContracts>;
@@ -47,30 +47,32 @@ export class OrderTransactions {
    * later than the order's creation if the coordinator was unavailable. The delay is computed from it rather than from the current time,
    * because a retried step must send an identical message.
    */
-  expire({ order, payUntilMs, delayMs: longestMs }: OpenOrder, begunAt: Date): Message {
+  expire({ order, account, payUntilMs, delayMs: longestMs }: OpenOrder, begunAt: Date): Message {
     const delayMs = Math.min(longestMs, Math.max(1, payUntilMs - begunAt.getTime()));
     return this.assent
-      .message('expire', { gid: `${order}.expire`, key: order, policy, delayMs })
+      .message('expire', { gid: `${order}.expire`, key: order, tags: tagsOf({ id: order, account }), policy, delayMs })
       .deliver('order.expire', { order, payUntilMs });
   }
 
   /** Builds the message that releases the stock of an unpaid order. */
   release(order: Order): Message {
-    const message = this.assent.message('release', { gid: `${order.id}.release`, key: order.id, policy });
+    const message = this.assent.message('release', { gid: `${order.id}.release`, key: order.id, tags: tagsOf(order), policy });
     for (const { inventory, lines } of byInventory(order)) message.deliver(`${inventory}.release`, { order: order.id, lines });
     return message;
   }
 
   /** Builds the message that tells the warehouse to pack a confirmed order. */
-  ship({ id, lines }: Order): Message {
+  ship({ id, account, lines }: Order): Message {
     return this.assent
-      .message('ship', { gid: `${id}.ship`, key: id, policy })
+      .message('ship', { gid: `${id}.ship`, key: id, tags: tagsOf({ id, account }), policy })
       .deliver('shipping.prepare', { order: id, lines: withoutPrices(lines) });
   }
 
   pay(order: Order, { id, gid }: RequestIds, account: PayOrder['account']): Saga {
     const payment = { order: order.id, payment: id, account };
-    const saga: Saga = this.assent.saga('pay', { gid, key: order.id, policy }).step('order.pay', payment);
+    const saga: Saga = this.assent
+      .saga('pay', { gid, key: order.id, tags: tagsOf({ id: order.id, account }), policy })
+      .step('order.pay', payment);
     for (const { inventory, lines } of byInventory(order))
       saga.step(`${inventory}.sellHeld`, { order: order.id, payUntilMs: order.payUntilMs ?? 0, lines });
     return saga
@@ -82,7 +84,7 @@ export class OrderTransactions {
   withdraw(order: Order, { id, gid, kind }: ReturnIds, lines: Lines, refund: Refund): Saga {
     const returned = { order: order.id, returnId: id, lines };
     const saga = this.assent
-      .saga('return', { gid, key: order.id, policy })
+      .saga('return', { gid, key: order.id, tags: tagsOf(order), policy })
       .step('order.return', { ...returned, ...kindOf(kind) })
       .step('shipping.withdraw', returned, { pivot: true });
     return this.afterReturn(saga, order, { pivot: 'shipping.withdraw', goods: 'takeBack', returned, refund });
@@ -92,7 +94,7 @@ export class OrderTransactions {
   inspect(order: Order, { id, gid, kind }: ReturnIds, lines: Lines, refund: Refund): Saga {
     const returned = { order: order.id, returnId: id, lines };
     const saga = this.assent
-      .saga('return', { gid, key: order.id, policy })
+      .saga('return', { gid, key: order.id, tags: tagsOf(order), policy })
       .step('order.return', { ...returned, ...kindOf(kind) }, { pivot: true });
     return this.afterReturn(saga, order, { pivot: 'order.return', goods: 'inspect', returned, refund });
   }

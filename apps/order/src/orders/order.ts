@@ -259,3 +259,8 @@ export function requireDefaultInventory({ lines }: Order): void {
   const detail = `The mode "rpc" reaches only the default inventory, which does not stock "${elsewhere.sku}". Use "tcc" or "saga".`;
   throw new ServiceProblem(422, 'rpc_needs_default_inventory', detail);
 }
+
+/** The tags by which operators find and erase all transactions of a customer or of an order. */
+export function tagsOf({ id, account }: Pick<Order, 'id' | 'account'>): readonly string[] {
+  return [`customer:${account}`, `order:${id}`];
+}

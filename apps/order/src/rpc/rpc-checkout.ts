@@ -7,7 +7,7 @@ import { ClientProxy } from '@nestjs/microservices';
 import { AssentClient, GlobalTransaction } from 'assent/client';
 import { lastValueFrom, type Observable, retry, throwError, timeout, timer } from 'rxjs';
 import type { NewOrder } from '../contracts/index.js';
-import { withoutPrices } from '../orders/order.js';
+import { tagsOf, withoutPrices } from '../orders/order.js';
 import { CreateOrder } from './create-order.js';
 
 export const INVENTORY_SERVICE = Symbol('inventory');
@@ -31,7 +31,7 @@ export class RpcCheckout {
   ) {}
 
   /** The key also lets the console find the transaction by the id of its order. */
-  @GlobalTransaction({ name: 'checkout', idempotencyKey: (order: NewOrder) => order.id })
+  @GlobalTransaction({ name: 'checkout', idempotencyKey: (order: NewOrder) => order.id, tags: tagsOf })
   async checkout(order: NewOrder): Promise<void> {
     await this.assent.try(CreateOrder, order);
     await this.send(this.inventory, 'inventory.reserve', { lines: withoutPrices(order.lines) });

@@ -21,6 +21,7 @@ export class CheckoutService {
 
   @GlobalTransaction({
     idempotencyKey: (order: Order) => `checkout-${order.account}-${order.id}`,
+    tags: (order: Order) => [`customer:${order.account}`, `order:${order.id}`],
     onRepeat(this: CheckoutService, order: Order) {
       return this.storedOrder(order);
     },
