@@ -116,6 +116,17 @@ describeOnEachDatabase("a method's own writes", (open) => {
     });
   });
 
+  describe("under '0.9'", () => {
+    useShop({ defaults: '0.9' });
+
+    it('only warn if production is spelled differently', async () => {
+      jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production # live' });
+      await shop.place(() => insert());
+      expect(await settled()).toMatchObject({ orders: ['paid'] });
+      expect(shop.warnings).toEqual([warningOf('orders', 'in a global')]);
+    });
+  });
+
   const once = [warningOf('orders', 'in a global'), warningOf('outbox_message', 'in a global')];
   describe.each([
     ['0.8', { ASSENT_MODE: 'production' }, once],
