@@ -144,6 +144,21 @@ describe('an effect before the commit', () => {
   });
 });
 
+describe('the work of commitWith', () => {
+  it('logs nothing if it returns true, or only publishes an event', async () => {
+    await order(() => shop.transactions.commitWith(async () => true));
+    await order(() => shop.transactions.commitWith(async (manager) => void (await shop.outbox.publish(manager, 'order.placed', {}))));
+    expect(shop.warnings).toEqual([]);
+  });
+
+  it('logs one warning if it sends no statement', async () => {
+    const storeElsewhere = () => shop.transactions.commitWith(async () => ({ id: 'a' }));
+    await order(storeElsewhere);
+    await order(storeElsewhere);
+    expect(shop.warnings).toEqual([expect.stringContaining('The work of commitWith in Checkout.place has sent no statement')]);
+  });
+});
+
 describe('a return without commitWith', () => {
   const check = () => undefined;
 

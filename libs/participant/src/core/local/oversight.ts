@@ -45,6 +45,7 @@ export interface OversightParts {
   readonly warnsOfForeignWrites?: boolean | undefined;
   readonly runsWorkOnce?: boolean | undefined;
   readonly warnsOfEffects?: boolean | undefined;
+  refusesOuterWrites?(): boolean;
   warn(message: string, fields: object): void;
   countLateWrite?(): void;
 }
@@ -99,6 +100,10 @@ export class Oversight {
       this.reported.add(`${topic} ${handler.name}`);
     }
     this.warn(WARNINGS[topic], handler, detail);
+  }
+
+  warnOnce(message: string): void {
+    this.once.warn(message);
   }
 
   reportEffect(effect: string, handler: OverseenHandler): void {
