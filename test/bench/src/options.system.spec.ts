@@ -43,10 +43,8 @@ describe('the selection of scenarios', () => {
   const names = (chosen: readonly { readonly name: string }[]) => chosen.map(({ name }) => name);
 
   it('contains all but the slow cleanup and order by default, and that of another server only if one is given', () => {
-    const own = names(scenarios).filter(
-      (name) =>
-        !['target', 'baseline', 'cleanup', 'order-tcc', 'order-saga', 'order-costs', 'order-node-20', 'order-setups'].includes(name),
-    );
+    const orders = ['readme', 'release', 'tcc', 'saga', 'costs', 'node-20', 'setups'].map((name) => `order-${name}`);
+    const own = names(scenarios).filter((name) => !['target', 'baseline', 'cleanup', ...orders].includes(name));
     expect(names(chosenScenarios([], readOptions([])))).toEqual(own);
     expect(names(chosenScenarios([], readOptions(['--target', 'assent', '--wire', 'dtm']))).sort()).toEqual([...own, 'target'].sort());
   });

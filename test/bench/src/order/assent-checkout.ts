@@ -1,13 +1,38 @@
-/** The README's checkout, which here calls the other services with `fetch` as dtm's side does, and two variants that each change one thing. */
+/** The README's checkout, which here calls the other services with `fetch` as dtm's side does, and variants that each change one thing. */
 import { Body, ConflictException, Controller, Post, type Type } from '@nestjs/common';
 import { AssentClient, assentFetch, GlobalTransaction } from 'assent/client';
-import { LocalTransactions } from 'assent/participant';
+import { type BranchContext, Cancel, Confirm, LocalTransactions, TccBranch, Try } from 'assent/participant';
 import { DataSource } from 'typeorm';
 import { contractOf } from './assent-branches.js';
-import { type Order, operations, Purchase } from './business.js';
-import { reserveAtOthers, type Setup } from './setup.js';
+import { Order, operations, Purchase } from './business.js';
+import { reserveAtOthers, type Setup, withoutOwnRows } from './setup.js';
 
 const idempotencyKey = (order: Order) => `checkout-${order.account}-${order.id}`;
+const tags = ({ account, id, sku }: Order) => [`customer:${account}`, `order:${id}`, `sku:${sku}`];
+
+/** The pending row of docs/guides/tcc.md, without its event. */
+@TccBranch('order.row', { payload: Order })
+export class PendingPurchase {
+  constructor(private readonly assent: AssentClient) {}
+
+  @Try()
+  async open(order: Order, { manager }: BranchContext) {
+    const pending = { ...order, status: 'pending' };
+    const { affected } = await manager.update(Purchase, { id: order.id, status: 'failed' }, pending);
+    if (affected === 0) await manager.insert(Purchase, pending);
+  }
+
+  @Confirm()
+  keep() {
+    // `commitWith` has placed the order.
+  }
+
+  @Cancel()
+  async fail({ id }: Order, { manager, gid }: BranchContext) {
+    const cause = (await this.assent.get(gid))?.cause;
+    await manager.update(Purchase, { id, status: 'pending' }, { status: cause?.kind === 'rejection' ? 'declined' : 'failed' });
+  }
+}
 
 export function checkoutOf(setup: Setup): Type {
   const reserve = (order: Order) => reserveAtOthers(setup, '/reservations/handwritten', order, assentFetch);
@@ -37,8 +62,29 @@ export function checkoutOf(setup: Setup): Type {
       return this.place(order);
     }
 
-    @Post('branch')
+    @Post('tagged')
+    @GlobalTransaction({ idempotencyKey, ...(setup.options.defaults === '0.9' && { tags }) })
+    tagged(@Body() order: Order) {
+      return this.place(order);
+    }
+
+    @Post('final')
+    @GlobalTransaction({ idempotencyKey, wait: 'final' })
+    untilConfirmed(@Body() order: Order) {
+      return this.place(order);
+    }
+
+    @Post('pending')
     @GlobalTransaction({ idempotencyKey })
+    async withPendingRow(@Body() order: Order) {
+      await this.assent.try('order.row', order);
+      await reserve(order);
+      await this.transactions.commitWith((manager) => operations.order.confirm(manager, order));
+      return order;
+    }
+
+    @Post('branch')
+    @GlobalTransaction({ idempotencyKey, ...withoutOwnRows(setup) })
     async withBranch(@Body() order: Order) {
       await this.assent.try(contractOf('order', 'reserve', 'handwritten'), order);
       await reserve(order);

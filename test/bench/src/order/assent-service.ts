@@ -1,12 +1,12 @@
 /** A service of the order with Assent's library. The last part of each route chooses the kind of handlers. */
-import { Body, ConflictException, Controller, type ModuleMetadata, Param, Post, type Type } from '@nestjs/common';
+import { Body, ConflictException, Controller, type ModuleMetadata, Param, Post, Query, type Type } from '@nestjs/common';
 import { AssentClient, assentFetch } from 'assent/client';
 import { AssentModule } from 'assent/client/nest';
 import { ParticipantModule, participantMigrations, Saga, type SagaContext } from 'assent/participant';
 import { branchesOf, contractOf } from './assent-branches.js';
-import { checkoutOf } from './assent-checkout.js';
+import { checkoutOf, PendingPurchase } from './assent-checkout.js';
 import { type LongOrder, Order, roles } from './business.js';
-import { type Handlers, reserveAtOthers, type Setup } from './setup.js';
+import { type Handlers, reserveAtOthers, type Setup, withoutOwnRows } from './setup.js';
 
 const UNTIL_FINAL = { wait: 'final', timeoutMs: 120_000 } as const;
 
@@ -17,11 +17,11 @@ export function moduleOf(setup: Setup): ModuleMetadata {
   const coordinator = { urls: [coordinatorUrl], key: apiKey };
   const listen = { host: '127.0.0.1', port: endpointPort };
   const sagas = role === 'order' ? [...handlers.map(sagaOf), OtherSagas] : [];
-  const hasCheckout = role === 'order' && options.defaults === '0.8';
+  const hasCheckout = role === 'order' && (options.defaults ?? '') >= '0.8';
   return {
     imports: [ParticipantModule.forRoot({ name: role, coordinator, listen, ...options }), AssentModule.forRoot()],
     controllers: [controllerOf(setup), ...(hasCheckout ? [checkoutOf(setup)] : [])],
-    providers: [...branchesOf(role, handlers), ...sagas],
+    providers: [...branchesOf(role, handlers), ...sagas, ...(hasCheckout ? [PendingPurchase] : [])],
   };
 }
 
@@ -59,7 +59,8 @@ function controllerOf(setup: Setup): Type {
         await this.reserve(handlers, order);
         await reserveAtOthers(setup, `/reservations/${handlers}`, order, assentFetch);
       };
-      const { transaction } = await this.assent.globalTransaction('order', reserveAll, { gid: order.id, ...UNTIL_FINAL });
+      const options = { gid: order.id, ...UNTIL_FINAL, ...withoutOwnRows(setup) };
+      const { transaction } = await this.assent.globalTransaction('order', reserveAll, options);
       requireCommit(transaction);
     }
 
@@ -68,10 +69,11 @@ function controllerOf(setup: Setup): Type {
       await this.assent.try(contractOf(setup.role, 'reserve', handlers), order);
     }
 
+    /** With `?wait=decided`, it responds before the confirms, as the README's checkout does. */
     @Post('saga/:handlers')
-    async saga(@Param('handlers') handlers: Handlers | 'tries', @Body() order: Order) {
+    async saga(@Param('handlers') handlers: Handlers | 'tries', @Body() order: Order, @Query('wait') wait: 'decided' | 'final' = 'final') {
       const saga = this.assent.saga('order', { gid: order.id }).code(`order.checkout-${handlers}`, order);
-      requireCommit(await saga.run(UNTIL_FINAL));
+      requireCommit(await saga.run({ ...UNTIL_FINAL, wait }));
     }
 
     @Post('long')
@@ -94,5 +96,5 @@ function controllerOf(setup: Setup): Type {
 }
 
 function requireCommit({ status }: { readonly status: string }): void {
-  if (status !== 'committed') throw new ConflictException(`The order is ${status}`);
+  if (status !== 'committed' && status !== 'committing') throw new ConflictException(`The order is ${status}`);
 }

@@ -3,10 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { comesTrue } from '../../../support/until.js';
 import type { Database } from '../ground.js';
-import type { LongOrder, Order, Role } from './business.js';
+import { type LongOrder, type Order, type Role, SLOW_SKU } from './business.js';
 
 /** So many articles and accounts that concurrent orders do not wait for one another's rows. */
 const ROWS = 1_000;
+const IDS = [...Array.from({ length: ROWS }, (_, id) => String(id)), SLOW_SKU];
 const OPENING_BALANCE = 1_000_000;
 const PRICE = 100;
 /** The last service declines one order in so many, which the other two must then undo. */
@@ -27,7 +28,7 @@ export class Books {
 
   /** Adds the articles and accounts, unless they exist. */
   async open(): Promise<void> {
-    const rows = Array.from({ length: ROWS }, (_, id) => `('${id}', ${OPENING_BALANCE}, 0, 0)`);
+    const rows = IDS.map((id) => `('${id}', ${OPENING_BALANCE}, 0, 0)`);
     for (const { connection } of [this.databases.inventory, this.databases.payment])
       await connection.query(`INSERT IGNORE INTO balance (id, available, held, spent) VALUES ${rows.join(', ')}`);
   }
@@ -43,6 +44,14 @@ export class Books {
     const hasCommitted = await place({ id: randomUUID(), sku: purchases === 'hot' ? '0' : row, account: row, cents });
     if (hasCommitted !== isAffordable) throw new Error(`an order of ${cents} cents was ${hasCommitted ? 'placed' : 'declined'}`);
     if (hasCommitted) this.committed += 1;
+  }
+
+  /** Places an order for the slow article, which may fail in a burst. Tells whether it has committed. */
+  async enterSlow(place: Place): Promise<boolean> {
+    this.started += 1;
+    const hasCommitted = await place({ id: randomUUID(), sku: SLOW_SKU, account: String(this.started % ROWS), cents: PRICE });
+    if (hasCommitted) this.committed += 1;
+    return hasCommitted;
   }
 
   private async enterLong(order: LongOrder, place: Place): Promise<void> {
@@ -67,7 +76,7 @@ export class Books {
 
   private expected(): Record<Role, object> {
     const orders = this.committed;
-    const balance = (spent: number) => ({ available: ROWS * OPENING_BALANCE - spent, held: 0, spent });
+    const balance = (spent: number) => ({ available: IDS.length * OPENING_BALANCE - spent, held: 0, spent });
     return { order: { placed: orders, pending: 0 }, inventory: balance(orders + this.longSteps), payment: balance(orders * PRICE) };
   }
 

@@ -1,4 +1,5 @@
 /** The tables and the business SQL of the order's three services, which are the same under every coordinator. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { Column, Entity, type EntityManager, MoreThanOrEqual, PrimaryColumn } from 'typeorm';
 import { z } from 'zod';
 
@@ -10,6 +11,10 @@ export type Order = z.infer<typeof Order>;
 
 /** The payload of a long saga, each of whose steps takes one unit in the inventory service. */
 export type LongOrder = Order & { readonly steps: number };
+
+/** A try holds the row of this article for `SLOW_MS`. */
+export const SLOW_SKU = 'slow';
+const SLOW_MS = 400;
 
 export type Op = 'try' | 'confirm' | 'cancel' | 'action' | 'compensate';
 /** Resolves to `false` if the order is declined. */
@@ -47,6 +52,7 @@ function balanceOperations(role: Role): Operations {
       const { id, amount } = shareOf(role, order);
       const changes = { [from]: () => `${from} - ${amount}`, [to]: () => `${to} + ${amount}` };
       const { affected } = await manager.update(Balance, { id, [from]: MoreThanOrEqual(amount) }, changes);
+      if (id === SLOW_SKU && from === 'available') await pause(SLOW_MS);
       return affected === 1;
     };
   };

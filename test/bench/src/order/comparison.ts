@@ -20,6 +20,7 @@ export interface Load {
 }
 
 export const BUSY: Load = { purchases: 'spread', inFlight: FULL_LOAD, count: 400, roundFactor: 2 };
+export const SHORT: Load = { ...BUSY, count: 320 };
 export const HOT: Load = { purchases: 'hot', inFlight: FULL_LOAD, count: 200, roundFactor: 1.5 };
 export const ALONE: Load = { purchases: 'spread', inFlight: 1, count: 10, roundFactor: 4 };
 

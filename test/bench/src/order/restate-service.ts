@@ -2,7 +2,7 @@
  * A service of the order with Restate. The order's handler calls the services in `ctx.run`, and is served over HTTP/2, so it needs no
  * replay. As with the other products, the customer calls the order service, which starts the saga under the order's id.
  */
-import { createServer } from 'node:http2';
+import { createServer, type Http2Server } from 'node:http2';
 import { Body, Controller, type ModuleMetadata, Post } from '@nestjs/common';
 import { Pool } from 'undici';
 import { post } from '../load/index.js';
@@ -14,6 +14,7 @@ import { moduleWithSteps, requireSuccess, Steps } from './steps.js';
 @Controller()
 class Orders {
   private readonly ingress: Pool;
+  private endpoint: Http2Server | undefined;
 
   constructor(private readonly steps: Steps) {
     this.ingress = new Pool(steps.setup.coordinatorUrl, { keepAliveTimeout: 60_000 });
@@ -28,7 +29,12 @@ class Orders {
     };
     const long = (context: Context, order: LongOrder) => this.steps.runLong(order, (name, step) => context.run(name, step));
     const services = [sdk.service({ name: 'orders', handlers: { checkout, long, ready: async () => true } })];
-    createServer(sdk.createEndpointHandler({ services })).listen(endpointPort, '127.0.0.1');
+    this.endpoint = createServer(sdk.createEndpointHandler({ services })).listen(endpointPort, '127.0.0.1');
+  }
+
+  /** Frees the port for the next layout. Restate keeps its session, so this does not wait for that. */
+  onApplicationShutdown(): void {
+    this.endpoint?.close();
   }
 
   @Post('saga')

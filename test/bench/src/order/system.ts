@@ -40,6 +40,14 @@ async function byRole<Value>(create: (role: Role) => Promise<Value>): Promise<By
   return { order: await create('order'), inventory: await create('inventory'), payment: await create('payment') };
 }
 
+export async function startAll<Name extends string>(ground: Ground, products: Record<Name, Product>): Promise<Record<Name, OrderSystem>> {
+  await ground.mariadb();
+  const starts = Object.entries<Product>(products).map(async ([name, product]) => [name, await OrderSystem.start(ground, product)]);
+  // If one fails, the others must not start processes after the scenario has ended.
+  await Promise.allSettled(starts);
+  return Object.fromEntries(await Promise.all(starts)) as Record<Name, OrderSystem>;
+}
+
 export class OrderSystem {
   readonly books: Books;
   private readonly nodes: CoordinatorNode[] = [];

@@ -40,6 +40,40 @@ const methodTitles = {
   branch: "with a branch for the order's row in place of `commitWith`",
 };
 
+const readmeTitles = {
+  checkout: 'checkout, until the decision',
+  checkout_final: 'checkout, until the last confirm',
+  dtm_decided: 'dtm, until the decision',
+  dtm: 'dtm, until the last confirm',
+  none: 'tries and confirms without a coordinator',
+  plain: 'three plain transactions without a coordinator',
+  tries_decided: 'saga of three tries, until the decision',
+  tries: 'saga of three tries, until the last confirm',
+  handwritten: 'saga function of three plain steps',
+  restate: 'Restate, three plain steps',
+};
+
+export function readmeRows(shown: Shown): readonly Row[] {
+  return Object.entries(readmeTitles).map(([entrant, title]) => {
+    const at = (load: string, part: string, decimals?: number) => shown(`order-readme.${load}.${entrant}.${part}`, decimals);
+    const lone = ['loopback.1', 'delayed.1'].flatMap((load) => [at(load, 'p50_ms', 1), at(load, 'ratio', 2)]);
+    const isOnlyLone = entrant === 'checkout_final' || entrant === 'tries';
+    return [title, ...lone, ...(isOnlyLone ? ['as above', 'as above'] : [at('loopback.64', 'tx_per_s'), at('loopback.64', 'ratio', 2)])];
+  });
+}
+
+/** The comparisons with the baseline appear only in the terminal, because the page describes this release. */
+export function releaseRows(shown: Shown): readonly Row[] {
+  const costsOf = (entrant: string) => ['requests', 'statements', 'commits'].map((cost) => shown(`order-release.1.${entrant}.${cost}`, 1));
+  const changesOf = (entrant: string) => [1, 64].map((inFlight) => shown(`order-release.${inFlight}.${entrant}.change`, 2));
+  return [
+    ['as it is', '1.00', '1.00', ...costsOf('newest')],
+    ['with a pending row', ...changesOf('pending'), ...costsOf('pending')],
+    ['with three tags', ...changesOf('tagged'), ...costsOf('tagged')],
+    ['100 checkouts of 400 ms each', '75', shown('order-release.burst.newest.served')],
+  ];
+}
+
 export function orderRows(pattern: keyof typeof orderTitles, shown: Shown): readonly Row[] {
   return Object.entries(orderTitles[pattern]).map(([entrant, title]) => {
     const at = (load: string, part: string, decimals?: number) => shown(`order-${pattern}.${load}.${entrant}.${part}`, decimals);

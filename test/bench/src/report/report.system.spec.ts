@@ -97,8 +97,7 @@ describe('the rows of the page', () => {
   it('give the range of the runs for memory', () => {
     const figures = new Figures();
     figures.add('memory.most_mb', 'MB', [250, 230, 270]);
-    figures.add('memory.earlier.most_mb', 'MB', [260, 240, 245]);
-    expect(rowsOf(reportOf({ ...run, figures }, 'abc1234'))).toContain('| peak memory, MB | 230 to 270 | 240 to 260 |');
+    expect(rowsOf(reportOf({ ...run, figures }, 'abc1234'))).toContain('| peak memory, MB | 230 to 270 |');
   });
 
   it('name a machine once, and never give it the figures of another', () => {

@@ -2,20 +2,21 @@
 import { rowOf } from '../../../support/page-rows.js';
 import type { Figures } from '../figures.js';
 import { nameOf, neighbourShapes, type Shape, signalledShapes } from '../long/shapes.js';
-import { costRows, longOrderRows, orderRows, type Row, type Shown } from './order-rows.js';
+import { costRows, longOrderRows, orderRows, type Row, readmeRows, releaseRows, type Shown } from './order-rows.js';
 import { figuresOf, type Report } from './report.js';
 
 /** A group has the figures of one command, and one line that names it, so a run writes all of its rows or none. */
 const groups: Readonly<Record<string, (shown: Shown, range: Shown) => readonly Row[]>> = {
+  "the README's figures": readmeRows,
+  'pending row, tags and burst': releaseRows,
   'the order by TCC': (shown) => orderRows('tcc', shown),
   'the order by saga': (shown) => [...orderRows('saga', shown), ...longOrderRows(shown)],
   'the costs of production': costRows,
-  memory: (_shown, range) => [['peak memory, MB', range('memory.most_mb'), range('memory.earlier.most_mb')]],
+  memory: (_shown, range) => [['peak memory, MB', range('memory.most_mb')]],
   overload: (_shown, range) =>
     Object.entries({ participants: 'the participants are', coordinator: 'the node is' }).map(([limit, subject]) => [
       `throughput kept when ${subject} overloaded`,
       range(`overload.${limit}.committed_ratio`, 2),
-      range(`overload.${limit}.earlier.committed_ratio`, 2),
     ]),
   'all others': (shown) => [sizingRows, neighbourAndSignalRows, embeddedRows].flatMap((rows) => rows(shown)),
   patterns: (shown) =>

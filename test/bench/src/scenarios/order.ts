@@ -1,17 +1,14 @@
 /** An order across three NestJS and TypeORM services, against other products, in other setups, and against an earlier checkout. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { ratiosOf } from '../contest.js';
 import type { Ground } from '../ground.js';
-import { ALONE, BUSY, compare, type Entrants, HOT, type Results, runRound, warmUpAll } from '../order/comparison.js';
+import { ALONE, BUSY, compare, type Entrants, HOT, type Results, runRound, SHORT, warmUpAll } from '../order/comparison.js';
 import { loopback, startDelayedNetwork } from '../order/network.js';
-import { assentProduct, dbosProduct, dtmProduct, noCoordinator, type Product, restateProduct, type Variant } from '../order/products.js';
-import { OrderSystem } from '../order/system.js';
-import { buildOfBaseline } from './baseline.js';
+import { assentProduct, dbosProduct, dtmProduct, noCoordinator, restateProduct } from '../order/products.js';
+import { OrderSystem, startAll } from '../order/system.js';
+import { buildOfBaseline, newestDefaultsOf } from './baseline.js';
 import type { Bench, Scenario } from './scenario.js';
 
 const handlers = ['handwritten', 'movements', 'grouped'] as const;
-const SHORT = { ...BUSY, count: 320 };
 
 const LONG_LOADS = [
   { steps: 10, inFlight: 64, count: 64 },
@@ -65,17 +62,9 @@ export const orderBySaga: Scenario = {
 function ownProducts(ground: Ground) {
   return {
     assent: assentProduct(ground, { setup: { handlers } }),
-    unbatched: assentProduct(ground, { options: { defaults: '0.8', batches: false } }),
+    unbatched: assentProduct(ground, { options: { defaults: '0.9', batches: false } }),
     none: noCoordinator,
   };
-}
-
-async function startAll<Name extends string>(ground: Ground, products: Record<Name, Product>): Promise<Record<Name, OrderSystem>> {
-  await ground.mariadb();
-  const starts = Object.entries<Product>(products).map(async ([name, product]) => [name, await OrderSystem.start(ground, product)]);
-  // If one fails, the others must not start processes after the scenario has ended.
-  await Promise.allSettled(starts);
-  return Object.fromEntries(await Promise.all(starts)) as Record<Name, OrderSystem>;
 }
 
 function withEachKind(system: OrderSystem, pattern: string): Entrants {
@@ -194,9 +183,3 @@ export const baselineOrder: Scenario = {
     }
   },
 };
-
-function newestDefaultsOf(checkout: string): Variant['options'] {
-  const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as { readonly version: string };
-  const defaults = (['0.8', '0.7', '0.6'] as const).find((since) => version.localeCompare(since, 'en', { numeric: true }) >= 0);
-  return defaults === undefined ? {} : { defaults };
-}
