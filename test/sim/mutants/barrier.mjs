@@ -100,7 +100,7 @@ export const barrierMutants = [
   {
     name: 'does not store the result of a success',
     file: `${barrier}/barrier.ts`,
-    original: "if (end.result !== null) await rows.update(call, phase, { outcome: 'succeeded', result: end.result });\n",
+    original: "if (end.result !== null) await rows.update(call, phase, { outcome: 'succeeded', result: storedResult(end) });\n",
     mutated: '\n',
   },
   {
