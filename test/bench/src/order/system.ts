@@ -102,7 +102,7 @@ export class OrderSystem {
         port: services[role].port,
         endpointPort: services[role].endpointPort,
         databaseUrl: await network(this.databases[role].url),
-        coordinatorUrl: await network(node.baseUrl),
+        coordinatorUrl: node.baseUrl && (await network(node.baseUrl)),
         serviceUrls,
         options: { keys: signingKeyOf(role), ...product.options },
         ...(product.accessControl !== 'off' && { apiKey: apiKeyOf(role) }),

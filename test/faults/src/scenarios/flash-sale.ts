@@ -57,6 +57,12 @@ function inStock(databaseUrl: string, sql: string) {
   return queryOnce(databaseUrl, databaseUrl.startsWith('postgres') ? sql : sql.replace('public.', ''));
 }
 
+/** An undecided try has no code, but its cause has that of the last failed call. */
+function codeOf(error: NodeJS.ErrnoException): string {
+  const cause = error.cause as NodeJS.ErrnoException | undefined;
+  return error.code ?? `${error.name} (${cause?.code ?? 'no failed call'})`;
+}
+
 async function buy(assent: AssentClient, gid: string, line: object): Promise<Answer> {
   try {
     await assent.globalTransaction('sale', () => assent.try('stock.reserve', line), { gid, commitsOnReturn: true });
@@ -64,7 +70,7 @@ async function buy(assent: AssentClient, gid: string, line: object): Promise<Ans
   } catch (error) {
     if (!(error instanceof AssentError)) throw error;
     const isUnknown = error instanceof AssentUnavailableError && error.code !== 'overloaded';
-    return { gid, pattern: 'tcc', told: isUnknown ? 'unknown' : 'failure', code: (error as NodeJS.ErrnoException).code ?? error.name };
+    return { gid, pattern: 'tcc', told: isUnknown ? 'unknown' : 'failure', code: codeOf(error) };
   }
 }
 

@@ -152,7 +152,7 @@ function suite(server: TestServer, client: 'TypeORM' | 'a guarded pool'): void {
   it("answers the coordinator's question about a commitWith ahead of the queue", async () => {
     await fill();
     const question = { ...aCall('try', gid, { branch: commitBranch }), requestedOp: 'try', payload: { untilMs: NOW_MS + 1 } };
-    const answer = answerCommitCall(barrier, question, { now: () => NOW_MS } as ParticipantSettings);
+    const answer = answerCommitCall(barrier, question, { now: () => NOW_MS, formerly: [] as readonly string[] } as ParticipantSettings);
     freeOne();
     expect(await answer).toEqual({ kind: 'busy' });
   });
