@@ -63,6 +63,10 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
   'Each `assent.try` takes these:',
   [client('global/registration#TryOptions')],
 
+  '## Local transaction options',
+  '`commitWith`, `transactions.run` and `participant.transaction` take these as their second argument (`LocalTransactionOptions`):',
+  [participant('core/local/engine#LocalTransactionOptions')],
+
   '## Branch options',
   '`@TccBranch`, `@SagaStep` and `@XaBranch` take these options:',
   [participant('service/contract/declarations#BranchOptions')],

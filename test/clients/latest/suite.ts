@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { before, describe, it, type TestContext } from 'node:test';
 import { schemaStatements } from '@assent/participant/schema';
 import { createPostgresControlClient } from '@prisma/orm-postgres/control';
-import { BusinessRejection, type Database } from 'assent/participant/standalone';
+import { BusinessRejection, createParticipant, type Database } from 'assent/participant/standalone';
 import pg from 'pg';
 import { checkHandlersOn } from '../../../libs/participant/test/support/generated-handlers/index.js';
 import { type DatabaseConformanceOptions, databaseConformance } from '../../../libs/testing/src/database/database-conformance.js';
@@ -45,6 +45,25 @@ function conformance<Tx, Client>(
   it('runs generated handlers, which write exactly once if they succeed, and otherwise not at all', async () => {
     await observer.query('DELETE FROM branch_barrier');
     await checkHandlersOn(url, { open, execute, nest, suspendsOuter });
+  });
+
+  it("runs the application's work once unless it asks for more, at the level of its call", async (test) => {
+    const { database, close } = await open(url);
+    const shop = createParticipant({ name: 'shop', defaults: '0.9', keys: [], database: { ...database, isolationLevel: 'SERIALIZABLE' } });
+    test.after(() => shop.stop().then(close));
+    const isSerializable = "current_setting('transaction_isolation') = 'serializable'";
+    const conflict = "DO $$ BEGIN RAISE 'deadlock' USING ERRCODE = '40P01'; END $$";
+    let runs = 0;
+    const work = async (tx: Tx) => {
+      runs += 1;
+      await execute(tx, `INSERT INTO seat (id) VALUES (${runs} + 10 * (${isSerializable})::int)`);
+      if (runs <= 2) await execute(tx, conflict);
+    };
+    await assert.rejects(shop.transaction(work), { name: 'OptionError' });
+    await assert.rejects(shop.transaction(work, { isolationLevel: 'READ COMMITTED' }), { code: '40P01' });
+    await shop.transaction(work, { retry: true });
+    await shop.transaction(work, { isolationLevel: 'READ COMMITTED' });
+    assert.deepEqual(await seats(), [13, 4]);
   });
 
   it('treats the writes that bypass a transaction like every other client', async (test) => {

@@ -1,4 +1,5 @@
 /** The options of the application's own work, the level that a pool must choose, and the test kit's repetition of retried work. */
+import { AssentClient } from '@assent/client';
 import { Pool } from 'pg';
 import type { EntityManager } from 'typeorm';
 import { captureWarnings } from '../../../../test/support/warnings.js';
@@ -6,6 +7,7 @@ import { store, UNDONE, useCheckout } from '../../test/support/checkout.js';
 import { openSqlite } from '../../test/support/data-sources.js';
 import { Shelf } from '../../test/support/scripted-service.js';
 import { createParticipant, guardPool, poolDatabase } from '../bindings/standalone/index.js';
+import { LockWaitError } from '../index.js';
 
 const WITHOUT = ['request_lost', 'response_lost', 'abort'] as const;
 
@@ -51,6 +53,18 @@ describe("the application's work", () => {
       const [once, retried] = [await test('before', false), await test('inside', true)];
       expect(retried.runs).toBe(once.runs + 1);
     });
+  });
+});
+
+describe('a client with newer defaults than its participant', () => {
+  const { service, coordinator } = useCheckout(openSqlite());
+
+  it('runs the work of commitWith once', async () => {
+    const assent = new AssentClient({ defaults: '0.9', coordinator });
+    const work = jest.fn(store).mockRejectedValueOnce(new LockWaitError('The row is locked.'));
+    const ordered = assent.globalTransaction('checkout', () => service.transactions.commitWith(work));
+    await expect(ordered.finally(() => assent.close())).rejects.toMatchObject({ code: 'local_busy' });
+    expect(work).toHaveBeenCalledTimes(1);
   });
 });
 

@@ -149,6 +149,15 @@ describeOnEachServerOfParticipants('work with a short workMs on a pool of one', 
     expect(await service.units()).toBe(9);
   });
 
+  if (database !== 'postgres')
+    it('sends no more SET statements for an order that runs once than for a retried one', async () => {
+      const read = (manager: EntityManager) => manager.query("SHOW SESSION STATUS LIKE 'Com_set_option'");
+      const count = async (retry: boolean) => Number(((await order(read, {}, { retry })) as [{ Value: string }])[0].Value);
+      const [first, retried, once] = [await count(true), await count(true), await count(false)];
+      const next = await count(true);
+      expect([once - retried, next - once]).toEqual([retried - first, retried - first]);
+    });
+
   it("ends a lock wait with the driver's error", async () => {
     const unlock = await lockRow(observer(), 'tea');
     const [ran] = await Promise.allSettled([service.transactions.run(sell)]);

@@ -139,16 +139,16 @@ function testLockWaits<Tx>(shop: ClosureShop<Tx>): void {
   });
   afterEach(() => unlock());
 
-  it('outwaits the lock timeout of retried work in a single run', async () => {
+  it.each(['order', 'run'] as const)('lets a single run of %s outwait the lock timeout of retried work', async (method) => {
     const [once, retried] = [selling(), selling()];
-    const calls = [shop.order(once, ONCE), shop.run(once, ONCE)];
-    await until('both calls have begun', () => once.mock.calls.length === 2);
+    const calls = [shop[method](once, ONCE)];
+    await until('the work has begun', () => once.mock.calls.length === 1);
     calls.push(shop.run(retried, { ...ONCE, retry: true }));
     await until('retried work has timed out', () => retried.mock.calls.length >= 2);
     await unlock();
     await Promise.all(calls);
-    expect(once).toHaveBeenCalledTimes(2);
-    expect(await units()).toBe(7);
+    expect(once).toHaveBeenCalledTimes(1);
+    expect(await units()).toBe(8);
   });
 
   it('gives up at the deadline, also in the queue for the lock and in that for a connection', async () => {

@@ -77,6 +77,35 @@ describeOnEachServerDialect('a locked row', (open) => {
     await until('the row is free', async () => (await shop.order('cancel', tried, ['cup', 1])).status === 204);
   });
 
+  it("is outwaited by the application's work that runs once", async () => {
+    let hasBegun = false;
+    const take = (retry?: false) =>
+      shop.transactions.run(
+        async (manager) => {
+          const made = shop.movements.make(
+            { manager, gid: newGid(), branch: 'b', op: 'action', contract: 'shop.deduct' },
+            move(1, available('cup'), null),
+          );
+          hasBegun = retry === false;
+          await made;
+        },
+        { retry },
+      );
+    let taken: Promise<void> | undefined;
+    await whileLocked('cup', async () => {
+      const { changes } = shop.movements.callOf(
+        { gid: newGid(), branch: 'b', op: 'try', contract: 'shop.reserve' },
+        move(1, available('cup'), null),
+      );
+      await shop.order('try', newGid(), ['cup', 1]);
+      await until('the lock is known to last', () => shop.movements.locked.blocks(changes));
+      await expect(take()).rejects.toThrow('another program keeps a row locked');
+      taken = take(false);
+      await until('the work has begun', () => hasBegun);
+    });
+    await expect(taken).resolves.toBeUndefined();
+  });
+
   it('is no popular row of two instances', async () => {
     let calls = 0;
     const order = (caller: number) => {
