@@ -9,8 +9,8 @@ const hotel = createParticipant({
   name: 'hotel',
   keys: process.env.HOTEL_KEY,
   batches: true,
-  defaults: '0.8',
-  database: poolDatabase(pool),
+  defaults: '0.9',
+  database: { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' },
 });
 
 // Each handler takes effect once, in the local transaction `tx`, however often and in whatever order the calls arrive.

@@ -48,12 +48,15 @@ export class MerchantRequests {
     const { op, order, body } = request;
     const movement = { gid, branch: 'merchant', op, contract: 'merchant', begunAt, payload: { order, reason: body.reason } };
     try {
-      return await this.transactions.run(async (manager) => {
-        if (!(await this.insert(manager, [gid, hash, '', begunAt.getTime()]))) return storedAnswer<Answer>(manager, gid, hash);
-        const answer = await work({ ...movement, manager });
-        await executeSql(manager, 'UPDATE merchant_request SET answer = ? WHERE request_key = ?', [JSON.stringify(answer), gid]);
-        return answer;
-      });
+      return await this.transactions.run(
+        async (manager) => {
+          if (!(await this.insert(manager, [gid, hash, '', begunAt.getTime()]))) return storedAnswer<Answer>(manager, gid, hash);
+          const answer = await work({ ...movement, manager });
+          await executeSql(manager, 'UPDATE merchant_request SET answer = ? WHERE request_key = ?', [JSON.stringify(answer), gid]);
+          return answer;
+        },
+        { retry: true },
+      );
     } catch (error) {
       if (error instanceof BarrierBusy || this.transactions.dialect.kindOf(error) === 'lock_wait')
         throw new ServiceProblem(503, 'stock_locked', 'This stock is locked. Repeat the request later with the same Idempotency-Key.');

@@ -154,7 +154,7 @@ export class BegunTransactions implements OnApplicationBootstrap, BeforeApplicat
   async mark(): Promise<void> {
     const gids = this.gids;
     this.gids = [];
-    if (gids.length > 0) await this.transactions.run((manager) => this.outbox.markBegun(manager, gids));
+    if (gids.length > 0) await this.transactions.run((manager) => this.outbox.markBegun(manager, gids), { retry: true });
   }
 }
 

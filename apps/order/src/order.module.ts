@@ -126,7 +126,7 @@ export function orderWith(options: OrderOptions): DynamicModule {
         ...serving,
         name: 'order',
         keys: key,
-        defaults: '0.8',
+        defaults: '0.9',
         ownConnections: PARTICIPANT_CONNECTIONS,
         coordinator: { urls: [coordinatorUrl], key: coordinatorKey },
         failpoints,

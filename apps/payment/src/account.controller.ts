@@ -58,7 +58,7 @@ export class AccountController {
 
   private async create(id: string, balance: number): Promise<void> {
     try {
-      await LocalTransactions.of(this.dataSource).run((manager) => openAccount(manager, id, balance));
+      await LocalTransactions.of(this.dataSource).run((manager) => openAccount(manager, id, balance), { retry: true });
     } catch (error) {
       const { manager } = this.dataSource;
       // A concurrent request opened it first.

@@ -77,7 +77,7 @@ export async function paymentWith(options: PaymentOptions): Promise<DynamicModul
         dataSource: 'default',
         keys: key,
         batches: true,
-        defaults: '0.8',
+        defaults: '0.9',
         ownConnections: PARTICIPANT_CONNECTIONS,
         failpoints,
         ...serving,

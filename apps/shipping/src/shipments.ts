@@ -98,15 +98,18 @@ export class Shipments {
    * an unknown order.
    */
   handOver(order: string): Promise<Parcel | null> {
-    return LocalTransactions.of(this.dataSource).run(async (manager) => {
-      const isHandedOver = (await executeSql(manager, setHandedOver, [Date.now(), order])) === 1;
-      if (isHandedOver) {
-        const message = this.assent.message('handed-over', { key: order, policy: 'standard' }).deliver('order.shipped', { order });
-        await this.outbox.begin(manager, message);
-      }
-      const shipment = await manager.findOneBy(Shipment, { order });
-      return shipment === null ? null : ((await parcelsOf(manager, [shipment]))[0] ?? null);
-    });
+    return LocalTransactions.of(this.dataSource).run(
+      async (manager) => {
+        const isHandedOver = (await executeSql(manager, setHandedOver, [Date.now(), order])) === 1;
+        if (isHandedOver) {
+          const message = this.assent.message('handed-over', { key: order, policy: 'standard' }).deliver('order.shipped', { order });
+          await this.outbox.begin(manager, message);
+        }
+        const shipment = await manager.findOneBy(Shipment, { order });
+        return shipment === null ? null : ((await parcelsOf(manager, [shipment]))[0] ?? null);
+      },
+      { retry: true },
+    );
   }
 
   /** Lists parcels by order id. `after` is the last order of the previous page. */

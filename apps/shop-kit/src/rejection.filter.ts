@@ -1,4 +1,4 @@
-/** Answers a message whose branch was rejected. A service with `defaults: '0.7'` does that without this filter. */
+/** Answers a message whose branch was rejected. A service with recent `defaults` does that without this filter. */
 import { Catch, type RpcExceptionFilter } from '@nestjs/common';
 import { BranchRejectedError } from 'assent/client';
 import { type Observable, throwError } from 'rxjs';

@@ -19,8 +19,8 @@ export const shop = createParticipant({
   name: 'shop',
   keys: process.env.SHOP_KEY ?? '',
   batches: true,
-  defaults: '0.8',
-  database: drizzleDatabase(db, pool),
+  defaults: '0.9',
+  database: { ...drizzleDatabase(db, pool), isolationLevel: 'READ COMMITTED' },
   places: [units],
 });
 

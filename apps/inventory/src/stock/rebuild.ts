@@ -84,7 +84,7 @@ export class StockRebuild {
     const belowZero: Correction[] = [];
     let afterSku = '';
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
-      const corrected = await this.transactions.run((manager) => this.correctSome(manager, afterSku));
+      const corrected = await this.transactions.run((manager) => this.correctSome(manager, afterSku), { retry: true });
       for (const { isDone, correction } of corrected) (isDone ? changed : belowZero).push(correction);
       if (corrected.length < BATCH) return { changed, belowZero, isCut: false };
       afterSku = corrected.at(-1)?.correction.sku ?? afterSku;

@@ -64,10 +64,13 @@ export class StockController {
   /** Returns false if a concurrent request has created the SKU. */
   private async create(sku: string, available: number): Promise<boolean> {
     try {
-      await this.transactions.run(async (manager) => {
-        await executeSql(manager, 'INSERT INTO stock (sku, available, reserved, sold) VALUES (?, ?, 0, 0)', [sku, available]);
-        await this.log.open(manager, sku, available);
-      });
+      await this.transactions.run(
+        async (manager) => {
+          await executeSql(manager, 'INSERT INTO stock (sku, available, reserved, sold) VALUES (?, ?, 0, 0)', [sku, available]);
+          await this.log.open(manager, sku, available);
+        },
+        { retry: true },
+      );
       return true;
     } catch (error) {
       if (await this.items.existsBy({ sku })) return false;

@@ -65,19 +65,22 @@ export class Orders {
 
   /** Stores the orders together with the outbox entries that start their transactions. */
   private insertAll(orders: readonly NewOrder[]): Promise<Order[]> {
-    return this.transactions.run(async (manager) => {
-      const stored = orders.map(({ order }) => order);
-      await insertOrders(manager, stored);
-      const transactions = orders.map(({ order, trace }) => {
-        // With `caller`, `OrderService.place` starts the transaction after the commit and waits for the outcome. An order that is already
-        // confirmed has nothing to wait for, so the outbox starts its transaction (`relay`).
-        const sentBy = order.status === 'confirmed' ? ('relay' as const) : ('caller' as const);
-        return { transaction: this.checkout.transactionOf(order), sentBy, trace, gidReuse: 'never' as const };
-      });
-      if (!(await this.outbox.beginAll(manager, transactions))) throw new Error('the transaction of a new order exists already');
-      for (const { id, status } of stored) if (status === 'confirmed') await this.shipping.ship(manager, { id });
-      return stored;
-    });
+    return this.transactions.run(
+      async (manager) => {
+        const stored = orders.map(({ order }) => order);
+        await insertOrders(manager, stored);
+        const transactions = orders.map(({ order, trace }) => {
+          // With `caller`, `OrderService.place` starts the transaction after the commit and waits for the outcome. An order that is already
+          // confirmed has nothing to wait for, so the outbox starts its transaction (`relay`).
+          const sentBy = order.status === 'confirmed' ? ('relay' as const) : ('caller' as const);
+          return { transaction: this.checkout.transactionOf(order), sentBy, trace, gidReuse: 'never' as const };
+        });
+        if (!(await this.outbox.beginAll(manager, transactions))) throw new Error('the transaction of a new order exists already');
+        for (const { id, status } of stored) if (status === 'confirmed') await this.shipping.ship(manager, { id });
+        return stored;
+      },
+      { retry: true },
+    );
   }
 
   /** Returns the order with this id, or throws a `ServiceProblem` if there is none. */
@@ -105,14 +108,14 @@ export class Orders {
 
   /** Records that the outcome is being read, so that the next call of `withoutOutcome` returns other orders. */
   async markChecked(order: Order): Promise<void> {
-    await this.transactions.run((manager) => executeSql(manager, touchOrder, [Date.now(), order.id]));
+    await this.transactions.run((manager) => executeSql(manager, touchOrder, [Date.now(), order.id]), { retry: true });
   }
 
   /** Stores the outcome if the order has none, and returns the stored order. */
   async setOutcome(order: Order, outcome: OrderOutcome): Promise<Order> {
     // For a pay-later order, the step `order.open` has already set the status.
     if (order.mode === null && outcome.status === 'confirmed') return this.require(order.id);
-    const inTransaction = () => this.transactions.run((manager) => this.setOutcomeByGid(manager, order.gid, outcome));
+    const inTransaction = () => this.transactions.run((manager) => this.setOutcomeByGid(manager, order.gid, outcome), { retry: true });
     // A single statement needs no explicit transaction. If its connection fails or the row is locked, it is retried in a transaction.
     const isShipped = outcome.status === 'confirmed' && this.shipping.isOn;
     const change = await (isShipped ? inTransaction() : this.ends.add({ gid: order.gid, outcome }).catch(inTransaction));

@@ -117,11 +117,14 @@ export class Cancels {
 
   /** Cancels an order that is awaiting payment. Returns false if the order has any other status. */
   private cancelUnpaid(id: string): Promise<boolean> {
-    return LocalTransactions.of(this.dataSource).run(async (manager) => {
-      if ((await executeSql(manager, setCancelled, [Date.now(), id])) === 0) return false;
-      await this.outbox.begin(manager, this.transactions.release(await manager.findOneByOrFail(Order, { id })));
-      return true;
-    });
+    return LocalTransactions.of(this.dataSource).run(
+      async (manager) => {
+        if ((await executeSql(manager, setCancelled, [Date.now(), id])) === 0) return false;
+        await this.outbox.begin(manager, this.transactions.release(await manager.findOneByOrFail(Order, { id })));
+        return true;
+      },
+      { retry: true },
+    );
   }
 
   /** Starts a return of all remaining units with the id `id`. If that return already exists, only reads its outcome. */
@@ -138,10 +141,13 @@ export class Cancels {
 
   /** The units that have not been returned, or none while a return is in progress. The steps of returns take the same row lock. */
   private unitsToCancel(order: Order): Promise<OrderLine[]> {
-    return LocalTransactions.of(this.dataSource).run(async (manager) => {
-      await executeSql(manager, 'UPDATE customer_order SET status = status WHERE id = ?', [order.id]);
-      return (await returnsInProgress(manager, order)).length > 0 ? [] : unitsLeft(manager, order);
-    });
+    return LocalTransactions.of(this.dataSource).run(
+      async (manager) => {
+        await executeSql(manager, 'UPDATE customer_order SET status = status WHERE id = ?', [order.id]);
+        return (await returnsInProgress(manager, order)).length > 0 ? [] : unitsLeft(manager, order);
+      },
+      { retry: true },
+    );
   }
 }
 

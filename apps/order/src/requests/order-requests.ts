@@ -91,10 +91,13 @@ export class OrderRequests {
     const gid = newGid();
     const transaction = transactionOf(gid);
     try {
-      await LocalTransactions.of(this.dataSource).run(async (manager) => {
-        await insertRequest(manager, { orderId, id, gid, content }, 'asked');
-        await this.outbox.begin(manager, transaction, { sentBy: 'caller', gidReuse: 'never' });
-      });
+      await LocalTransactions.of(this.dataSource).run(
+        async (manager) => {
+          await insertRequest(manager, { orderId, id, gid, content }, 'asked');
+          await this.outbox.begin(manager, transaction, { sentBy: 'caller', gidReuse: 'never' });
+        },
+        { retry: true },
+      );
     } catch (error) {
       const first = await this.find(orderId, id, isSame);
       if (first === null) throw error;
@@ -133,7 +136,9 @@ export class OrderRequests {
   /** Stores the rejection locally, because the coordinator deletes old transactions and a retry must still get the same rejection. */
   private async storeRefusal({ orderId, id, gid }: RequestKey, { code, message }: Objection): Promise<void> {
     this.begun.add(gid);
-    await LocalTransactions.of(this.dataSource).run((manager) => executeSql(manager, updateRefusal, [code, message, orderId, id]));
+    await LocalTransactions.of(this.dataSource).run((manager) => executeSql(manager, updateRefusal, [code, message, orderId, id]), {
+      retry: true,
+    });
   }
 }
 

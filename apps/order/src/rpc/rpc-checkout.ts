@@ -31,7 +31,7 @@ export class RpcCheckout {
   ) {}
 
   /** The key also lets the console find the transaction by the id of its order. */
-  @GlobalTransaction({ name: 'checkout', idempotencyKey: (order: NewOrder) => order.id, tags: tagsOf })
+  @GlobalTransaction({ name: 'checkout', idempotencyKey: (order: NewOrder) => order.id, tags: tagsOf, commitsOnReturn: true })
   async checkout(order: NewOrder): Promise<void> {
     await this.assent.try(CreateOrder, order);
     await this.send(this.inventory, 'inventory.reserve', { lines: withoutPrices(order.lines) });

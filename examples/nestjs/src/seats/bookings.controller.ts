@@ -25,14 +25,17 @@ export class BookingsController {
   hold(@Body({ schema: Wish }) { places, email }: Wish) {
     const booking = randomUUID();
     const expiry = this.assent.message('booking-expires', { key: booking, delayMs: HOLD_MS }).deliver('seats.expire', { booking });
-    return this.transactions.run(async (manager) => {
-      const { affected } = await manager.update(Seat, { place: In(places), booking: IsNull() }, { booking });
-      if (affected !== places.length) throw new ConflictException('a seat is taken');
-      await manager.insert(Booking, { id: booking, email, status: 'held' });
-      // The message begins if and only if the booking is stored.
-      await this.outbox.begin(manager, expiry);
-      return { booking };
-    });
+    return this.transactions.run(
+      async (manager) => {
+        const { affected } = await manager.update(Seat, { place: In(places), booking: IsNull() }, { booking });
+        if (affected !== places.length) throw new ConflictException('a seat is taken');
+        await manager.insert(Booking, { id: booking, email, status: 'held' });
+        // The message begins if and only if the booking is stored.
+        await this.outbox.begin(manager, expiry);
+        return { booking };
+      },
+      { retry: true },
+    );
   }
 
   @Get(':id')

@@ -31,7 +31,7 @@ export class PaymentsController {
         await tx.try('wallet.freeze', { account, amount: price });
         return price;
       },
-      { key: booking, wait: 'final', ...(gid !== undefined && { gid }) },
+      { key: booking, commitsOnReturn: true, wait: 'final', ...(gid !== undefined && { gid }) },
     );
     return { price, status: transaction.status };
   }
