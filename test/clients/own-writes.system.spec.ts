@@ -83,6 +83,14 @@ for (const { name, server, open, execute } of [...adapters, ...drivers, ...recip
       expect(await shop.skus()).toHaveLength(2 * POOL_SIZE);
     });
 
+    it("are sent under '0.7', with one warning", async () => {
+      const older = new AssentClient({ coordinator, defaults: '0.7' });
+      for (const write of Object.values(writes)) await order(async () => void (await write()), older);
+      expect(await shop.skus()).toHaveLength(Object.keys(writes).length);
+      expect(warn.mock.calls).toEqual([[expect.stringContaining(REFUSAL)]]);
+    });
+
+    // These come last, because a further participant takes over the log of the pool.
     if ("the client's transaction" in writes)
       describe('through an outer transaction, inside commitWith', () => {
         const around = (through: typeof own, shop: Participant, work: (outer: unknown, tx: unknown) => PromiseLike<unknown>) =>
@@ -98,7 +106,8 @@ for (const { name, server, open, execute } of [...adapters, ...drivers, ...recip
           const database = { ...own.database, isolationLevel: 'READ COMMITTED' } as const;
           const newer = createParticipant({ name: 'newer', defaults: '0.9', coordinator, database, logger: quiet });
           try {
-            for (const through of [own, second])
+            // Two instances of MikroORM would share their ambient transaction.
+            for (const through of name === 'MikroORM' ? [own] : [own, second])
               await expect(around(through, newer, (outer) => insert('outer', outer).then(null, () => 'caught'))).rejects.toThrow(OUTER);
             await around(own, newer, (outer, tx) => execute(outer, 'SELECT 1').then(() => insert('inner', tx)));
             expect(await shop.skus()).toEqual(['inner']);
@@ -108,13 +117,6 @@ for (const { name, server, open, execute } of [...adapters, ...drivers, ...recip
           }
         });
       });
-
-    it("are sent under '0.7', with one warning", async () => {
-      const older = new AssentClient({ coordinator, defaults: '0.7' });
-      for (const write of Object.values(writes)) await order(async () => void (await write()), older);
-      expect(await shop.skus()).toHaveLength(Object.keys(writes).length);
-      expect(warn.mock.calls).toEqual([[expect.stringContaining(REFUSAL)]]);
-    });
   });
 }
 

@@ -57,7 +57,7 @@ class PaymentController extends classWith<object>(sample(GUIDE, 'provider.author
 class CheckoutService extends WithClient {
   @Inject('PAYMENT') payment: ClientProxy;
 
-  @GlobalTransaction({ idempotencyKey: ({ id }: Charge) => id })
+  @GlobalTransaction({ idempotencyKey: ({ id }: Charge) => id, commitsOnReturn: true })
   async checkout(charge: Charge) {
     await lastValueFrom(this.payment.send('pay', charge));
   }

@@ -1,6 +1,7 @@
 /** The checkouts of the README and of docs/guides/tcc.md, with the inventory and payment services of examples/checkout. */
+
 import { randomUUID } from 'node:crypto';
-import { ConflictException, type INestMicroservice, Inject } from '@nestjs/common';
+import { ConflictException, type INestMicroservice, Inject, type Type } from '@nestjs/common';
 import { ClientProxy } from '@nestjs/microservices';
 import { InjectRepository } from '@nestjs/typeorm';
 import { AssentClient } from 'assent/client';
@@ -16,8 +17,11 @@ import { PaymentController } from '../../examples/checkout/src/payment/payment.c
 import { Wallet } from '../../examples/checkout/src/payment/wallet.entity.js';
 import { describeOnEachDatabaseInMatrix, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { until } from '../support/until.js';
-import { classWith, sample } from './samples.js';
+import { captureWarnings } from '../support/warnings.js';
+import { classWith, evaluate, sample } from './samples.js';
 import { Services } from './services.js';
+
+captureWarnings('These handlers never ran in the scenario: order.row');
 
 const GUIDE = 'docs/guides/tcc.md';
 
@@ -29,6 +33,8 @@ class Cart {
 @Entity()
 class TrackedOrder extends OrderRow {
   @Column('varchar') status: string;
+  @Column('varchar') cart: string;
+  @Column('varchar', { nullable: true }) reason: string | null;
 }
 
 class Injected {
@@ -43,8 +49,9 @@ class Injected {
   http = { post: (_url: string, order: object) => this.payment.send('freeze', order) };
 }
 
-const members = sample(GUIDE, 'orIgnore') + sample(GUIDE, 'async storedOrder');
-const Converted = classWith<CheckoutService>(members, Injected, { Cart, OrderRow: TrackedOrder });
+const PendingOrder = evaluate<Type>(sample(GUIDE, 'class PendingOrder'), 'PendingOrder', { OrderRow: TrackedOrder });
+const members = sample(GUIDE, 'try(PendingOrder') + sample(GUIDE, 'async storedOrder');
+const Converted = classWith<CheckoutService>(members, Injected, { Cart, PendingOrder, OrderRow: TrackedOrder });
 const Unconverted = classWith<CheckoutService>(`@GlobalTransaction() ${sample(GUIDE, "send('release'")}`, Injected);
 const WithoutOnRepeat = classWith<CheckoutService>(sample(GUIDE, 'this.http.post'), Injected, { OrderRow });
 const Consumer = classWith<{ requested(order: object): Promise<void> }>(sample(GUIDE, '@EventPattern'), Object);
@@ -75,7 +82,7 @@ describeOnEachDatabaseInMatrix('The checkout', (open) => {
     const outbox = OutboxModule.forRoot({ publish: async (event) => void events.push(JSON.stringify(event)) });
     app = await services.start('order', {
       imports: [...modules, outbox],
-      providers: [CheckoutService, Converted, Unconverted, WithoutOnRepeat],
+      providers: [CheckoutService, PendingOrder, Converted, Unconverted, WithoutOnRepeat],
     });
     orders = app.get(EntityManager);
     stock = inventory.get(EntityManager);
@@ -159,8 +166,23 @@ describeOnEachDatabaseInMatrix('The checkout', (open) => {
     const checkout = (order: OrderRow) => app.get(Converted).checkout(order);
     const statuses = async () => (await orders.find(TrackedOrder)).map(({ status }) => status).sort();
 
+    async function topicsOf({ id }: OrderRow, count: number): Promise<string[]> {
+      const published = () => events.filter((event) => event.includes(id));
+      await until('the events are published', () => published().length >= count);
+      return published().map((event) => (JSON.parse(event) as { readonly topic: string }).topic);
+    }
+
+    it('marks a declined order as failed, and publishes its reason', async () => {
+      const order = newOrder(5_000);
+      await expect(checkout(order)).rejects.toMatchObject({ code: 'INSUFFICIENT_FUNDS' });
+      await expectSold(0);
+      expect(await orders.find(TrackedOrder)).toMatchObject([{ status: 'failed', reason: expect.stringContaining('ada cannot pay') }]);
+      expect(await topicsOf(order, 1)).toEqual(['order.failed']);
+    });
+
     it('sells a cart once to two simultaneous orders', async () => {
       await Promise.allSettled([checkout(newOrder()), checkout(newOrder())]);
+      await coordinator.settle();
       expect(await statuses()).toEqual(['failed', 'placed']);
       await expectSold(1);
     });
@@ -170,6 +192,7 @@ describeOnEachDatabaseInMatrix('The checkout', (open) => {
       const consumer = Object.assign(new Consumer(), { checkoutService: { checkout }, logger: { warn() {} } });
       await orders.clear(Cart);
       await consumer.requested(order);
+      await coordinator.settle();
       expect(await statuses()).toEqual(['failed']);
 
       await orders.save(Cart, { id: 'cart' });
@@ -177,9 +200,7 @@ describeOnEachDatabaseInMatrix('The checkout', (open) => {
       await consumer.requested(order);
       expect(await statuses()).toEqual(['placed']);
       await expectSold(1);
-      const published = () => events.filter((event) => event.includes(order.id));
-      await until('the event is published', () => published().length > 0);
-      expect(published()).toHaveLength(1);
+      expect(await topicsOf(order, 2)).toEqual(['order.failed', 'order.placed']);
     });
   });
 });

@@ -54,8 +54,8 @@ it('a renamed branch serves both of its names, and its log lines have the gid', 
   try {
     const imports = await services.modulesOf('inventory', openSqlite(), []);
     const assent = (await services.start('inventory', { imports, providers: [HoldStock, Former] })).get(AssentClient);
-    await assent.globalTransaction('old', (tx) => tx.try('inventory.reserve', {}), { gid: 'old', wait: 'final' });
-    await assent.globalTransaction('new', (tx) => tx.try(HoldStock, {}), { gid: 'new', wait: 'final' });
+    await assent.globalTransaction('old', (tx) => tx.try('inventory.reserve', {}), { gid: 'old', commitsOnReturn: true, wait: 'final' });
+    await assent.globalTransaction('new', (tx) => tx.try(HoldStock, {}), { gid: 'new', commitsOnReturn: true, wait: 'final' });
     expect(lines).toEqual([
       { gid: 'old', branch: 'inventory.reserve' },
       { gid: 'new', branch: 'inventory.hold' },

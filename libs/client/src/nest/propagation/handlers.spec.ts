@@ -7,11 +7,14 @@ import { header } from '@assent/protocol';
 import { Logger } from '@nestjs/common';
 import { ExecutionContextHost } from '@nestjs/core/helpers/execution-context-host.js';
 import { Subject } from 'rxjs';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { FakeMetadata } from '../../../test/grpc-metadata.js';
 import { anApplication, aUnit, TRACE } from '../../../test/units.js';
 import { currentUnit } from '../../global/units/index.js';
 import { INTERNAL, OK } from '../grpc-js.js';
 import { handleJoined } from './handlers.js';
+
+captureWarnings('PropagationError');
 
 const JOINED = { [header.gid]: 'g2' };
 
