@@ -34,7 +34,9 @@ function suite(server: TestServer, client: 'TypeORM' | 'a guarded pool'): void {
   beforeAll(async () => {
     own = await openPlainPool(server);
     if (client === 'TypeORM') dataSource = await new DataSource({ type: server.type, url: own.url, poolSize: 9 }).initialize();
-    transactions = dataSource ? LocalTransactions.of(dataSource) : new Transactions(openPool(own.database, defaultLimits), defaultLimits);
+    // A pool without a spare connection must queue as much as its driver would, whatever `maxWaiting` says.
+    const ofTypeOrm = dataSource && LocalTransactions.of(dataSource, { maxWaiting: 0 });
+    transactions = ofTypeOrm ?? new Transactions(openPool(own.database, defaultLimits), defaultLimits);
     barrier = newBarrier();
   });
   afterAll(async () => {
