@@ -50,7 +50,7 @@ afterAll(() => shop.stop());
 it('cannot abort an order that has committed', async () => {
   const { gid } = await checkout.run(order);
 
-  await expect(assent.abort(gid, { code: 'CANCELLED', message: 'The customer has asked' })).rejects.toMatchObject({
+  await expect(assent.abort(gid, 'The customer has asked')).rejects.toMatchObject({
     code: 'already_committing',
   });
 });
