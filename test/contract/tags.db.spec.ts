@@ -1,8 +1,9 @@
 /** Finding transactions by their tags on every adapter, and what retention, erasure and older nodes leave of them. */
 import { type BeginRow, everyTransaction, type SearchFilter, type SearchPosition, type TransactionSearch } from '@assent/engine';
 import { erasedColumnsOf } from '@assent/protocol';
-import { deleteStrayTags, GlobalTransactionEntity, type TaggedKey, TransactionTagEntity } from '@assent/store';
+import { BulkJobEntity, deleteStrayTags, GlobalTransactionEntity, type TaggedKey, TransactionTagEntity } from '@assent/store';
 import { erase } from '../../apps/coordinator/src/admin/erasure/erase.js';
+import { eraseTagInJobs } from '../../apps/coordinator/src/admin/erasure/erase-tag.js';
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
 import { findPage } from '../../apps/coordinator/src/admin/search/find-page.js';
 import { termOf } from '../../apps/coordinator/src/admin/search/list-query.js';
@@ -135,6 +136,23 @@ describeEveryDatabase('the rows of tags', (opened) => {
     await erase(opened().dataSource, ['g'], { gid: 'g', by: 'root', reason: 'a request' });
     expect(await stored()).toEqual(['h']);
     expect((await opened().store.read('g'))!.definition).not.toContain('ada');
+  });
+
+  it('are erased in the jobs with exactly this tag, which stop if they are still collecting', async () => {
+    const { dataSource } = opened();
+    const job = (id: string, tag: string, state: BulkJobEntity['state']) => {
+      const by = { reason: 'r', principal: 'ada', role: 'operator', cause: '', perSecond: 1, total: 0, createdAtMs: 1 };
+      return { id, action: 'abort', request: JSON.stringify({ query: { tag } }), state, ...by };
+    };
+    const jobs = [job('a', 'zoë'.normalize('NFD'), 'collecting'), job('b', 'zoë', 'running'), job('c', 'Zoë', 'collecting')];
+    await dataSource.manager.insert(BulkJobEntity, jobs);
+    expect(await eraseTagInJobs(dataSource, { tag: 'zoë', by: 'root', reason: 'a request', isDryRun: true })).toBe(2);
+    expect(await eraseTagInJobs(dataSource, { tag: 'zoë', by: 'root', reason: 'a request', isDryRun: false })).toBe(2);
+    expect(await dataSource.manager.find(BulkJobEntity, { order: { id: 'ASC' } })).toMatchObject([
+      { ...job('a', 'erased:null', 'stopped'), cause: 'its tag was erased' },
+      job('b', 'erased:null', 'running'),
+      job('c', 'Zoë', 'collecting'),
+    ]);
   });
 
   it('match nothing after an older node has erased their transaction', async () => {

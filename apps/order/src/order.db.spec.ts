@@ -42,6 +42,7 @@ function theOrderService(openDatabase: () => Promise<TemporaryDatabase>): void {
     expect(coordinator.asked[0]?.body).toMatchObject({
       gid: body.gid,
       key: body.id,
+      tags: ['customer:ann', `order:${String(body.id)}`],
       pattern: 'tcc',
       wait: 'decided',
       branches: [

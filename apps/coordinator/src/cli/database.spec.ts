@@ -76,11 +76,11 @@ it('deletes an approval rule, and records it in the audit log', async () => {
 it('deletes the undecided transactions of a restored backup, unless a coordinator uses the database', async () => {
   const opened = await openTransactionStore({ url: databaseUrl, leaseMs: 5_000 });
   const node = await Node.enter(opened.store, 'a');
-  const undecided = [aBegin('driven', node.incarnation), aBegin('resting', null, { dueAtMs: 1 })];
+  const undecided = [aBegin('driven', node.incarnation), aBegin('resting', null, { dueAtMs: 1, tags: ['a'] })];
   const newer = { createdAtMs: BEGUN_AT_MS + 3_600_000 };
   const decided = [
     aBegin('committing', node.incarnation, { status: 'committing', ...newer }),
-    aBegin('over', null, { status: 'committed', ...newer }),
+    aBegin('over', null, { status: 'committed', ...newer, tags: ['a'] }),
   ];
   const event = { gid: 'driven', version: 1, name: 'order', status: 'active', body: '{}', atMs: 1 } as const;
   await node.commit({ begins: [...undecided, ...decided], events: [event] });
@@ -99,6 +99,7 @@ it('deletes the undecided transactions of a restored backup, unless a coordinato
   const left = await after.store.readMany(['driven', 'resting', 'committing', 'over']);
   expect(left.map(({ gid }) => gid).sort()).toEqual(['committing', 'over']);
   expect(await after.dataSource.query('SELECT gid FROM outbox')).toEqual([]);
+  expect(await after.dataSource.query('SELECT gid FROM transaction_tag')).toEqual([{ gid: 'over' }]);
   await after.store.close();
 });
 

@@ -62,6 +62,14 @@ describeEveryDatabaseInMatrix('Retention with a backlog', (opened, name) => {
     expect(await lagDays()).toEqual({ emptied: 0, deleted: 0 });
   });
 
+  it('deletes the tags that an older node has left behind, but not those of an old transaction that is kept', async () => {
+    const old = { createdAtMs: Date.now() - 32 * DAY_MS, tags: ['customer:ada'] };
+    await (await Node.enter(opened().store)).commit({ begins: [aBegin('kept', null, old), aBegin('gone', null, old)] });
+    await opened().dataSource.query("DELETE FROM global_transaction WHERE gid = 'gone'");
+    await aTask().round();
+    expect(await opened().dataSource.query('SELECT gid FROM transaction_tag')).toEqual([{ gid: 'kept' }]);
+  });
+
   (name === 'SQLite' ? it : it.skip)('deletes more than a million transactions in one round', async () => {
     let left = 1_001_000;
     jest.spyOn(LeaderLeases.prototype, 'take').mockResolvedValue(true);

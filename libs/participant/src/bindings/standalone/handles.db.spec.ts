@@ -117,11 +117,11 @@ describeOnPostgres('handles', (server) => {
   it('work with the outbox', async () => {
     const { approve, shop } = opened;
     await shop.transaction(async (tx) => {
-      await shop.outbox.begin(tx, approve.build(order, { key: 'a' }));
+      await shop.outbox.begin(tx, approve.build(order, { key: 'a', tags: ['customer:eve'] }));
       await shop.outbox.signal(tx, { saga: approve, key: 'a' }, 'ok', { by: 'eve' });
     });
     await coordinator.settle();
-    expect((await approve.get({ key: 'a' }))?.result).toBe('eve');
+    expect(await approve.get({ key: 'a' })).toMatchObject({ result: 'eve', tags: ['customer:eve'] });
   });
 
   it('let a running saga finish after its participant was renamed', async () => {
