@@ -4,6 +4,7 @@ import { createClusterDatabase, describeOnGalera } from '../../../../../test/sup
 import { describeOnEachServer, describeOnMariadb } from '../../../../../test/support/databases.js';
 import { startMariadb } from '../../../../../test/support/mariadb.js';
 import { administer } from '../../../../../test/support/mysql-client.js';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { Meddler } from '../../../test/support/meddler.js';
@@ -12,6 +13,8 @@ import { recordEffect } from '../../../test/support/test-service.js';
 import { openXa, rollBackAll } from '../../../test/support/xa.js';
 import { BusinessRejection, CommitFailedError, LocalTransactions, TransactionLostError } from '../../index.js';
 import { isProgram } from '../sql/index.js';
+
+captureWarnings('its work runs again');
 
 const NOTE = "INSERT INTO effect VALUES (id, 'b', 'called')";
 const CARELESS = 'DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; UPDATE hot SET n = n + 1 WHERE hot.id = 2';

@@ -3,10 +3,13 @@ import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { describeOnMariadb, describeOnPostgres, mariadb, type TestDatabase } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { Latch } from '../../../test/support/latch.js';
 import { defaultLimits, type LocalTransactionLimits } from '../../core/local/index.js';
 import { queryOwn, Transactions } from '../../core/sql/index.js';
 import { type Database, guardPool, openPool, poolDatabase } from './index.js';
+
+captureWarnings('its work runs again');
 
 function transactionsOn<Tx>(database: Database<Tx>, given: Partial<LocalTransactionLimits> = {}) {
   const limits = { ...defaultLimits, ...given };
