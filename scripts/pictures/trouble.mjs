@@ -53,7 +53,12 @@ export async function makeTrouble({ ask, webhook }, signal) {
   for (const { count, ...order } of orders) {
     for (let begun = 0; begun < count; begun += 1) {
       number += 1;
-      await ask('shop', 'POST', '/v1/transactions', { ...order, key: `order-${number}`, policy: 'checkout' });
+      await ask('shop', 'POST', '/v1/transactions', {
+        ...order,
+        key: `order-${number}`,
+        tags: [`customer:${100 + (number % 7)}`],
+        policy: 'checkout',
+      });
     }
   }
   const parked = async () => (await ask('ada', 'GET', '/v1/transactions?attention=parked')).items.map(({ gid }) => gid);

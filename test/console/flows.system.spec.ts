@@ -1,4 +1,5 @@
 /** One day of a shop whose initiator sends its tries itself, as Now and Flows show it: idle, healthy, and without its payment service. */
+import { EventEmitter, once } from 'node:events';
 import { AssentClient } from '@assent/client';
 import type { Flows } from '../../apps/console/src/data/types.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
@@ -92,5 +93,24 @@ describeInBrowser('The health of a checkout', () => {
     await order(1, async () => undefined);
     await until('the new process has reported', async () => (await checkout())?.committed.count === 5);
     expect((await checkout())?.aborted.error.count).toBe(12);
+  });
+});
+
+describeInBrowser('A flow whose initiator waits for a service that hangs', () => {
+  it('names that service in the headline, and the log that has the error on the page', async () => {
+    const hung = await Stage.start();
+    const reply = new EventEmitter();
+    try {
+      hung.payment.on('payment.reconcile', 'dead-letters', () => ({ status: 204, after: once(reply, 'due').then(() => undefined) }));
+      await hung.post('/v1/transactions', { name: 'checkout', pattern: 'tcc', driver: 'initiator', deadlineMs: 50, branches: [] });
+      const { page } = await hung.signedIn(hung.keys.ada);
+      await page.locator('.headline', { hasText: 'checkout is failing, and payment is unreachable' }).waitFor();
+      expect(await page.locator('.verdict').getAttribute('data-tone')).toBe('wait');
+      await page.getByRole('link', { name: 'Show the error' }).click();
+      await page.getByRole('region', { name: 'Cause' }).getByText('search the log of root').waitFor();
+    } finally {
+      reply.emit('due');
+      await hung.stop();
+    }
   });
 });

@@ -56,7 +56,7 @@ export class DeadLetterOverview {
     if (pause !== null) return 'unclear';
     const probe = this.watch.probeOf(name);
     const hasNoInstance = baseUrl === 'registry:' && this.addressesOf(name).every((address) => address === baseUrl);
-    return probe === 'failed' && hasNoInstance ? 'unanswered' : probe;
+    return (probe === 'failed' || probe === 'late') && hasNoInstance ? 'unanswered' : probe;
   }
 
   private bodyOf({ participant, state, counts }: DeadLetterReport): object {

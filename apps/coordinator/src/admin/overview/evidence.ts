@@ -58,5 +58,5 @@ export function responseStateOf(participant: string, probe: Probe, { rows, nowMs
   const responses = calls.reduce((sum, { answered, refused }) => sum + answered + refused, 0);
   if (failures > TOLERATED_SHARE * (failures + responses)) return 'failing';
   // A service without the library may fail every probe, so a failed one outweighs only calls that are not quite recent.
-  return probe === 'failed' && nowMs - latestMs >= 2 * MINUTE_MS ? 'unknown' : 'responding';
+  return (probe === 'failed' || probe === 'late') && nowMs - latestMs >= 2 * MINUTE_MS ? 'unknown' : 'responding';
 }

@@ -52,9 +52,11 @@ export function flowProblemsOf(recent: Period): readonly Problem[] {
 
 /**
  * Keeps the worst flows, and names the unreachable participants in their titles. If the initiator makes the failing call, no transaction
- * waits for such a participant, so it has no problem of its own.
+ * waits for such a participant, so it has no problem of its own. One that has is not repeated, as it may be unrelated.
  */
-export function withUnreachable(problems: readonly Problem[], unreachable: readonly string[]): readonly Problem[] {
+export function withUnreachable(problems: readonly Problem[], participants: readonly string[]): readonly Problem[] {
+  const named = problems.filter(({ kind, severity }) => severity === 'critical' && (kind === 'breaker_open' || kind === 'unserved'));
+  const unreachable = participants.filter((name) => !named.some(({ participant }) => participant === name));
   const shown = problems.filter(({ kind }) => kind === 'flow_failing').slice(0, MAX_PROBLEMS);
   const others = problems.filter(({ kind }) => kind !== 'flow_failing');
   if (unreachable.length === 0) return [...others, ...shown];
