@@ -17,7 +17,7 @@ import {
 } from '../../index.js';
 
 const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name: { type: 'varchar', primary: true } } });
-captureWarnings('tried to write after the rollback');
+captureWarnings('its work runs again', 'tried to write after the rollback');
 
 describeOnEachDatabase('a local transaction', (open) => {
   let dataSource: DataSource;
