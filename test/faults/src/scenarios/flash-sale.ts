@@ -1,6 +1,5 @@
 /**
- * A sale of one article whose row is slow. The service must serve nearly every order that fits into the deadline, which is 30 seconds. The
- * sales mostly wait, so the shops of one scenario run them at the same time.
+ * A sale of one article whose row is slow. The service must serve nearly every order that fits into the deadline, which is 30 seconds.
  */
 import { AssentClient, AssentError, AssentUnavailableError } from 'assent/client';
 import { serverTitle, startServer } from '../../../support/chosen-server.js';
@@ -122,8 +121,8 @@ async function sellAll(shops: readonly OpenShop[], scale: number): Promise<Findi
   const results: Result[] = [];
   // Fewer orders would not fill the pool, so a short run has fewer sales instead.
   for (const sale of SALES.slice(0, Math.ceil(SALES.length * scale))) {
-    // The quicker sales need the CPU.
-    if (sale.holdMs < 100) for (const shop of shops) results.push(await sell(shop, sale));
+    // Only the slowest sale waits so much that the shops do not take each other's CPU time.
+    if (sale.holdMs < 1_000) for (const shop of shops) results.push(await sell(shop, sale));
     else results.push(...(await Promise.all(shops.map((shop) => sell(shop, sale)))));
   }
   const orders = results.reduce((sum, { customers }) => sum + customers, 0);
