@@ -54,7 +54,7 @@ export function answer({ payload, steps }: History): Reply {
 
 function requestOf({ id, kind, program }: Entry): object {
   const contract = `${id}.work`;
-  const child = { child: 'order.checkout', payload: { program } };
+  const child = { child: 'order.checkout', payload: { id, program } };
   const requests: Record<Kind, object> = {
     debit: { contract },
     try: { contract, tcc: true },

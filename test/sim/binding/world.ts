@@ -27,7 +27,7 @@ interface Saga {
   readonly limits: 'default' | 'own deadline' | 'other policy';
 }
 
-/** What happens to the calls of a step, or to those of the function that follow it. */
+/** What happens to the calls of a step, or to those of the function that follow it. The step of a child is its function's first call. */
 interface Trouble {
   readonly at: 'step' | 'function';
   readonly answer: Answer;
@@ -84,7 +84,11 @@ function serve({ branches, clock }: TroubledWorld, troubles: ReadonlyMap<string,
   branches.otherwise(({ op, branch, payload }: BranchCall): Answer => {
     if (op !== 'next') return disturbed(branch, 'step') ?? { kind: 'succeeds' };
     const history = JSON.parse(payload) as History;
-    return disturbed(history.journal.at(-1) ?? '', 'function') ?? answer(history);
+    const last = history.journal.at(-1);
+    if (last !== undefined) return disturbed(last, 'function') ?? answer(history);
+    // All functions share a circuit breaker, which the other failures would open.
+    const atStart = disturbed(String(history.payload.id), 'step');
+    return atStart?.kind === 'fails' ? atStart : answer(history);
   });
 }
 

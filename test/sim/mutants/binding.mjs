@@ -59,6 +59,12 @@ export const bindingMutants = [
     mutated: 'false &&',
   },
   {
+    name: 'lets the child of a bound saga give up before its first response',
+    file: binding,
+    original: ' || code?.parent?.isBound === true;',
+    mutated: ';',
+  },
+  {
     name: 'lets a bound saga wait for a signal forever',
     file: binding,
     original: ' && !onlyAwaitsSignals(tx);',

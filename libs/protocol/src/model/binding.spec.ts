@@ -172,3 +172,18 @@ describe('a child whose step has used up its attempts', () => {
     expect(child.tx.decision === null ? `is ${child.branch('work').forward.state.kind}` : 'aborts').toBe(end);
   });
 });
+
+describe('a child whose function has used up its attempts before its first response', () => {
+  it.each<[string, string, () => Driven]>([
+    ['is parked', 'its parent has a binding step', () => credited().request({ part: CHILD })],
+    ['is parked', 'its parent has another child', () => binding().request({ other: CHILD, part: CHILD })],
+    ['aborts', 'nothing stays in effect', () => debited().request({ part: CHILD })],
+    ['aborts', 'its parent has not asked for binding', () => credited(saga({}, standard)).request({ part: CHILD })],
+  ])('%s if %s', (end, _, parent) => {
+    const child = childOf(parent(), 'part');
+
+    child.call(FUNCTION, FAILURE);
+
+    expect(child.tx.decision === null ? `is ${child.tx.next?.state.kind}` : 'aborts').toBe(end);
+  });
+});
