@@ -2,6 +2,8 @@
 import { AssentClient } from '@assent/client';
 import { sqliteOptions } from '@assent/database/sqlite';
 import { type BranchContext, Cancel, Confirm, Outbox, outsideHandler, TccBranch, Try } from '@assent/participant';
+import { TestCoordinator } from '@assent/testing';
+import { Injectable } from '@nestjs/common';
 import { ClientProxy } from '@nestjs/microservices';
 import { captureWarnings } from '../support/warnings.js';
 import { type CheckoutApp, Order, startCheckout } from './support/checkout-app.js';
@@ -183,6 +185,26 @@ describe('a return without commitWith', () => {
     } finally {
       await services.stop();
     }
+  });
+
+  it("fails with the application's own clients, whether Nest provides them or a provider holds them", async () => {
+    const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
+    class OwnClient extends AssentClient {}
+    const [first, second, held] = [1, 2, 3].map(() => new AssentClient({ defaults: '0.9', coordinator }));
+    const derived = new OwnClient({ defaults: '0.9', coordinator });
+    @Injectable()
+    class Holder {
+      readonly assent = held;
+    }
+    const provided = Object.entries({ first, second, derived }).map(([provide, useValue]) => ({ provide, useValue }));
+    const app = await startCheckout(sqliteOptions(':memory:'), { defaults: '0.9', coordinator }, { providers: [...provided, Holder] });
+    const returnEarly = (client?: AssentClient) => client!.globalTransaction('order', (tx) => tx.try('shop.reserve', {}));
+
+    const ends = await Promise.allSettled([first, second, derived, held].map(returnEarly));
+    await coordinator.settle().finally(app.close);
+
+    const refused = { status: 'rejected', reason: { message: expect.stringContaining('has returned without commitWith') } };
+    expect(ends).toMatchObject([refused, refused, refused, refused]);
   });
 
   it('commits with a client that belongs to no application', async () => {

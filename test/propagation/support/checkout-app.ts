@@ -8,7 +8,6 @@ import {
   Outbox,
   OutboxModule,
   ParticipantModule,
-  type ParticipantOptions,
   TccBranch,
   Try,
 } from '@assent/participant';
@@ -51,6 +50,8 @@ class Checkout {
   }
 }
 
+type Options = Partial<Parameters<typeof ParticipantModule.forRoot>[0]>;
+
 interface Extras {
   readonly providers?: readonly Provider[];
   readonly outbox?: Parameters<typeof OutboxModule.forRoot>[0];
@@ -58,7 +59,7 @@ interface Extras {
 
 export type CheckoutApp = Awaited<ReturnType<typeof startCheckout>>;
 
-export async function startCheckout(database: DataSourceOptions, options: Partial<ParticipantOptions> = {}, extras: Extras = {}) {
+export async function startCheckout(database: DataSourceOptions, options: Options = {}, extras: Extras = {}) {
   const stubs = { 'audit.note': async () => void (await dataSource.query('UPDATE stock SET sold = sold')) };
   const coordinator = new TestCoordinator(stubs, { handlerTimeoutMs: 60_000 });
   const warnings: string[] = [];

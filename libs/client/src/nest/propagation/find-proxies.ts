@@ -21,8 +21,13 @@ export function watchingEvents(modules: ModulesContainer): OnModuleInit & OnAppl
 }
 
 function proxiesIn(modules: ModulesContainer): ClientProxy[] {
+  return valuesIn(modules).filter(isClientProxy);
+}
+
+/** The application's providers and controllers, and what they hold in their properties. */
+export function valuesIn(modules: ModulesContainer): unknown[] {
   const wrappers = [...modules.values()].flatMap((module) => [...module.providers.values(), ...module.controllers.values()]);
-  return wrappers.flatMap(({ instance }): unknown[] => [instance, ...propertiesOf(instance)]).filter(isClientProxy);
+  return wrappers.flatMap(({ instance }): unknown[] => [instance, ...propertiesOf(instance)]);
 }
 
 /** Runs no getter and no trap of a proxy, because those may throw outside a request. */
