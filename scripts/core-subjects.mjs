@@ -9,6 +9,7 @@ const SUBJECTS = {
   'global transactions, their keys and their propagation': ['libs/client', 'libs/context', 'test/propagation'],
   'the barrier': ['libs/participant/src/core/barrier'],
   'local transactions and their drivers': ['libs/participant/src/core/local', 'libs/database'],
+  'services on MongoDB, if mongod is installed': ['test/mongodb'],
   'a service and its Nest module': ['libs/participant/src/service', 'libs/participant/src/bindings/nest'],
   'the routes of services, and access to all routes': ['apps/coordinator/src/transactions', 'test/security'],
   'stored data of earlier releases': ['test/compat'],

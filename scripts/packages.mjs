@@ -40,6 +40,16 @@ export function installVersionsOfNest(name) {
   for (const major of [10, 11, 12]) installPackagesOf(name, `test/propagation/nest-${major}`, `Nest ${major}`);
 }
 
+/** Mongoose 9, which brings MongoDB's driver. */
+export function installMongoose(name) {
+  installPackagesOf(name, 'test/mongodb', 'Mongoose');
+}
+
+/** The older versions of Nest and Mongoose on which `test/mongodb` runs. */
+export function installOlderMongoose(name) {
+  for (const major of [10, 11]) installPackagesOf(name, `test/mongodb/nest-${major}`, `Nest ${major} with Mongoose 8`);
+}
+
 /** `npm install --global FOLDER` gives its options to the scripts of the package, in which `npm ci` would refuse them. */
 function withoutOuterOptions(environment) {
   return Object.fromEntries(

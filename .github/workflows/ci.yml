@@ -34,6 +34,8 @@ jobs:
         with:
           go-version: stable
           cache: false
+      # MongoDB comes from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       - name: Install what the tests do not download
         run: |
           apt-get update

@@ -8,7 +8,7 @@ import { provideBrokerClients } from '../broker-clients.mjs';
 import { build } from '../build.mjs';
 import { CORE_FOLDERS } from '../core-subjects.mjs';
 import { provideDatabaseClients, provideLatestClients } from '../database-clients.mjs';
-import { installPackages, installPackagesOf, installVersionsOfNest } from '../packages.mjs';
+import { installMongoose, installOlderMongoose, installPackages, installPackagesOf, installVersionsOfNest } from '../packages.mjs';
 import { catalogue } from '../programs/catalogue.mjs';
 import { pathOf, programsForTests, provideForTests } from '../programs/provide.mjs';
 import { root } from '../root.mjs';
@@ -43,6 +43,10 @@ export async function run(given) {
   if (isUsed('test/support/brokers.ts')) provideBrokerClients('test');
   if (isUsed('test/dtos/dto-schema.system.spec.ts')) installPackagesOf('test', 'test/dtos', 'class-validator');
   if (isUsed('test/propagation/support/versions.ts')) installVersionsOfNest('test');
+  if (isUsed('test/support/mongodb.ts') && pathOf('mongodb') !== null) {
+    installMongoose('test');
+    if (process.env.ASSENT_TEST_DATABASES !== 'main') installOlderMongoose('test');
+  }
   if (hasSystemSuite) {
     provideSqliteDriver('test');
     // Processes, and the thread of an embedded coordinator, run from the build.

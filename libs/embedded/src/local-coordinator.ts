@@ -80,8 +80,8 @@ export interface LocalParticipant extends LocalBranches {
   readonly flushOutbox?: (() => Promise<readonly string[]>) | undefined;
   /** Passes each warning about a modifying HTTP request in a `try` or `action` to `watcher`, so that a test can fail on it. */
   readonly watchOutsideRequests?: ((watcher: (warning: string) => void) => void) | undefined;
-  /** Lets a test decide whether work with `retry: true`, which has just returned, is rolled back and runs again. */
-  readonly repeatWorkIf?: ((isDue: () => boolean) => void) | undefined;
+  /** Lets a test decide whether work with `retry: true`, or a handler on MongoDB, is rolled back and runs again after it has returned. */
+  readonly repeatWorkIf?: ((isDue: (handler?: string) => boolean) => void) | undefined;
 }
 
 /** A coordinator that runs in the same process as its client. */

@@ -1,5 +1,6 @@
 /** What a participant does without a database, in which case it only hosts saga functions, and without SQL. */
 
+import { deferred } from '../core/deferred.js';
 import { defaultLimits, type Engine, type OpenTransaction, TransactionRunner } from '../core/local/index.js';
 import type { TableGroup } from '../core/sql/index.js';
 import { LentCommits } from '../features/outbox/index.js';
@@ -19,8 +20,7 @@ export function needsSql({ database }: Pick<Storage, 'database'>, what: string):
 
 /** Stands in for an object with asynchronous methods, each of which then rejects. */
 export function refusing<Missing extends object>(refusal: () => Error): Missing {
-  const isMethod = (name: string | symbol) => typeof name === 'string' && name !== 'then';
-  return new Proxy({} as Missing, { get: (_, name) => (isMethod(name) ? () => Promise.reject(refusal()) : undefined) });
+  return deferred<Missing>(() => Promise.reject(refusal()));
 }
 
 const USERS: Readonly<Record<TableGroup, string>> = {

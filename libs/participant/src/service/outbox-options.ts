@@ -51,11 +51,15 @@ export const outboxOptions = {
   strict: commonRows.strict,
 } satisfies OptionTable<OutboxOptions>;
 
-export type OutboxSettings = Settings<OutboxOptions, typeof outboxOptions> & { readonly ordered: boolean };
+export type OutboxSettings = Settings<OutboxOptions, typeof outboxOptions> & {
+  readonly ordered: boolean;
+  /** True if the application has asked for `ordered` itself. A database without SQL ignores it if it only follows from `strict`. */
+  readonly demandsOrder: boolean;
+};
 
 /** Throws `OptionError` if an option is invalid. */
 export function resolveOutboxOptions(owner: string, given: OutboxOptions, participant?: ParticipantSettings): OutboxSettings {
   const settings = resolveOptions(owner, outboxOptions, given, participant);
   if (settings.nats !== null && settings.publish !== undefined) throw new OptionError(`${owner}: set either nats or publish, but not both`);
-  return Object.assign(settings, { ordered: settings.ordered ?? settings.strict });
+  return Object.assign(settings, { demandsOrder: settings.ordered === true, ordered: settings.ordered ?? settings.strict });
 }

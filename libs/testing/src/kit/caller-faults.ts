@@ -8,7 +8,7 @@ import { checkOptions, textLike, wholeNumberFrom } from '@assent/protocol';
  * - `commit_rolled_back`: the local transaction of `commitWith` rolls back after the coordinator has stored its pivot.
  * - `submit_lost`: the request to commit never reaches the coordinator.
  * - `called_twice`: a call with an `idempotencyKey` is made again after it has ended.
- * - `work_repeated`: the work of a local transaction with `retry: true` is rolled back and runs again.
+ * - `work_repeated`: the work of a local transaction with `retry: true`, or a handler on MongoDB, is rolled back and runs again.
  */
 export type CallerFaultKind = 'commit_refused' | 'write_failed' | 'commit_rolled_back' | 'submit_lost' | 'called_twice' | 'work_repeated';
 
@@ -29,7 +29,8 @@ export const CALLER_REVEALS: Readonly<Record<CallerFaultKind, string>> = {
   commit_rolled_back: 'an effect of commitWith outside its database transaction, or a catch block that compensates by hand',
   submit_lost: 'code that takes the return of the method for the commit, or that expects the confirms to have run',
   called_twice: 'an effect that a repeat has again, or an onRepeat that does not answer like the first call',
-  work_repeated: 'work with retry: true that changes an outer variable, or an entity that was loaded before it',
+  work_repeated:
+    'work with retry: true that changes an outer variable, or an entity that was loaded before it, or a handler with an effect outside its database',
 };
 
 export function isCallerFault(fault: { readonly kind: string }): fault is CallerFault {

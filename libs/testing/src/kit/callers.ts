@@ -72,8 +72,9 @@ export class Callers {
     return apartFromWriter(call instanceof MethodCall ? () => call.send(request, send) : send);
   }
 
-  /** True if work with `retry: true` must run again. It may run outside any global transaction. */
-  repeatsWork(): boolean {
+  /** True if work with `retry: true`, or a handler on MongoDB, must run again. It may run outside any global transaction. */
+  repeatsWork(handler: string | undefined): boolean {
+    if (handler !== undefined) return this.hits('work_repeated', handler, 'loses a conflict before its commit');
     const call = callProbes.getStore();
     return this.hits('work_repeated', call instanceof MethodCall ? call.name : 'A local transaction', 'runs work with retry: true');
   }

@@ -75,7 +75,7 @@ export class Services {
     this.running.add(participant);
     this.starts += 1;
     participant.watchOutsideRequests?.((warning) => this.outsideRequests.add(warning));
-    participant.repeatWorkIf?.(() => this.callers.repeatsWork());
+    participant.repeatWorkIf?.((handler) => this.callers.repeatsWork(handler));
   }
 
   /** Stubs have no options, so they follow the last application or client that has made a choice. */

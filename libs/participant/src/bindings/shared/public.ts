@@ -101,3 +101,4 @@ export type { OutboxOptions, OutcomesOptions } from '../../service/declared-opti
 export type { ConsumerLag } from '../../service/outcomes-service.js';
 export { publishToClientProxy, publishToKafka, publishToRabbitMq } from '../../transports/brokers/index.js';
 export type { DeclaredClientOptions as ClientOptions } from './client-options.js';
+export { mongoDatabase } from './mongo-database.js';

@@ -61,7 +61,7 @@ export interface Engine<Tx = unknown, Connection = unknown> {
   /** The name that the documentation and error messages use for the handle. */
   readonly handleName: HandleName;
   /** @internal It is absent without a database. */
-  readonly ownWrites?: WriteCheck;
+  readonly ownWrites?: WriteCheck | undefined;
   /** Classifies an error of this database, which is one that has a `driverError`. All other errors are `other`. */
   kindOf(error: unknown): ErrorKind;
   /** Begins a transaction, reconnecting if necessary. `replace` comes from a `TransactionBoundary`. May throw `XidInUseError` for XA. */
@@ -89,6 +89,8 @@ export interface Engine<Tx = unknown, Connection = unknown> {
   areSlotsTaken?(): boolean;
   /** True if the client may wrap the library's errors in its own. */
   readonly wrapsErrors?: boolean;
+  /** A sentence on how this client turns a write that has found nothing into an error, instead of returning `null`. */
+  readonly adviceOnNull?: string;
   /** True if the client has no ambient transaction, so that the handle is the only way into a handler's transaction. */
   readonly hasOnlyTx?: boolean;
   /** The application's hook that runs in the transaction of each branch handler and event handler, before the handler. */
@@ -109,10 +111,10 @@ export interface Engine<Tx = unknown, Connection = unknown> {
 export interface LocalTransactionOptions {
   /**
    * Runs the work again after a conflict or a lock timeout. The work must then load whatever it changes, because a rollback restores
-   * neither outer variables nor entities that were loaded before it. Defaults to `false`.
+   * neither outer variables nor entities that were loaded before it. Defaults to `false`, and is required on MongoDB.
    */
   readonly retry?: boolean | undefined;
-  /** The isolation level of this transaction. Defaults to the participant's. SQLite ignores it. */
+  /** The isolation level of this transaction. Defaults to the participant's. SQLite ignores it, and MongoDB refuses it. */
   readonly isolationLevel?: IsolationLevel | undefined;
 }
 

@@ -69,8 +69,8 @@ export interface OverseenHandler {
 }
 
 export class Oversight {
-  /** Set by a test coordinator. True if work with `retry: true`, which has just returned, must run again. */
-  repeatsWork: (() => boolean) | undefined;
+  /** Set by a test coordinator. True if work with `retry: true`, or the named handler, which has just returned, must run again. */
+  repeatsWork: ((handler?: string) => boolean) | undefined;
   private readonly throttle = new WarningThrottle();
   private readonly reported = new Set<string>();
   private readonly once = new OnceLog((message) => this.parts.warn(message, {}));

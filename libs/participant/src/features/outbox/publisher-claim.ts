@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { isInserted, queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 
 /** A service renews its claim every ten minutes. After this time without a renewal, another service may take the tables over. */
-const ABANDONED_MS = 10_800_000;
+export const ABANDONED_MS = 10_800_000;
 
 const INSERT = { sql: 'INSERT INTO outbox_relay (name, holder, held_until) VALUES (?, ?, ?)', key: 'name' };
 const LOCK = "UPDATE outbox_relay SET held_until = held_until WHERE name = 'publisher'";

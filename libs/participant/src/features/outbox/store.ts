@@ -1,4 +1,4 @@
-/** The port through which an outbox keeps its messages. `sql-store.ts` implements it for SQL. */
+/** The port through which an outbox keeps its messages. `sql-store.ts` implements it for SQL, and `databases/mongo` for MongoDB. */
 import type { EventLinks } from './event-links.js';
 import type { EventRows } from './event-rows.js';
 import type { LockedRows } from './locked-rows.js';

@@ -4,7 +4,7 @@
  */
 import { currentAttempt, withoutScopes } from '@assent/context';
 import { type ForwardEnd, isRollback } from '../../core/barrier/index.js';
-import { conductOf } from '../../core/local/index.js';
+import { conductOf, type Engine } from '../../core/local/index.js';
 import type { ParticipantSettings } from '../settings.js';
 
 const PROBLEM = 'it has updated a row, although its try or action changed none and returned';
@@ -23,7 +23,10 @@ interface Run {
 export class IdleUndos {
   private readonly warned = new Set<string>();
 
-  constructor(private readonly settings: Pick<ParticipantSettings, 'warnsOfIdleUndos' | 'isFailure'>) {}
+  constructor(
+    private readonly settings: Pick<ParticipantSettings, 'warnsOfIdleUndos' | 'isFailure'>,
+    private readonly engine: Pick<Engine, 'adviceOnNull'>,
+  ) {}
 
   /** Call this just before a handler runs. For a try or action, it returns a function that tells whether nothing has changed since. */
   watch({ contract, op, forward, warn }: Run): (() => boolean) | undefined {
@@ -42,8 +45,9 @@ export class IdleUndos {
     conduct.onChange = (change) => {
       if (change !== 'update' || this.warned.has(contract)) return;
       this.warned.add(contract);
+      const problem = isNull ? `${AFTER_NULL} ${this.engine.adviceOnNull ?? ''}`.trimEnd() : AFTER_VALUE;
       // The application's logger may write to the database.
-      withoutScopes(() => warn(`${contract} ${op}: ${isNull ? AFTER_NULL : AFTER_VALUE}`));
+      withoutScopes(() => warn(`${contract} ${op}: ${problem}`));
     };
     return undefined;
   }
