@@ -53,6 +53,7 @@ function describeCommits(shop: Shop, coordinator: TestCoordinator): void {
     const count = () => orders(shop).updateOne({ _id: 'counter' as never }, { $inc: { n: 1 } }, { upsert: true });
     await Promise.all(Array.from({ length: 5 }, () => checkout(shop, count)));
     expect([await books(), await orders(shop).findOne()]).toMatchObject([{ available: 15 }, { n: 5 }]);
+    expect(shop.log.lines).toEqual([]);
   });
 
   it('runs its work once with retry: false, and aborts after a conflict', async () => {

@@ -48,6 +48,7 @@ export class MongoTransaction extends OpenTransaction<ClientSession> {
   operateForWork<T>(send: () => T | Promise<T>, changeIn?: (answer: T) => Change | undefined): Promise<T> {
     return this.queue(this.isWorking, async () => {
       const answer = await inDriver(send);
+      this.hasAnsweredWork = true;
       const change = this.conduct.onChange && changeIn?.(answer);
       if (change !== undefined) this.conduct.onChange?.(change);
       return answer;
