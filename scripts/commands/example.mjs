@@ -1,18 +1,18 @@
 /**
  * `npm run example`: runs one of the example shops with a temporary PostgreSQL server and a coordinator, and places two orders. It also
- * runs the checkout, travel and subscription examples, which start everything that they need themselves.
+ * runs the checkout, MongoDB, travel and subscription examples, which start everything that they need themselves.
  */
 
 import { spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { PRISMA_OFFLINE } from '../database-clients.mjs';
 import { npmCommand, runNpm } from '../npm.mjs';
-import { installPackages } from '../packages.mjs';
+import { installMongoose, installPackages } from '../packages.mjs';
 import { provideOrExit } from '../programs/provide.mjs';
 import { root } from '../root.mjs';
 import { giveUp, say } from '../say.mjs';
@@ -29,10 +29,11 @@ const READY_WITHIN_MS = 300_000;
 export async function run(args) {
   const [name = '', ...others] = args.filter((arg) => arg !== '--once');
   if (name === 'checkout') return runCheckout(args.filter((arg) => arg !== name));
+  if (name === 'mongodb') return runOnMongo(args.filter((arg) => arg !== name));
   if (SELF_CONTAINED.includes(name) && others.length === 0) return runSelfContained(name, args);
   const folder = EXAMPLES.includes(name) ? join(root, 'examples', name) : resolve(name);
   if (name === '' || others.length > 0 || !existsSync(join(folder, 'src/main.ts')))
-    giveUp(NAME, `Usage: npm run example -- ${['checkout', ...SELF_CONTAINED, ...EXAMPLES].join('|')} [--once]`);
+    giveUp(NAME, `Usage: npm run example -- ${['checkout', 'mongodb', ...SELF_CONTAINED, ...EXAMPLES].join('|')} [--once]`);
   await install(folder);
   const support = (file) => import(pathToFileURL(join(root, 'dist/test/support', file)).href);
   const [{ startPostgres }, { freePortsInARow }] = await Promise.all([support('postgres.js'), support('ports.js')]);
@@ -53,6 +54,19 @@ function runCheckout(args) {
   buildTestProjects(NAME, ['checkout']);
   process.env.COORDINATOR_COMMAND = join(root, 'dist/apps/coordinator/src/cli.js');
   runProgram(join(root, 'dist/examples/checkout/src/demo/main.js'), args);
+}
+
+function runOnMongo(args) {
+  installPackages(NAME);
+  if (!process.env.MONGODB_URL) process.env.MONGOD = provideOrExit(NAME, 'mongodb', 'Install it, or set MONGODB_URL to a replica set');
+  installMongoose(NAME);
+  buildTestProjects(NAME, ['mongodb']);
+  // The root does not install Mongoose.
+  const packages = join(root, 'dist/examples/mongodb/node_modules');
+  rmSync(packages, { force: true });
+  symlinkSync(join(root, 'test/mongodb/node_modules'), packages, 'junction');
+  process.env.COORDINATOR_COMMAND = join(root, 'dist/apps/coordinator/src/cli.js');
+  runProgram(join(root, 'dist/examples/mongodb/src/demo/main.js'), args);
 }
 
 function runSelfContained(name, args) {
