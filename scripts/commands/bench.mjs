@@ -2,7 +2,7 @@
 
 import { provideBrokerClients } from '../broker-clients.mjs';
 import { provideChosenServer } from '../chosen-server.mjs';
-import { installPackages } from '../packages.mjs';
+import { installMongoose, installPackages } from '../packages.mjs';
 import { pathOf, provideOptional, provideOrExit } from '../programs/provide.mjs';
 import { buildTestProgram, runProgram } from '../test-program.mjs';
 
@@ -18,6 +18,7 @@ export async function run(args) {
     provideOptional('bench', ['kafka', 'rabbitmq']);
     provideBrokerClients('bench');
   }
+  if (runs('mongodb', args) && provideOptional('bench', ['mongodb']) === null) installMongoose('bench');
   provideOrExit('bench', 'node24');
   if (runs('order-node-20', args)) provideOptional('bench', ['node20']);
   if (runs('embedded', args)) {

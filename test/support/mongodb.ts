@@ -16,6 +16,26 @@ interface Client {
   close(): Promise<void>;
 }
 
+interface Model {
+  create(values: object): Promise<unknown>;
+  updateOne(filter: object, change: object, options?: object): Promise<{ readonly matchedCount: number }>;
+  countDocuments(filter: object): Promise<number>;
+}
+
+/** What the benchmark and the fault scenario use of Mongoose, whose types the root does not install. */
+export interface Mongoose {
+  readonly Schema: new (paths: object) => object;
+  createConnection(url: string): {
+    model(name: string, schema: object, collection: string): Model;
+    startSession(): Promise<object>;
+    transaction(work: (session: object) => Promise<unknown>, options: object): Promise<unknown>;
+    close(): Promise<void>;
+  };
+}
+
+/** Another process passes this to `createRequire`. */
+export const MONGOOSE_PROJECT = resolve('test/mongodb/package.json');
+
 export interface MongoOptions {
   /** `mongod-7` is the oldest supported version. */
   readonly program?: 'mongod' | 'mongod-7';

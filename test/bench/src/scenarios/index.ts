@@ -17,6 +17,7 @@ import { latency } from './latency.js';
 import { locks } from './locks.js';
 import { longSagas } from './long-sagas.js';
 import { memory } from './memory.js';
+import { mongodb } from './mongodb.js';
 import { nats } from './nats.js';
 import { open } from './open.js';
 import { baselineOrder, orderBySaga, orderByTcc, orderCosts, orderOnNode20, orderSetups } from './order.js';
@@ -75,6 +76,7 @@ export const scenarios: readonly Scenario[] = [
   checkout,
   checkoutByPattern,
   plainPool,
+  mongodb,
   orderOverload,
   drain,
   atRest,

@@ -15,7 +15,7 @@ export interface Holdings {
 }
 
 export async function fill(stack: OwnWritesStack, { units, cents }: Holdings): Promise<void> {
-  for (const row of Object.entries(units)) await stack.query('inventory', 'INSERT INTO stock VALUES (?, ?, 0)', row);
+  for (const row of Object.entries(units)) await stack.addStock(...row);
   for (const row of Object.entries(cents)) await stack.query('payment', 'INSERT INTO wallet VALUES (?, ?, 0)', row);
 }
 
@@ -42,7 +42,7 @@ async function checkHoldings(stack: OwnWritesStack, { units, cents }: Holdings, 
     left[order.sku]! -= order.quantity;
     left[order.account]! -= order.cents;
   }
-  const stock = await stack.query('inventory', 'SELECT sku AS name, available AS free, reserved AS held FROM stock');
+  const stock = await stack.stock();
   const wallets = await stack.query('payment', 'SELECT account AS name, balance AS free, frozen AS held FROM wallet');
   return ([...stock, ...wallets] as { name: string; free: number; held: number }[])
     .filter(({ name, free, held }) => free !== left[name] || free < 0 || held !== 0)
@@ -65,8 +65,7 @@ async function checkPendingRows(stack: OwnWritesStack): Promise<string[]> {
 
 async function checkBooks(stack: OwnWritesStack, holdings: Holdings, customers: readonly Customer[]): Promise<string[]> {
   const hasPendingRows = stack.checkout === 'pending-row';
-  const placed = hasPendingRows ? "order_row WHERE status = 'placed'" : 'placed_order';
-  const rows = await stack.query('order', `SELECT id, request FROM ${placed}`);
+  const rows = await stack.placedOrders();
   const buyers = new Map(rows.map(({ id, request }) => [id, String(request)]));
   const events = () => [...stack.events.values()].filter(({ topic }) => topic === 'order.placed').map(({ key }) => key);
   await comesTrue(() => events().length >= rows.length);

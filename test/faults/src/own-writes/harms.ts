@@ -25,6 +25,14 @@ export interface Outage {
   readonly away: Owner;
 }
 
+/** Any other fault. `strike` returns a function that resolves when its victim has recovered. */
+export interface Blow {
+  readonly kind: string;
+  strike(): Promise<() => Promise<unknown>>;
+}
+
+export type Harm = Kill | Outage | Blow;
+
 export class Harms {
   readonly counts: Record<string, number> = {};
   /** Resolves when every victim so far is running again. */
@@ -39,9 +47,10 @@ export class Harms {
     return [...this.errors, ...missed.map((kind) => `The fault "${kind}" never happened`)];
   }
 
-  async plan(kill: Kill | Outage): Promise<void> {
+  async plan(kill: Harm): Promise<void> {
     await this.recovery;
     if ('away' in kill) return this.keepAway(kill.away);
+    if ('strike' in kill) return this.deal(kill);
     const { victim } = kill;
     if ('side' in kill) {
       this.count(`${victim} killed`, 1);
@@ -54,6 +63,15 @@ export class Harms {
 
   cutResponse(moment: Moment): void {
     this.arm(`response to a ${moment} cut`, { moment, when: 'after', strike: async () => 'cut' });
+  }
+
+  private async deal(blow: Blow): Promise<void> {
+    const recover = await blow.strike();
+    this.count(blow.kind, 1);
+    this.recovery = recover().then(
+      () => undefined,
+      (error: unknown) => void this.errors.push(String(error)),
+    );
   }
 
   private async keepAway(owner: Owner): Promise<void> {

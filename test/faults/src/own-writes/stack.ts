@@ -12,7 +12,7 @@ import { freePort } from '../../../support/ports.js';
 import { connectTo, queryOnce, type Row } from '../../../support/sql-connection.js';
 import { Balancer, ServiceProcess } from '../stack/index.js';
 import type { DatabaseServer } from './servers.js';
-import { Tripwires } from './tripwires.js';
+import { MOMENTS, type Moment, Tripwires } from './tripwires.js';
 
 const SIGNING_KEY = `whsec_${randomBytes(32).toString('base64')}`;
 const SIDES = [0, 1];
@@ -27,11 +27,17 @@ const TABLES = {
   payment: ['wallet (account VARCHAR(40) PRIMARY KEY, balance INT NOT NULL, frozen INT NOT NULL)'],
 };
 
-type Service = keyof typeof TABLES;
+export type Service = keyof typeof TABLES;
 export type Owner = Service | 'coordinator';
 
 /** Whether the order's row is first stored by `commitWith`, or as pending by a branch. */
 export type Checkout = 'placed-row' | 'pending-row';
+
+/** A service's main file in the build, and the variables that only this program needs. */
+export interface Program {
+  readonly entry: string;
+  readonly variables?: Variables;
+}
 
 interface PublishedEvent {
   readonly topic: string;
@@ -46,6 +52,8 @@ const urlOf = (port: number) => `http://127.0.0.1:${port}`;
 export class OwnWritesStack {
   readonly processes: Record<Owner, ServiceProcess[]> = { coordinator: [], order: [], inventory: [], payment: [] };
   readonly tripwires = new Tripwires();
+  /** The moments that the tripwires can see. */
+  readonly moments: readonly Moment[] = MOMENTS;
   /** The published events by their ids. An event that is sent again keeps its id. */
   readonly events = new Map<string, PublishedEvent>();
   private readonly home = mkdtempSync(join(tmpdir(), 'assent-own-writes-'));
@@ -95,12 +103,29 @@ export class OwnWritesStack {
     }
   }
 
+  async addStock(sku: string, available: number): Promise<void> {
+    await this.query('inventory', 'INSERT INTO stock VALUES (?, ?, 0)', [sku, available]);
+  }
+
+  stock(): Promise<Row[]> {
+    return this.query('inventory', 'SELECT sku AS name, available AS free, reserved AS held FROM stock');
+  }
+
+  placedOrders(): Promise<Row[]> {
+    const placed = this.checkout === 'pending-row' ? "order_row WHERE status = 'placed'" : 'placed_order';
+    return this.query('order', `SELECT id, request FROM ${placed}`);
+  }
+
   async stop(): Promise<void> {
     await Promise.all(Object.values(this.processes).flatMap((pair) => pair.map((one) => one.killHard())));
     this.tripwires.close();
     this.broker.close();
     await this.balancer?.close();
     await this.server.stop();
+  }
+
+  protected programOf(_service: Service): Program {
+    return { entry: 'test/faults/src/own-writes/main.js' };
   }
 
   private async receive(request: IncomingMessage): Promise<void> {
@@ -124,8 +149,9 @@ export class OwnWritesStack {
   private async addService(service: Service, addresses: Variables): Promise<void> {
     const port = await freePort();
     const BROKER_URL = urlOf((this.broker.address() as AddressInfo).port);
-    const env = { SERVICE: service, CHECKOUT: this.checkout, PORT: String(port), SIGNING_KEY, BROKER_URL, ...addresses };
-    const place = { home: this.home, entry: 'test/faults/src/own-writes/main.js', baseUrl: urlOf(port), readyPath: '/ready' };
+    const { entry, variables } = this.programOf(service);
+    const env = { SERVICE: service, CHECKOUT: this.checkout, PORT: String(port), SIGNING_KEY, BROKER_URL, ...addresses, ...variables };
+    const place = { home: this.home, entry, baseUrl: urlOf(port), readyPath: '/ready' };
     this.processes[service].push(new ServiceProcess({ app: service, label: `${service}-${port}`, env, ...place }));
   }
 

@@ -26,6 +26,7 @@ import { lostAcknowledgementsScenario } from './lost-acknowledgements.js';
 import { lostCommitScenarios } from './lost-commits.js';
 import { managedPlatform } from './managed-platform.js';
 import { mixedWorkloadScenarios } from './mixed-workloads.js';
+import { mongodb } from './mongodb.js';
 import { mysqlGroup } from './mysql-group.js';
 import { orderLifeScenarios } from './order-life.js';
 import { orderServiceKilled } from './order-service-killed.js';
@@ -78,6 +79,7 @@ export const scenarios: readonly Scenario[] = [
   repeatedOrders,
   ...ownWritesScenarios,
   ownWritesOldNode,
+  mongodb,
   ...brokerScenarios,
   databaseCluster,
   managedPlatform,

@@ -11,11 +11,10 @@ import {
   type Checkout,
   type Customer,
   fill,
+  type Harm,
   Harms,
   isSettled,
   KILLS,
-  type Kill,
-  MOMENTS,
   type Outage,
   OwnWritesStack,
   send,
@@ -61,7 +60,7 @@ async function fillCarts(stack: OwnWritesStack, customers: readonly Customer[]):
   await stack.query('order', `INSERT INTO cart VALUES ${ids.map(() => '(?)').join()}`, ids);
 }
 
-async function shop(stack: OwnWritesStack, customers: readonly Customer[], kills: readonly (Kill | Outage)[]): Promise<Harms> {
+async function shop(stack: OwnWritesStack, customers: readonly Customer[], kills: readonly Harm[]): Promise<Harms> {
   const harms = new Harms(stack);
   const perKill = Math.floor(customers.length / (kills.length + 1));
   let planning = Promise.resolve();
@@ -70,7 +69,7 @@ async function shop(stack: OwnWritesStack, customers: readonly Customer[], kills
     const kill = kills[index / perKill - 1];
     if (kill !== undefined) planning = planning.then(() => harms.plan(kill));
     await planning;
-    if (index % ORDERS_PER_CUT === 0) harms.cutResponse(MOMENTS[(index / ORDERS_PER_CUT) % MOMENTS.length]!);
+    if (index % ORDERS_PER_CUT === 0) harms.cutResponse(stack.moments[(index / ORDERS_PER_CUT) % stack.moments.length]!);
     for (const length of TURNS[index % TURNS.length]!) {
       const turn = await Promise.all(Array.from({ length }, () => send(stack.processes.order[requests++ % 2]!, customers[index]!)));
       // Otherwise, one outage would use up all orders.
@@ -82,7 +81,11 @@ async function shop(stack: OwnWritesStack, customers: readonly Customer[], kills
   return harms;
 }
 
-async function runIn(stack: OwnWritesStack, scale: number): Promise<Findings> {
+export async function runIn(
+  stack: OwnWritesStack,
+  scale: number,
+  kills: readonly Harm[] = scale < 1 ? SHORT_KILLS : KILLS,
+): Promise<Findings> {
   const orders = Math.round(ORDERS * scale);
   const customers = customersOf(orders, stack.checkout);
   await stack.start();
@@ -90,7 +93,7 @@ async function runIn(stack: OwnWritesStack, scale: number): Promise<Findings> {
   await fillCarts(stack, customers);
   const outages = stack.checkout === 'pending-row' ? OUTAGES : [];
   const startedAtMs = performance.now();
-  const { counts, violations } = await shop(stack, customers, [...outages, ...(scale < 1 ? SHORT_KILLS : KILLS)]);
+  const { counts, violations } = await shop(stack, customers, [...outages, ...kills]);
   const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
   const crashes = Object.values(stack.processes).flatMap((pair) => pair.flatMap(({ end }) => end ?? []));
   const repeats = customers.flatMap(({ answers }) => answers).length - orders;

@@ -22,7 +22,19 @@ export function databaseTitle(dialect: Dialect): string {
   return dialect === 'sqlite' ? 'SQLite' : serverTitle;
 }
 
-type Need = 'mariadb' | 'mysql' | 'postgres' | 'galera' | 'nats' | 'kafka' | 'rabbitmq' | 'nginx' | 'database-clients' | 'broker-clients';
+type Need =
+  | 'mariadb'
+  | 'mysql'
+  | 'postgres'
+  | 'galera'
+  | 'nats'
+  | 'kafka'
+  | 'rabbitmq'
+  | 'nginx'
+  | 'mongodb'
+  | 'mongoose'
+  | 'database-clients'
+  | 'broker-clients';
 
 /** Why each need that was asked for cannot be met, or an empty text if it is met. */
 const obstacles = new Map<Need, string>();
