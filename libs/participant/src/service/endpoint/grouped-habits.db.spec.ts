@@ -70,7 +70,7 @@ describeOnEachDialect('a grouped handler', (open, database) => {
       const ends = [...(await book(namesUpTo(2))), ...(await book(namesUpTo(38)))];
       expect(ends.filter((end) => end === 'succeeded')).toHaveLength(10);
       expect(await service.units()).toBe(0);
-      expect(service.logged().match(/theatre.book action: it has sent a read/g)).toHaveLength(1);
+      expect(service.logged().match(/theatre.book action: it has sent a read while/g)).toHaveLength(1);
     });
 
     it('sells only what there is if each call reads with its own condition', async () => {
