@@ -56,6 +56,19 @@ describe("the application's work", () => {
   });
 });
 
+describe("a second argument that 0.8.0 has ignored, under defaults: '0.8'", () => {
+  const { order, service } = useCheckout(openSqlite());
+
+  it.each([
+    [0, 'the second argument must be an object'],
+    [{ timeout: 5_000 }, 'is unknown'],
+  ])('is only logged if it is %j', async (stray: unknown, text) => {
+    await expect(service.transactions.run(async () => 'done', stray as object)).resolves.toBe('done');
+    await order(store, {}, stray as object);
+    expect(service.logged()).toMatch(new RegExp(`transactions.run: .*${text}`));
+  });
+});
+
 describe('a client with newer defaults than its participant', () => {
   const { service, coordinator } = useCheckout(openSqlite());
 

@@ -19,6 +19,8 @@ const PAUSE_MS = 200;
 const RULES = { retry: trueOrFalse, isolationLevel: oneOf(...ISOLATION_LEVELS) };
 const NAMES = { retry: {}, isolationLevel: {} };
 
+const NEEDS_OBJECT = 'the second argument must be an object with retry or isolationLevel.';
+
 const NEEDS_CHOICE =
   "runs its work once, so under the participant's level SERIALIZABLE, most concurrent calls on one row would fail. Pass one of these " +
   'as the second argument:\n' +
@@ -36,14 +38,24 @@ export interface ClosureCall {
   readonly runsWorkOnce?: boolean | undefined;
 }
 
-/** Returns a copy of the options. Throws `OptionError` if one is invalid, or unknown and therefore without its intended effect. */
-export function checkWorkOptions(name: string, options: LocalTransactionOptions = {}): LocalTransactionOptions {
-  if (!optionGroup.accepts(options)) throw new OptionError(`${name}: the second argument must be an object with retry or isolationLevel.`);
-  const unknown = unknownOptionsOf(name, NAMES, options);
-  if (unknown.length > 0) throw new OptionError(unknown.join('\n'));
+/**
+ * Returns a copy of the options. Throws `OptionError` if one is invalid, or unknown and therefore without its intended effect. Programs
+ * with older `defaults` may pass anything, such as the index of `map`, so they get a warning for what is not an option.
+ */
+export function checkWorkOptions(engine: Engine, call: Omit<ClosureCall, 'endsAtMs'>): LocalTransactionOptions {
+  const { name, options = {} } = call;
+  const isObject = optionGroup.accepts(options);
+  const strays = isObject ? unknownOptionsOf(name, NAMES, options) : [`${name}: ${NEEDS_OBJECT}`];
+  if (strays.length > 0 && isOnceByDefault(engine, call)) throw new OptionError(strays.join('\n'));
+  for (const stray of strays) oversightOf(engine).warnOnce(stray);
+  if (!isObject) return {};
   const { retry, isolationLevel } = options;
   checkOptions(name, { retry, isolationLevel }, RULES);
   return { retry, isolationLevel };
+}
+
+function isOnceByDefault(engine: Engine, { runsWorkOnce }: Pick<ClosureCall, 'runsWorkOnce'>): boolean {
+  return runsWorkOnce === true || oversightOf(engine).runsWorkOnce;
 }
 
 export class Closure {
@@ -59,17 +71,18 @@ export class Closure {
   /** Throws `OptionError` if the options do not suit the database. */
   constructor(
     private readonly engine: Engine,
-    { name, options, endsAtMs, runsWorkOnce }: ClosureCall,
+    call: ClosureCall,
   ) {
+    const { name, endsAtMs } = call;
     this.name = name;
     this.endsAtMs = endsAtMs;
-    this.options = checkWorkOptions(name, options);
+    this.options = checkWorkOptions(engine, call);
     engine.requireWorkOptions?.(name, this.options);
     const { retry, isolationLevel } = this.options;
-    const isOnceByDefault = runsWorkOnce === true || oversightOf(engine).runsWorkOnce;
-    const lacksChoice = isOnceByDefault && retry === undefined && isolationLevel === undefined;
+    const isOnce = isOnceByDefault(engine, call);
+    const lacksChoice = isOnce && retry === undefined && isolationLevel === undefined;
     if (lacksChoice && engine.isolationLevel === 'SERIALIZABLE') throw new OptionError(`${name} ${NEEDS_CHOICE}`);
-    if (retry === undefined) this.reruns = isOnceByDefault ? 'never' : 'unasked';
+    if (retry === undefined) this.reruns = isOnce ? 'never' : 'unasked';
     else this.reruns = retry ? 'asked' : 'never';
   }
 

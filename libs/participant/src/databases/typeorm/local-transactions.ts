@@ -2,7 +2,13 @@
 import { type OptionTable, resolveOptions, shared } from '@assent/context';
 import { OptionError, withDefaults } from '@assent/protocol';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { checkWorkOptions, defaultLimits, type LocalTransactionOptions, localTransactionRules } from '../../core/local/index.js';
+import {
+  checkWorkOptions,
+  defaultLimits,
+  type Engine,
+  type LocalTransactionOptions,
+  localTransactionRules,
+} from '../../core/local/index.js';
 import { Transactions } from '../../core/sql/index.js';
 import { requireIsolationLevel, typeOrmOptions } from '../../service/typeorm-options.js';
 import { type TransactionSettings, withNestedLevelCheck } from './isolation.js';
@@ -67,17 +73,18 @@ export class LocalTransactions extends Transactions<EntityManager, QueryRunner> 
   // With `repositories: 'transactional'`, a call from a handler becomes a part of that handler's transaction.
   override run<T>(work: (manager: EntityManager) => Promise<T>, options?: LocalTransactionOptions): Promise<T> {
     const joined = joinableOn(origins.get(this)?.dataSource);
-    return joined === undefined ? super.run(work, options) : runNested(joined.dataSource, work, options);
+    return joined === undefined ? super.run(work, options) : runNested(this.dialect, joined.dataSource, work, options);
   }
 }
 
 /** Only the outer transaction can run again. Its level must satisfy that of the call. */
 async function runNested<T>(
+  engine: Engine,
   source: DataSource,
   work: (manager: EntityManager) => Promise<T>,
   options?: LocalTransactionOptions,
 ): Promise<T> {
-  const { isolationLevel } = checkWorkOptions('transactions.run', options);
+  const { isolationLevel } = checkWorkOptions(engine, { name: 'transactions.run', options });
   const isIgnored = isolationLevel === undefined || databaseOf(source) === 'sqlite';
   return isIgnored ? source.transaction(work) : source.transaction(isolationLevel, work);
 }
