@@ -1,5 +1,5 @@
 /** Events that are emitted before the commit, on each major version of Nest, in services without a database. */
-import { lastValueFrom } from 'rxjs';
+import { EMPTY, lastValueFrom } from 'rxjs';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
@@ -56,6 +56,18 @@ describe.each(kits)('an early event on Nest %i', (major, { Services, job, reserv
     await arrival('outside');
     expect(placed.status).toBe('committed');
     expect(warn).not.toHaveBeenCalled();
+  });
+
+  it("reaches a spy that a test puts on the client's class after the start", async () => {
+    const released = await services.start({ sends: tcp, assent: { defaults: '0.8' } });
+    const spy = jest.spyOn(Object.getPrototypeOf(released.proxy) as Service['proxy'], 'emit').mockReturnValue(EMPTY);
+    await emit(released, 'mocked');
+    expect(spy).toHaveBeenCalledTimes(1);
+    expect(released.proxy.emit).toHaveBeenCalledTimes(1);
+    spy.mockRestore();
+    await emit(released, 'restored');
+    await arrival('restored');
+    expect(received).not.toContain('mocked');
   });
 
   it('logs one warning in production', async () => {

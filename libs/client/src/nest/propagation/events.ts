@@ -14,14 +14,19 @@ const watched = shared('watched-emitters.v1', () => new WeakSet<ClientProxy>());
 export function watchEvents(client: ClientProxy): void {
   if (watched.has(client)) return;
   watched.add(client);
-  for (const name of EMITTERS) {
-    const emit: unknown = Reflect.get(client, name);
-    // A proxy keeps the members of a test's spy.
-    if (typeof emit === 'function') Reflect.set(client, name, new Proxy(emit as Emit, { apply }));
-  }
+  for (const name of EMITTERS) if (typeof Reflect.get(client, name) === 'function') Reflect.set(client, name, watching(client, name));
 }
 
-function apply(emit: Emit, receiver: unknown, parameters: unknown[]): unknown {
-  checkEffect(() => `emits the event ${inspect(parameters[0])}`);
-  return emit.apply(receiver, parameters);
+/** A proxy keeps the members of a test's spy, which the test may also put on the client's class after the application has started. */
+function watching(client: ClientProxy, name: string): Emit {
+  const first = Reflect.get(client, name) as Emit;
+  const isOwn = Object.hasOwn(client, name);
+  const current = () => (isOwn ? first : ((Reflect.get(Reflect.getPrototypeOf(client)!, name, client) as Emit | undefined) ?? first));
+  return new Proxy(first, {
+    get: (_, member) => Reflect.get(current(), member) as unknown,
+    apply(_, receiver, parameters: unknown[]) {
+      checkEffect(() => `emits the event ${inspect(parameters[0])}`);
+      return current().apply(receiver, parameters);
+    },
+  });
 }
