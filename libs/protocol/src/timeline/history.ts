@@ -355,9 +355,7 @@ export function reasonInWords(view: TransactionView): string {
   const local = localTransactionOf(view, branch ?? '');
   if (local !== undefined) return ` (${local} did not commit: ${code})`;
   const by = branch === undefined ? REQUEST_WORDS[reason.kind ?? 'operator'] : `${labelOf(view, step ?? branch)} rejected`;
-  // The code of a request that has none of its own says no more than `by`.
-  const isPlainRequest = branch === undefined && code === 'aborted_by_request';
-  return ` (${[by, isPlainRequest ? '' : code, message].filter(Boolean).join(': ')})`;
+  return ` (${by}: ${code}${message === '' ? '' : `: ${message}`})`;
 }
 
 export function problemInWords({ code, message, error }: Partial<Refusal>): string {

@@ -65,6 +65,12 @@ describe('a transaction in one line', () => {
     );
   });
 
+  it('names the code of a requested abort, which scripts look for', () => {
+    const reason = { code: 'aborted_by_request', message: 'changed my mind' };
+    const requested: TransactionView = { ...cancelling, decision: { kind: 'abort', atMs: begunAtMs, reason } };
+    expect(headlineOf(requested, begunAtMs)).toContain('(requested: aborted_by_request: changed my mind)');
+  });
+
   it('names parked operations first, and the branch if a participant has several', () => {
     const [, , waiting] = cancelling.branches as [BranchView, BranchView, BranchView];
     const problem = { code: 'attempts_exhausted', message: 'gave up after attempt 3' };

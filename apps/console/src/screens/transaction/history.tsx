@@ -3,6 +3,7 @@ import { memo, useState } from 'react';
 import type { Timeline, TimelineEntry } from '../../data/types.js';
 import { IsolatedText, Moment } from '../../parts/text.js';
 import type { Tone } from '../../parts/tones.js';
+import { withoutRequestCode } from './history-words.js';
 
 interface Line {
   readonly entry: TimelineEntry;
@@ -45,7 +46,7 @@ function HistoryLine({ line: { entry, times, until }, asOf }: { readonly line: L
       {entry.at === null ? <span /> : <Moment at={entry.at} asOf={asOf} />}
       <i />
       <p>
-        <IsolatedText>{entry.words}</IsolatedText>
+        <IsolatedText>{withoutRequestCode(entry.words)}</IsolatedText>
         {times > 1 && (
           <small>
             {times} times, until {until !== null && <Moment at={until} asOf={asOf} />}
