@@ -28,7 +28,7 @@ export function describeCheckout(ground: Ground): void {
     };
     beforeEach(() => coordinator.reset().then(reset));
     describeCommits(shop, coordinator);
-    describeOwnWrites(shop, coordinator, sagas);
+    describeOwnWrites(shop, sagas);
     describeEveryFault(shop, coordinator, reset);
   });
 }
@@ -96,7 +96,7 @@ function describeCommits(shop: Shop, coordinator: TestCoordinator): void {
   });
 }
 
-function describeOwnWrites(shop: Shop, coordinator: TestCoordinator, sagas: Sagas): void {
+function describeOwnWrites(shop: Shop, sagas: Sagas): void {
   const inMethod = (work: () => Promise<unknown>) => shop.participant.client.globalTransaction('checkout', async () => void (await work()));
 
   it('refuses its own writes on every connection, and names the collection', async () => {

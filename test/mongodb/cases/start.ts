@@ -2,6 +2,7 @@
 import { mongoDatabase, type Participant } from 'assent/participant/standalone';
 import type { ClientSession } from 'mongoose';
 import { requireReplicaSet } from '../../../libs/participant/src/databases/mongo/server.js';
+import { refuseSqlFeatures } from '../../../libs/participant/src/service/sql-features.js';
 import { type Ground, type Options, useShop } from '../support/shop.js';
 
 const nothing = async () => undefined;
@@ -59,6 +60,13 @@ export function describeStart(ground: Ground): void {
       const participant = shop.create(options);
       declare(participant);
       await expect(participant.start()).rejects.toThrow(`${feature} needs an SQL database`);
+    });
+
+    it('says that an XA branch needs SQL', () => {
+      const xa = { pattern: 'xa', contract: 'shop.debit' } as never;
+      expect(() => refuseSqlFeatures({ database: 'present' } as never, [xa], [])).toThrow(
+        'The XA branch "shop.debit" needs an SQL database',
+      );
     });
 
     it('creates its collections and indexes', async () => {
