@@ -312,6 +312,14 @@ const brokerBars: readonly Bar[] = ['Kafka', 'RabbitMQ'].map((broker) => ({
   show: ratio,
 }));
 
+const mongoBars: readonly Bar[] = [1, 32].map((callers) => ({
+  what: `a handler with one update on MongoDB against a bare transaction, ${callers} in flight`,
+  wanted: '≥ 0.5',
+  figures: [`mongodb.${callers}.ratio`],
+  isMet: atLeast(0.5),
+  show: ratio,
+}));
+
 export const bars: readonly Bar[] = [
   ...orderBars,
   ...coordinatorBars,
@@ -320,6 +328,7 @@ export const bars: readonly Bar[] = [
   ...embeddedBars,
   ...postgresBars,
   ...brokerBars,
+  ...mongoBars,
   ...checkoutBars,
   ...patternBars,
   ...recoveryBars,
