@@ -11,6 +11,7 @@ export function describeJoining(ground: Ground): void {
   describe('the operations of a handler', () => {
     const shop = useShop(ground, () => ({ lockWaitMs: 20_000 }));
     describeJoined(shop);
+    describeUnawaited(shop);
     describeRefused(shop);
     describeDocuments(shop);
     describeOutside(shop);
@@ -45,6 +46,38 @@ function describeJoined(shop: Shop): void {
       throw undone();
     };
     expect([(await shop.try(elsewhere)).body.code, await shop.available()]).toEqual(['UNDONE', 20]);
+  });
+}
+
+function describeUnawaited(shop: Shop): void {
+  const loadAndSave = async () => {
+    const item = await shop.stock.findOne().orFail();
+    await item.set('available', item.available - 1).save();
+  };
+
+  it('lose no update in a burst if the handler has not awaited its read and its save', async () => {
+    shop.handlers.try = () => void loadAndSave().catch(() => undefined);
+    const answers = await Promise.all(Array.from({ length: 10 }, () => shop.call('try')));
+    expect([answers.map(({ status }) => status), await shop.available()]).toEqual([Array(10).fill(204), 10]);
+  });
+
+  it('belong to a local transaction that has not awaited them', async () => {
+    const work = async () => {
+      await outsideHandler(() => shop.failNext('commitTransaction', { errorCode: 8 }));
+      void loadAndSave().then(saved, () => undefined);
+    };
+    const saved = jest.fn();
+    await expect(shop.participant.transaction(work, { retry: false })).rejects.toMatchObject({ name: 'CommitFailedError' });
+    expect([saved.mock.calls.length, await shop.available()]).toEqual([1, 20]);
+  });
+
+  it('may complete a pending try at once', async () => {
+    let completed: Promise<string> | undefined;
+    const answer = await shop.try((call) => {
+      completed = shop.participant.barrier.complete(call.gid, call.branch, loadAndSave);
+      return call.pending();
+    });
+    expect([answer.status, await completed, await shop.available()]).toEqual([202, 'ended', 19]);
   });
 
   it('are awaited if the handler has not, and refused after its rollback', async () => {

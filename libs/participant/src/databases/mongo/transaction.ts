@@ -1,4 +1,5 @@
 /** One open transaction on MongoDB. Its operations run in turn, which the driver requires. */
+import { setImmediate as nextTurnOfLoop } from 'node:timers/promises';
 import { type Attempt, shared } from '@assent/context';
 import { type Change, type Engine, NoAnswerError, type OpenLimits, OpenTransaction, type StatementReader } from '../../core/local/index.js';
 import { type Client, type ClientSession, kindOf } from './driver.js';
@@ -55,7 +56,10 @@ export class MongoTransaction extends OpenTransaction<ClientSession> {
     }) as Promise<T>;
   }
 
-  /** Runs the work, and waits for the operations that it has sent without awaiting them, such as those of an event listener. */
+  /**
+   * Runs the work, and then the code that it has not awaited, such as an event listener, until that pauses. Mongoose sends an operation
+   * some ticks after its call, so the save that follows a read would otherwise run after the commit, where no conflict is noticed.
+   */
   async follow<T>(work: () => Promise<T>): Promise<T> {
     opened.running.add(this.attempt);
     let value: T;
@@ -64,7 +68,11 @@ export class MongoTransaction extends OpenTransaction<ClientSession> {
     } finally {
       opened.running.delete(this.attempt);
     }
-    while (!this.isIdle) await this.last;
+    do {
+      await this.last;
+      // The background work of a pending operation is meant to continue by itself.
+      if (!this.attempt.outlivesRollback) await nextTurnOfLoop();
+    } while (!this.isIdle);
     return value;
   }
 
