@@ -129,9 +129,9 @@ describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
     if (forward !== '') await call(forward);
     handler.mockImplementation(() => Promise.reject(new Error('Out of stock')));
     expect((await call(op)).status).toBe(500);
-    const { message } = logged.mock.lastCall![0] as { readonly message: string };
-    expect(message).toContain('failed: Error: Out of stock');
-    expect(message.includes('BusinessRejection')).toBe(isNamed);
+    const { message, advice = '' } = logged.mock.lastCall![0] as { readonly message: string; readonly advice?: string };
+    expect(message).toMatch(/failed: Error: Out of stock$/);
+    expect(advice.includes('BusinessRejection')).toBe(isNamed);
   });
 
   it('does not recommend a rejection for a failure that passes', async () => {
@@ -139,6 +139,7 @@ describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
     handler.mockImplementation(() => Promise.reject(new Error('Could not take the seat', { cause: new BarrierBusy('settling') })));
     await call('action');
     expect(logged.mock.lastCall![0]).toMatchObject({ message: expect.stringMatching(/Could not take the seat$/) });
+    expect(logged.mock.lastCall![0]).not.toHaveProperty('advice');
   });
 
   it('rejects with a 400 around a violated constraint', async () => {

@@ -65,7 +65,7 @@ export function convertError(error: unknown, toRejection: ToRejection, transacti
   return new TypeError('toRejection must return a BusinessRejection or undefined, and cannot be async', { cause: error });
 }
 
-const REJECTION_ADVICE = ' (The call will be retried. To refuse it instead, throw a BusinessRejection.)';
+const REJECTION_ADVICE = 'The call will be retried. To refuse it instead, throw a BusinessRejection.';
 const possibleRefusals = new WeakSet<Error>();
 
 /** Remembers an error that the calling try or action may have meant as a refusal. */
@@ -74,9 +74,9 @@ export function notePossibleRefusal(error: unknown, transactions: TransactionRun
   if (!isOfDatabase) possibleRefusals.add(errorOf(error));
 }
 
-/** Returns what the log adds to an unexpected error. */
-export function adviceOn(error: Error): string {
-  return possibleRefusals.has(error) ? REJECTION_ADVICE : '';
+/** Returns the field that the log adds to an unexpected error. It is no part of the message, which programs match. */
+export function adviceOn(error: Error): { readonly advice?: string } {
+  return possibleRefusals.has(error) ? { advice: REJECTION_ADVICE } : {};
 }
 
 function causesOf(error: unknown): unknown[] {
