@@ -59,7 +59,8 @@ describe('the queue for connections', () => {
   it('still accepts a transaction that goes ahead when it is full, up to the same limit', async () => {
     const { slots, arrive } = slotsOf(1, 1);
     await arrive('behind 0', 'behind 1', 'ahead 2');
-    for (const place of ['ahead', 'behind', 'patient'] as const) await expect(slots.acquire({ place })).rejects.toThrow(TooManyWaitingError);
+    for (const place of ['ahead', 'behind', 'patient'] as const)
+      await expect(slots.acquire({ place })).rejects.toThrow(TooManyWaitingError);
   });
 
   it('admits nobody while it has more holders than slots, and several when it grows', async () => {

@@ -1,6 +1,6 @@
-import { aCall, NOW_MS } from '../../../../test/support/barriers.js';
+import { aCall } from '../../../../test/support/barriers.js';
 import { Latch } from '../../../../test/support/latch.js';
-import { Barrier, BarrierBusy, type BarrierRows, type BarrierStore } from '../../../core/barrier/index.js';
+import { Barrier, BarrierBusy, type BarrierStore } from '../../../core/barrier/index.js';
 import { XaBarrier, type XaDatabase } from './xa-barrier.js';
 
 /** Its branch is active: not prepared, and its rows are locked. */
@@ -9,15 +9,6 @@ const database: XaDatabase = {
   rollBack: async () => undefined,
   isPrepared: async () => false,
   readUncommitted: async () => null,
-};
-
-/** A database without rows. */
-const rows: BarrierRows<null> = {
-  insert: async () => true,
-  lock: async () => null,
-  update: async () => undefined,
-  completeSinceMs: async () => 0,
-  work: async (work) => work(null),
 };
 
 describe('the rollback of an XA branch', () => {
