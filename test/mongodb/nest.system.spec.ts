@@ -32,7 +32,11 @@ describeOnMongo('a Nest service on MongoDB', () => {
       keys: KEY,
       port,
       publish: async ({ topic }) => void topics.push(topic),
-      warn: (message) => warnings.push(JSON.stringify(message)),
+      warn(message) {
+        const text = JSON.stringify(message);
+        // On a busy machine, Nest 10 warns that its own modules are slow.
+        if (!text.includes('ms to serialize')) warnings.push(text);
+      },
     });
     try {
       await stock.create({ sku: 'tea', available: 5 });
