@@ -17,7 +17,7 @@ describe.each(kits)('an early event on Nest %i', (major, { Services, job, reserv
   let tcp: object;
   let stock: Service;
   let shop: Service;
-  let warn: jest.SpyInstance;
+  let warn: jest.Mock;
   const emit = ({ proxy }: Service, name: string) =>
     lastValueFrom(
       proxy.emit(
@@ -37,7 +37,11 @@ describe.each(kits)('an early event on Nest %i', (major, { Services, job, reserv
   });
   beforeEach(() => {
     const { Logger } = loaderOf(major)('@nestjs/common') as typeof import('@nestjs/common');
-    warn = jest.spyOn(Logger.prototype, 'warn');
+    warn = jest.fn();
+    jest.spyOn(Logger.prototype, 'warn').mockImplementation((...args) => {
+      // On a busy machine, Nest 10 warns that its own modules are slow.
+      if (!String(args[0]).includes('ms to serialize')) warn(...args);
+    });
   });
   afterEach(() => jest.restoreAllMocks());
   afterAll(() => services.stop());
