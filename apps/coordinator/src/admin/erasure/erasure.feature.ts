@@ -38,7 +38,7 @@ export const erasureSchema = {
 const eraseTagSchema = requestOf(['tag', 'reason'], {
   tag: { ...nameSchema, maxLength: 256, description: 'One whole tag, such as "customer:42". Case matters.' },
   ...eraseSchema.properties,
-  cursor: { type: 'string', maxLength: 1_024, description: 'Value of `next` from the previous response.' },
+  cursor: { type: 'string', pattern: '^[A-Za-z0-9_-]+$', maxLength: 1_024, description: 'Value of `next` from the previous response.' },
 });
 
 export const tagErasureSchema = {
