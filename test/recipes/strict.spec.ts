@@ -11,5 +11,5 @@ it('every participant of the examples and the shop has the defaults, and stays s
     .filter((file) => /(?<!\.spec)\.(ts|mjs)$/.test(file))
     .flatMap((file) => [...readFileSync(file, 'utf8').matchAll(PARTICIPANT)].map(([, options]) => ({ file, options })));
   expect(participants.length).toBeGreaterThanOrEqual(14);
-  expect(participants.filter(({ options }) => !options!.includes("defaults: '0.8'") || options!.includes('strict: false'))).toEqual([]);
+  expect(participants.filter(({ options }) => !options!.includes("defaults: '0.9'") || options!.includes('strict: false'))).toEqual([]);
 });
