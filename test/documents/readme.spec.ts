@@ -1,0 +1,46 @@
+/** The README repeats a few figures, whose homes are the pages on performance and reliability. */
+import { readFileSync } from 'node:fs';
+
+const readme = readFileSync('README.md', 'utf8');
+const performance = readFileSync('docs/reference/performance.md', 'utf8');
+
+/** The numbers in the row whose first cell is `title`. */
+function figuresOf(page: string, title: string): number[] {
+  const row = page.split('\n').find((line) => line.startsWith(`| ${title} |`));
+  if (row === undefined) throw new Error(`There is no row "${title}"`);
+  return row.split('|').slice(2, -1).map(Number);
+}
+
+/** Alone, alone with a network, and under load. */
+function ratiosOf(title: string): number[] {
+  return figuresOf(performance, title).filter((_figure, column) => column % 2 === 1);
+}
+
+it.each([
+  ['The checkout above, against the same order with dtm', 'checkout, until the decision'],
+  ['The saga above, against three plain steps with Restate', 'saga of three tries, until the decision'],
+  ['A saga of three plain steps, against the same with Restate', 'saga function of three plain steps'],
+])('the README takes "%s" from the page on performance', (title, source) => {
+  expect(figuresOf(readme, title)).toEqual(ratiosOf(source));
+});
+
+it.each([
+  ['The checkout above, against the same tries and confirms without a coordinator', 'tries and confirms without a coordinator'],
+  ['The checkout above, against three plain transactions without a coordinator', 'three plain transactions without a coordinator'],
+])('the README derives "%s" from two rows of that page', (title, source) => {
+  const others = ratiosOf(source);
+  const quotients = ratiosOf('checkout, until the decision').map((ratio, load) => Number((ratio / others[load]!).toFixed(2)));
+  expect(figuresOf(readme, title)).toEqual(quotients);
+});
+
+it('has no other ratio that the page on performance lacks', () => {
+  const prose = readme.replace(/^\|.*$/gm, '');
+  const ratios = prose.match(/(?<![\d.])\d\.\d\d(?!\d|\.\d)/g) ?? [];
+  expect(ratios).not.toEqual([]);
+  expect(ratios.filter((ratio) => !performance.includes(ratio))).toEqual([]);
+});
+
+it('names as many scenarios as the totals of the fault campaign cover', () => {
+  const [, scenarios] = /in (\d+) scenarios/.exec(readme) ?? [];
+  expect(readFileSync('docs/reference/reliability.md', 'utf8')).toContain(`| ${scenarios} scenarios: `);
+});
