@@ -16,17 +16,7 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
   return (
     <Panel title="Content">
       <dl className="facts">
-        {tx.tags !== undefined && (
-          <Fact term="Tags">
-            {tx.tags.map((tag) => (
-              <div key={tag}>
-                <Link href={`/transactions?tag=${encodeURIComponent(tag)}`}>
-                  <IsolatedText>{tag}</IsolatedText>
-                </Link>
-              </div>
-            ))}
-          </Fact>
-        )}
+        {tx.tags !== undefined && <TagsFact tags={tx.tags} />}
         <Fact term="Begun">
           <Moment at={tx.createdAt} asOf={asOf} />, driven by {driver === 'coordinator' && !hasPivot ? 'the coordinator' : 'its initiator'}
         </Fact>
@@ -69,6 +59,20 @@ export function Content({ tx, asOf }: { readonly tx: Transaction; readonly asOf:
         </p>
       )}
     </Panel>
+  );
+}
+
+function TagsFact({ tags }: { readonly tags: readonly string[] }) {
+  return (
+    <Fact term="Tags">
+      {tags.map((tag) => (
+        <div key={tag}>
+          <Link href={`/transactions?tag=${encodeURIComponent(tag)}`}>
+            <IsolatedText>{tag}</IsolatedText>
+          </Link>
+        </div>
+      ))}
+    </Fact>
   );
 }
 
