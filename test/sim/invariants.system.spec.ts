@@ -111,4 +111,11 @@ describe('the invariants', () => {
     expect(idsOf(stalled(active, { waitsFor: 'time', wakeAtMs: null, idle: true }))).toEqual(['L null']);
     expect(stalled(active, { waitsFor: 'time', wakeAtMs: 5, idle: true })).toEqual([]);
   });
+
+  it('L: an initiator adds branches only before the decision', () => {
+    const joined: Transaction = { ...aborted, definition: { ...definition, driver: 'initiator' } };
+    const earlier = { ...joined, branches: joined.branches.slice(0, 3) };
+    expect(idsOf(regressions(earlier, joined))).toEqual(['L mail']);
+    expect(regressions({ ...earlier, status: 'active', decision: null }, joined)).toEqual([]);
+  });
 });

@@ -12,7 +12,6 @@ export const knownSeeds: readonly KnownSeed[] = [
   { seed: 12064, showed: 'a pause that was answered by an incarnation that had ended, and not kept by the next one' },
   { seed: 111, showed: 'a call that left with the payload from before it was edited' },
   { seed: 358, showed: 'calls under a policy that was not durable yet' },
-  { seed: 3284, showed: 'the same as a planted bug, which no other seed of the search finds' },
   { seed: 16892, showed: 'answers to a pause and to its end that overtook each other, which the judge took for a pause in force' },
   { seed: 802315, showed: 'a call of a process that its successor had replaced, which the judge took for one of the successor' },
   { seed: 702568, showed: 'a decision that was shown with the answer to an operator action before it was durable' },

@@ -3,7 +3,7 @@
  * effect at their participants.
  */
 import type { BranchId, BranchState, Invoke, Plan, Status, Transaction } from '@assent/protocol';
-import { endOpOf, forwardOpOf, historyOf, isFinal, patternOf } from '@assent/protocol';
+import { endOpOf, forwardOpOf, historyOf, isBuiltByInitiator, isFinal, patternOf } from '@assent/protocol';
 
 /**
  * A: atomicity. I: idempotence. E: never both commit and rollback. L: nothing accepted is lost. D: no call before its permission is stored.
@@ -132,7 +132,10 @@ export function calledTooEarly(
   return present.decision === null ? [] : [violation('D', call.branch, `${name} left after the decision`)];
 }
 
-/** L: a later stored state keeps the decision, the branches, their horizon and their settlement by operators. */
+/**
+ * L: a later stored state keeps the decision, the branches, their horizon and their settlement by operators. A decision covers the branches
+ * that an initiator has registered until then, so no other may join.
+ */
 export function regressions(before: Transaction, after: Transaction): readonly Violation[] {
   const violations: Violation[] = [];
   if (!mayFollow[before.status].includes(after.status)) {
@@ -147,7 +150,8 @@ export function regressions(before: Transaction, after: Transaction): readonly V
       violations.push(violation('L', branch.id, 'an operator had settled it, and that was forgotten'));
     else if (branch.isUndone && !later.isUndone) violations.push(violation('L', branch.id, 'it was undone, and that was forgotten'));
   }
-  return [...violations, ...rewrittenJournal(before, after)];
+  const late = before.decision !== null && isBuiltByInitiator(before) ? after.branches.slice(before.branches.length) : [];
+  return [...violations, ...late.map(({ id }) => violation('L', id, 'it joined after the decision')), ...rewrittenJournal(before, after)];
 }
 
 interface Told {

@@ -62,6 +62,7 @@ export const machineMutants = [
   },
   {
     name: 'compensates in forward order',
+    seed: 3284,
     file: `${protocol}/plan.ts`,
     original: 'isUnblocked[index] = tx.graph.successors[index]!.every((next) => isUnblocked[next] && isRolledBack(tx, next));',
     mutated: 'isUnblocked[index] = tx.graph.predecessors[index]!.every((next) => isRolledBack(tx, next));',
@@ -123,6 +124,7 @@ export const machineMutants = [
   },
   {
     name: 'accepts a registration after the decision',
+    seed: 3284,
     file: `${protocol}/step/transitions.ts`,
     original: '  registered: (tx: Transaction): StepResult =>\n',
     mutated: '  registered: register,\n  neverAsked: (tx: Transaction): StepResult =>\n',
