@@ -63,6 +63,18 @@ describe('the queue for connections', () => {
       await expect(slots.acquire({ place })).rejects.toThrow(TooManyWaitingError);
   });
 
+  it.each([0, 2])('accepts as many patient transactions as it has slots, and %i more if that is its limit', async (maxWaiting) => {
+    const { slots, started, arrive, leave } = slotsOf(4, maxWaiting);
+    const names = Array.from({ length: 4 + maxWaiting }, (_, number) => `patient ${number}`);
+    await arrive(...names);
+    await expect(slots.acquire({ place: 'patient' })).rejects.toThrow(TooManyWaitingError);
+    await arrive('behind 1', 'behind 2');
+    expect(started).toEqual(['patient 0', 'patient 1', 'behind 1', 'behind 2']);
+    await expect(slots.acquire({ place: 'behind' })).rejects.toThrow(TooManyWaitingError);
+    await leave('behind 1', 'behind 2', ...names);
+    expect(started.slice(4)).toEqual(names.slice(2));
+  });
+
   it('admits nobody while it has more holders than slots, and several when it grows', async () => {
     const { slots, started, arrive, leave } = slotsOf(2);
     await arrive('behind 1', 'behind 2', 'behind 3', 'behind 4');

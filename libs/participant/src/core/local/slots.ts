@@ -96,7 +96,9 @@ export class Slots {
     const { limits, waiting } = this;
     // A full queue must not refuse the calls that can empty it.
     const queued = place === 'ahead' ? waiting.ahead.size : waiting.behind.size + waiting.patient.size;
-    if (queued >= limits.maxWaiting) return Promise.reject(limits.tooMany?.() ?? new TooManyWaitingError(queued));
+    // A transaction that leaves a slot to others would not have waited in the driver's queue.
+    const free = Math.max(0, this.slots - this.holders);
+    if (queued - free >= limits.maxWaiting) return Promise.reject(limits.tooMany?.() ?? new TooManyWaitingError(queued));
     const waitMs = Math.min(untilMs === undefined ? limits.waitMs : Math.max(0, Math.ceil(untilMs - performance.now())), MAX_TIMER_MS);
     return new Promise((start, reject) => {
       const timer = setTimeout(() => {
