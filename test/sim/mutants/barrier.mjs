@@ -126,7 +126,7 @@ export const barrierMutants = [
   },
   {
     name: 'keeps no row when it answers no to a check-back',
-    seed: 216,
+    seed: 60,
     file: 'libs/participant/src/core/barrier/barrier.ts',
     original: 'return this.inTransaction(this.store.ahead?.() ?? this.store, (rows) => this.storeRefusal(rows, call, error));',
     mutated:

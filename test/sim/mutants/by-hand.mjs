@@ -7,6 +7,7 @@ const sealing = 'libs/engine/src/commands/seal-branch.ts';
 export const byHandMutants = [
   {
     name: 'applies a changed policy before it is durable',
+    seed: 3284,
     file: `${protocol}/plan.ts`,
     original: 'return durable.policy === tx.policy && tx.branches.every(',
     mutated: 'return tx.branches.every(',

@@ -25,7 +25,7 @@ export const chainMutants = [
   },
   {
     name: 'starts a hand-over before the last compensation',
-    seed: 123,
+    seed: 147,
     file: 'libs/protocol/src/plan.ts',
     original: '!isLastOp(tx, index)',
     mutated: 'false',

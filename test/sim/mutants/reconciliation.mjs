@@ -12,7 +12,7 @@ const askParticipant = `const { states, names = [participant] } = await records.
 export const reconciliationMutants = [
   {
     name: 'asks the participant before it reads the transactions',
-    seed: 91,
+    seed: 99,
     file: `${engine}/comparison.ts`,
     original: `${readTransactions}    ${askParticipant}`,
     mutated: `${askParticipant}    ${readTransactions}`,
