@@ -19,9 +19,9 @@ export const xaMutants = [
     name: 'writes the barrier row outside the XA branch',
     seed: 84,
     file: `${participant}/core/barrier/barrier.ts`,
-    original: 'this.decide(rows, call, work);',
+    original: 'decide, call.op === PREPARE ? call : undefined));',
     mutated:
-      "this.decide(rows, call, async (_, forward) => call.op !== PREPARE ? work(_, forward) : this.store.inTransaction(async (own) => ({ end: 'commit', value: await own.work((tx) => work(tx, forward)) }), call));",
+      "(rows) => this.decide(rows, call, async (_, forward) => call.op !== PREPARE ? work(_, forward) : this.store.inTransaction(async (own) => ({ end: 'commit', value: await own.work((tx) => work(tx, forward)) }), call))));",
   },
   {
     name: 'takes a missing XA branch for a committed one',
