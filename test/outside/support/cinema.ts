@@ -15,7 +15,10 @@ interface Manifest {
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
-const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
+/** Reads each range as its oldest version, because the project pins Nest to that one. */
+function manifestIn(folder: string): Manifest {
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8').replaceAll('"^', '"')) as Manifest;
+}
 
 export function itRunsTheCinema(project: () => OutsideProject): void {
   const inExample = (commands: string) => `cd cinema\n${commands}`;
