@@ -193,7 +193,7 @@ function itFollowsThePage(open: () => Promise<OutsideProject>, files: Lessons): 
 
   beforeAll(async () => {
     project = await open();
-    await project.installLocked(betterSqlite3For(process.versions.node));
+    await project.installLocked(betterSqlite3For(process.versions.napi));
   }, COMMAND_WITHIN_MS);
   afterAll(() => project.remove(), COMMAND_WITHIN_MS);
 
