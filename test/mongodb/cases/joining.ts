@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { BusinessRejection, outsideHandler } from 'assent/participant/standalone';
 import { Latch } from '../../../libs/participant/test/support/latch.js';
-import { until } from '../../support/until.js';
 import { type Ground, type Handler, type Shop, useShop } from '../support/shop.js';
 
 const undone = () => new BusinessRejection('UNDONE', 'the test rolls back');
@@ -170,8 +169,12 @@ function describeOutside(shop: Shop): void {
 
   it('let work that a committed handler has started write by itself', async () => {
     const committed = new Latch();
-    await shop.try(() => void committed.opened.then(() => shop.connection.transaction((session) => shop.take({ session }))));
+    let work: Promise<unknown> | undefined;
+    await shop.try(() => {
+      work = committed.opened.then(() => shop.connection.transaction((session) => shop.take({ session })));
+    });
     committed.open();
-    await until('the work has written', async () => (await shop.available()) === 19);
+    await work;
+    expect(await shop.available()).toBe(19);
   });
 }
