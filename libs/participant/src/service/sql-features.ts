@@ -1,22 +1,8 @@
-/** The features that are written in SQL, and their refusal by a service whose database has none. */
-import { type MovementDeclarations, Mover } from '../features/movements/index.js';
+/** Refuses the features that are written in SQL, for a service whose database has none. */
 import type { DeclaredCheck } from '../features/reconciliation/index.js';
 import type { DeclaredContract } from './contract/declarations.js';
 import { needsSql } from './no-database.js';
 import type { Storage } from './ports.js';
-
-/** What a service without SQL has of a `Mover`. */
-export type Movements<Tx> = Pick<Mover<Tx>, 'open' | 'make'>;
-
-export function movementsOn<Tx>(storage: Storage<Tx>, declared: MovementDeclarations): Movements<Tx> {
-  if (storage.sql !== undefined) return new Mover(storage.sql, declared);
-  return {
-    async open() {
-      if (declared.tables().length + declared.recorders().length > 0) throw needsSql(storage, 'A recorder of movements');
-    },
-    make: () => Promise.reject(needsSql(storage, 'A movement')),
-  };
-}
 
 /** Throws for the first declaration that only an SQL database can serve. */
 export function refuseSqlFeatures(storage: Storage, contracts: readonly DeclaredContract[], checks: readonly DeclaredCheck[]): void {

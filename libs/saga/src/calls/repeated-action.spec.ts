@@ -1,8 +1,9 @@
 /** What is blamed if the rollback of an inline step with an unknown outcome fails. */
+
+import { isRepeatedAction } from '@assent/protocol/wire';
 import type { InlineAttempt, SagaContext } from '../api/context.js';
 import { readHistory } from '../read/parse.js';
 import { findInlineStep } from './inline.js';
-import { isRepeatedAction } from './repeated-action.js';
 import { RetryLaterError } from './retry-after.js';
 
 const HISTORY = JSON.stringify({ payload: {}, steps: {}, journal: [], rules: 2, input: { kind: 'unchanged' } });

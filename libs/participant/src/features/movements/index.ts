@@ -12,7 +12,6 @@ export {
   type KeyOf,
   type Move,
   move,
-  opposite,
   type Place,
   type PlaceName,
   type Places,
