@@ -1,4 +1,4 @@
-/** Keeps the former addresses of moved pages working, with their anchors, on any static host and below any base path. */
+/** Keeps the links in released messages and alert rules working, with their anchors, on any static host and below any base path. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 

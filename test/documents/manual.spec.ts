@@ -1,12 +1,18 @@
 /** The table of contents, which is also the sidebar of the site, is complete, quotes are exact, and former addresses keep working. */
 import { readFileSync } from 'node:fs';
-import { pages } from './pages.js';
+import { pages, usersPages } from './pages.js';
 
 describe('the manual', () => {
-  it('lists every page once in its table of contents', () => {
+  it('lists every page for users once in its table of contents', () => {
     const contents = readFileSync('docs/README.md', 'utf8');
     const listed = [...contents.matchAll(/^- \[.+?\]\((\w[\w./-]+\.md)\)/gm)].map(([, page]) => page);
-    expect(['README.md', ...listed].sort()).toEqual([...pages].sort());
+    expect(['README.md', ...listed].sort()).toEqual([...usersPages].sort());
+  });
+
+  it('leaves the pages of the internals to the guide for contributors', () => {
+    const guide = readFileSync('CONTRIBUTING.md', 'utf8');
+    const internals = pages.filter((page) => !usersPages.includes(page));
+    expect(internals.filter((page) => !guide.includes(`](docs/${page})`))).toEqual([]);
   });
 
   it('quotes the files of the checkout example in its tutorial', () => {

@@ -95,7 +95,7 @@ describe('the Swagger document', () => {
 
 describe('a missing option defaults', () => {
   const notes = () => logger.log.mock.calls.map(([line]) => String(line)).filter((line) => line.includes('"defaults"'));
-  const note = expect.stringContaining("defaults: '0.9' (docs/reference/defaults.md)");
+  const note = expect.stringContaining("defaults: '0.9' (docs/upgrading/defaults.md)");
   // Each test stands for a new process.
   beforeEach(() => void Reflect.deleteProperty(globalThis, Symbol.for('assent.missing-defaults.v1')));
 

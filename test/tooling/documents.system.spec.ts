@@ -14,6 +14,7 @@ const documents = [
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
+  'apps/demo/README.md',
   ...markdownIn('docs'),
   ...markdownIn('deploy'),
   ...examples,
@@ -68,6 +69,22 @@ function leadsSomewhere({ to }: Link): boolean {
   return existsSync(path) && (anchor === undefined || anchorsOf(path).includes(anchor));
 }
 
+type Addresses = Readonly<Record<string, string>>;
+const movedPages = JSON.parse(readFileSync('site/.vitepress/redirects.json', 'utf8')) as Addresses;
+const movedSections = JSON.parse(readFileSync('site/.vitepress/moved-sections.json', 'utf8')) as Readonly<Record<string, Addresses>>;
+
+const fileOf = (address: string) => address.replace(/^[^#]+/, 'docs/$&.md');
+
+/** Where a browser arrives that opens `address` on the site. */
+function followed(address: string): string {
+  const [page = '', anchor = ''] = address.split('#');
+  const section = movedSections[page]?.[anchor];
+  if (section !== undefined) return followed(section);
+  const present = movedPages[page];
+  if (present === undefined) return address;
+  return followed(anchor === '' ? present : `${present.split('#')[0]}#${anchor}`);
+}
+
 describe('the documents', () => {
   it.each(documents.flatMap(linksOf))('$from links to $to, which exists', ({ from, to }) => {
     const [, anchor] = to.split('#');
@@ -86,18 +103,26 @@ describe('the documents', () => {
   });
 
   it('have the sections to which the site redirects', () => {
-    const from = 'site/.vitepress/moved-sections.json';
-    const moved = JSON.parse(readFileSync(from, 'utf8')) as Record<string, Record<string, string>>;
-    const pages = JSON.parse(readFileSync('site/.vitepress/redirects.json', 'utf8')) as Record<string, string>;
-    const targets = [pages, ...Object.values(moved)].flatMap((addresses) => Object.values(addresses));
-    const redirects = targets.map((target) => ({ from, to: target.replace(/^[^#]+/, 'docs/$&.md') }));
+    const targets = [movedPages, ...Object.values(movedSections)].flatMap((addresses) => Object.values(addresses));
+    const redirects = targets.map((target) => ({ from: 'site/.vitepress', to: fileOf(target) }));
     expect(redirects.filter((redirect) => !leadsSomewhere(redirect))).toEqual([]);
+  });
+
+  it('are found through every link in the messages and alert rules of earlier releases', () => {
+    const cited = readFileSync('test/compat/cited-pages.txt', 'utf8').trim().split('\n');
+    const links = cited.map((from) => ({ from, to: fileOf(followed(from.replace(/^docs\/|\.md/g, ''))) }));
+    expect(links.filter((link) => !leadsSomewhere(link))).toEqual([]);
   });
 
   it('link only to files that the package contains', () => {
     const { files } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly files: readonly string[] };
     const isPacked = (path: string) => statSync(path).isFile() && ['README.md', ...files].includes(path.split('/')[0] ?? '');
-    expect(documents.flatMap(linksOf).filter((link) => !isPacked(targetOf(link)))).toEqual([]);
+    expect(
+      documents
+        .filter(isPacked)
+        .flatMap(linksOf)
+        .filter((link) => !isPacked(targetOf(link))),
+    ).toEqual([]);
   });
 
   it('show in the README exactly the code of examples/checkout, and the installation that test/outside runs', () => {

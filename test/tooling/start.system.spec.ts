@@ -1,4 +1,4 @@
-/** `npm start` as a newcomer meets it: three runs on one state, and the commands of docs/start/tour.md typed against the first. */
+/** `npm start` as a newcomer meets it: three runs on one state, and the commands of apps/demo/README.md typed against the first. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -233,7 +233,7 @@ async function answerWith(expected: readonly string[], command: string): Promise
  */
 function commandsOfTheTour(): readonly { title: string; command: string; expected: string[] }[] {
   const commands: { title: string; command: string; expected: string[] }[] = [];
-  for (const [, block = ''] of readFileSync('docs/start/tour.md', 'utf8').matchAll(/^```sh\n([\s\S]*?)^```$/gm)) {
+  for (const [, block = ''] of readFileSync('apps/demo/README.md', 'utf8').matchAll(/^```sh\n([\s\S]*?)^```$/gm)) {
     let variables = '';
     const lines = block.replaceAll('\\\n', '').split('\n');
     for (const line of lines.filter((text) => text !== '')) {

@@ -1,4 +1,4 @@
-/** The environment variables of the inventory service, which manages the stock of the example shop (docs/start/tour.md). */
+/** The environment variables of the inventory service, which manages the stock of the example shop (apps/demo/README.md). */
 import { unknownToService } from '@assent/runtime/environment';
 import {
   bindAddress,

@@ -22,7 +22,7 @@ export interface Scenario<Result> {
   readonly expectedErrors?: RegExp;
   /** The kinds of fault to leave out. */
   readonly without?: readonly (FaultKind | CallerFaultKind)[];
-  /** Makes the kit's own warnings fail the test. It is independent of the service's option `strict` (docs/guides/strict.md#in-tests). */
+  /** Makes the kit's own warnings fail the test. It is independent of the service's option `strict`. */
   readonly strict?: boolean;
 }
 
