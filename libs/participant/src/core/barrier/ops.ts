@@ -47,6 +47,11 @@ export function isRollback(op: string): boolean {
   return roleOf(op)?.kind === 'rollback';
 }
 
+/** True for the ops of a handler that may refuse its branch. */
+export function isRejectable(op: string): boolean {
+  return op === 'try' || op === 'action' || op === PREPARE;
+}
+
 /** True for an op that follows a forward op. The payload was accepted then, so this op must run even if the schema has since changed. */
 export function followsForward(op: string): boolean {
   const role = roleOf(op);
