@@ -1,6 +1,6 @@
 /**
  * `npm run sim:mutants`: applies one mutant at a time, and checks that the simulator detects it. Exits with 0 if no
- * mutant survives and each still fits its source file.
+ * mutant survives and each still fits its source file. It ends with the seeds that would shorten the long searches.
  */
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -14,13 +14,16 @@ import { mutants } from './registry.mjs';
 const SEEDS = 2_000;
 /** The time limit of one mutant in milliseconds, because a mutation may cause an endless loop. All seeds must fit on a slow machine. */
 const MAX_DURATION_MS = SEEDS * 1_000;
+/** A search through more seeds than this is long. The worlds that only the first seeds have are found within it, and need no seed. */
+const SHORT_SEARCH_SEEDS = 10;
 
 const { values: options } = parseArgs({
-  options: { only: { type: 'string' }, list: { type: 'boolean', default: false } },
+  options: { only: { type: 'string' }, unseeded: { type: 'boolean', default: false }, list: { type: 'boolean', default: false } },
 });
 
 const started = Date.now();
-const chosen = mutants.filter(({ name }) => options.only === undefined || name.includes(options.only));
+const named = mutants.filter(({ name }) => options.only === undefined || name.includes(options.only));
+const chosen = options.unseeded ? named.filter(({ seed }) => seed === undefined) : named;
 if (options.list) {
   for (const { name, file } of chosen) console.log(`${name}  (${file})`);
   process.exit(0);
@@ -31,25 +34,33 @@ provideSqliteDriver('sim');
 
 const killed = [];
 const survivors = [];
+const longSearches = [];
 const waiting = chosen.values();
 await Promise.all(
   Array.from({ length: testWorkers() }, async () => {
     for (const mutant of waiting) await judge(mutant);
   }),
 );
-const seconds = ((Date.now() - started) / 1_000).toFixed(0);
+for (const { name, seed, seeds } of longSearches) console.log(`Give "${name}" the seed ${seed}, which was the last of ${seeds}.`);
+const seconds = secondsSince(started);
 console.log(`${killed.length} passed, ${survivors.length} failed: ${killed.length} of ${chosen.length} mutants killed in ${seconds} s`);
 process.exitCode = survivors.length === 0 && chosen.length > 0 ? 0 : 1;
 
 async function judge(mutant) {
+  const begun = Date.now();
   const verdict = fits(mutant) ? await bySimulation(mutant) : null;
   if (verdict === null || verdict.by === null) {
     survivors.push(mutant);
     console.log(`SURVIVED  ${mutant.name} (${mutant.file}): ${verdict?.why ?? 'its text is no longer there exactly once'}`);
   } else {
     killed.push(mutant);
-    console.log(`killed    ${mutant.name}: ${verdict.by}`);
+    if (verdict.seeds > SHORT_SEARCH_SEEDS) longSearches.push({ name: mutant.name, seed: verdict.seed, seeds: verdict.seeds });
+    console.log(`killed    ${mutant.name}: in ${secondsSince(begun)} s by ${verdict.by}`);
   }
+}
+
+function secondsSince(timeMs) {
+  return ((Date.now() - timeMs) / 1_000).toFixed(0);
 }
 
 function fits({ file, original }) {
@@ -66,8 +77,8 @@ async function bySimulation(mutant) {
   if (code !== 0 || line === '') return { by: null, why: `the simulation ended with ${code}: ${output.slice(-400)}` };
   const kill = JSON.parse(line);
   if (kill === null) return { by: null, why: `none of ${SEEDS} seeds shows it` };
-  const { invariant, detail } = kill.finding;
-  return { by: `invariant ${invariant} after ${kill.seeds} seeds (seed ${kill.seed}): ${detail.split('\n')[0]}` };
+  const { seed, seeds, finding } = kill;
+  return { seed, seeds, by: `invariant ${finding.invariant} after ${seeds} seeds (seed ${seed}): ${finding.detail.split('\n')[0]}` };
 }
 
 function run(args) {
