@@ -10,9 +10,7 @@ import { buildTestProgram, runProgram } from '../test-program.mjs';
 export async function run(args) {
   installPackages('bench');
   provideChosenServer('bench', args);
-  provideOrExit('bench', 'nats');
-  provideOptional('bench', process.env.ASSENT_BROWSER || !runs('console', args) ? ['postgres'] : ['postgres', 'chromium']);
-  process.env.ASSENT_BROWSER ||= pathOf('chromium') ?? '';
+  provideOptional('bench', ['postgres']);
   const main = buildTestProgram('bench');
   if (runs('brokers', args)) {
     provideOptional('bench', ['kafka', 'rabbitmq']);
@@ -20,7 +18,6 @@ export async function run(args) {
   }
   if (runs('mongodb', args) && provideOptional('bench', ['mongodb']) === null) installMongoose('bench');
   provideOrExit('bench', 'node24');
-  if (runs('order-node-20', args)) provideOptional('bench', ['node20']);
   if (runs('embedded', args)) {
     // That scenario measures the memory and the start time of the packaged coordinator.
     await (await import('../pack/assent.mjs')).buildPackage();

@@ -80,7 +80,7 @@ describeInMatrixWith(mariadb)('npm run bench', () => {
       // One commit to accept and one to end, shared with nobody or with others.
       expect(figures['saga.1.commits_per_tx']?.value).toBeGreaterThan(1);
       expect(figures['saga.64.commits_per_tx']?.value).toBeLessThan(1);
-      expect(bars.find(({ what }) => what.startsWith('2-branch TCC'))?.outcome).toBe('not measured');
+      expect(bars.find(({ what }) => what.startsWith('takeover after kill'))?.outcome).toBe('not measured');
     },
     WITHIN_MS,
   );

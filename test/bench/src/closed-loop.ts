@@ -1,5 +1,6 @@
 /** A closed loop: a fixed number of workers, each starts its next piece of work when the last has ended. */
 import { quantile } from '../../support/quantiles.js';
+import type { Settings } from './settings.js';
 
 export { median } from '../../support/quantiles.js';
 
@@ -84,4 +85,22 @@ export async function repeat(
   };
   await Promise.all(Array.from({ length: inFlight }, worker));
   return { failures, tookMs: performance.now() - startedAt };
+}
+
+/** Rounds of each work in turn, after a warm-up of each. A machine that drifts slows all of them. */
+export async function alternately(
+  works: readonly (() => Promise<void>)[],
+  { rounds, roundMs, warmUpMs }: Settings,
+  inFlight: number,
+): Promise<Measured[][]> {
+  for (const work of works) await closedLoop(inFlight, warmUpMs, work);
+  const measured: Measured[][] = works.map(() => []);
+  for (let round = 0; round < rounds; round += 1) {
+    for (const [index, work] of works.entries()) measured[index]!.push(await closedLoop(inFlight, roundMs, work));
+  }
+  return measured;
+}
+
+export function failuresOf(rounds: readonly Measured[]): number {
+  return rounds.reduce((sum, { failures }) => sum + failures, 0);
 }

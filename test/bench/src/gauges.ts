@@ -33,11 +33,6 @@ export function residentMb(pid: number | undefined, field: 'VmRSS' | 'VmHWM' = '
   return kb === undefined ? Number.NaN : Number(kb) / 1_024;
 }
 
-/** The bytes that a process has sent to storage; NaN where there is no /proc, and 0 for files in memory. */
-export function writtenBytes(pid: number | undefined): number {
-  return Number(/^write_bytes: (\d+)$/m.exec(readProc(pid, 'io') ?? '')?.[1]);
-}
-
 function readProc(pid: number | undefined, file: string): string | null {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'latin1');

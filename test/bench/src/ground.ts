@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { Pool } from 'undici';
 import { isMysql, isPostgres, startServer } from '../../support/chosen-server.js';
 import type { MariadbServer } from '../../support/mariadb.js';
-import { type NatsServer, startNats } from '../../support/nats.js';
 import { type PostgresServer, startPostgres } from '../../support/postgres.js';
 import { connectTo, queryOnce, type SqlConnection } from '../../support/sql-connection.js';
 import {
@@ -99,11 +98,6 @@ export class Ground {
 
   async coordinator(databaseUrl: string, participants: Readonly<Record<string, string>>, options?: CoordinatorOptions): Promise<Running> {
     return this.started(await startCoordinator(databaseUrl, participants, { profileFolder: this.profileFolder, ...options }));
-  }
-
-  /** A NATS server of this scenario's own. Throws where nats-server is not installed. */
-  async nats(): Promise<NatsServer> {
-    return this.started(await startNats());
   }
 
   /** A folder that is removed with the scenario. */

@@ -3,13 +3,28 @@ import { chosenScenarios, scenarios } from './scenarios/index.js';
 
 describe('the command line', () => {
   it('selects measurements of minutes by default, and short ones with --quick', () => {
-    expect(readOptions([]).settings).toMatchObject({ rounds: 3, backlog: 20_000, rows: 1_000_000, levels: [1, 16, 64, 128] });
+    expect(readOptions([]).settings).toMatchObject({ rounds: 3, orphans: 2_000, rows: 1_000_000, levels: [1, 16, 64, 128] });
     expect(readOptions(['--quick']).settings).toMatchObject({ rounds: 1, isQuick: true, levels: [1, 16, 64, 128] });
   });
 
   it('accepts scenarios, sizes and files', () => {
-    const options = readOptions(['--scenario', 'saga', '--scenario', 'tcc', '--rows', '5000000', '--round-ms', '50', '--json', 'x.json']);
-    expect(options).toMatchObject({ scenarios: ['saga', 'tcc'], json: 'x.json', settings: { rows: 5_000_000, roundMs: 50, warmUpMs: 50 } });
+    const options = readOptions([
+      '--scenario',
+      'saga',
+      '--scenario',
+      'memory',
+      '--rows',
+      '5000000',
+      '--round-ms',
+      '50',
+      '--json',
+      'x.json',
+    ]);
+    expect(options).toMatchObject({
+      scenarios: ['saga', 'memory'],
+      json: 'x.json',
+      settings: { rows: 5_000_000, roundMs: 50, warmUpMs: 50 },
+    });
   });
 
   it('accepts a number of rounds', () => {
@@ -43,7 +58,7 @@ describe('the selection of scenarios', () => {
   const names = (chosen: readonly { readonly name: string }[]) => chosen.map(({ name }) => name);
 
   it('contains all but the slow cleanup and order by default, and that of another server only if one is given', () => {
-    const orders = ['readme', 'release', 'tags', 'tcc', 'saga', 'costs', 'node-20', 'setups'].map((name) => `order-${name}`);
+    const orders = ['readme', 'release', 'tags', 'tcc', 'saga', 'costs'].map((name) => `order-${name}`);
     const own = names(scenarios).filter((name) => !['target', 'baseline', 'cleanup', ...orders].includes(name));
     expect(names(chosenScenarios([], readOptions([])))).toEqual(own);
     expect(names(chosenScenarios([], readOptions(['--target', 'assent', '--wire', 'dtm']))).sort()).toEqual([...own, 'target'].sort());
@@ -63,7 +78,7 @@ describe('the selection of scenarios', () => {
   });
 
   it('contains the named ones, and rejects unknown names', () => {
-    expect(names(chosenScenarios(['tcc', 'saga'], readOptions([])))).toEqual(['saga', 'tcc']);
+    expect(names(chosenScenarios(['memory', 'saga'], readOptions([])))).toEqual(['saga', 'memory']);
     expect(readOptions(['--scenario', 'order']).scenarios).toEqual(['order-tcc', 'order-saga']);
     expect(() => chosenScenarios(['sago'], readOptions([]))).toThrow('Unknown scenario sago. Use --list to see all scenarios');
   });

@@ -126,20 +126,6 @@ export async function startApp({
   return { baseUrl: app.url, process: app.child, stop: async () => void (await app.stop()) };
 }
 
-/** Starts the no-op participant over NATS, which signs its answers with `key`, and waits until it listens; it has no URL of its own. */
-export function startNatsParticipant(natsUrl: string, key: string): Promise<{ stop(): Promise<void> }> {
-  return startAsked('nats-no-op-participant', [natsUrl, key]);
-}
-
-/** Starts a service of the shop that knows no coordinator, and waits until it listens. `others`: the services that it calls. */
-export function startPlainService(
-  role: 'order' | 'inventory' | 'payment',
-  databaseUrl: string,
-  others: readonly Running[] = [],
-): Promise<Running> {
-  return startProgram('plain-shop', (port) => [role, port, databaseUrl, ...others.map(({ baseUrl }) => baseUrl)]);
-}
-
 /** A program that answers one question at a time. */
 export interface Asked {
   readonly pid: number | undefined;
@@ -152,11 +138,6 @@ export interface Asked {
 export async function startAsked(program: string, args: readonly string[], build = dist, node = OWN_NODE): Promise<Asked> {
   const { child, stop } = forkProgram(program, args, build, node);
   return { pid: child.pid, firstMessage: await answerOf(child), ask: (question) => ask(child, question), stop };
-}
-
-/** Starts a participant with declared movements on TypeORM or on a plain pool, and waits until it listens. */
-export function startMovingService(client: 'typeorm' | 'pool', databaseUrl: string, key: string): Promise<Running> {
-  return startProgram('moving-service', (port) => [client, port, databaseUrl, key]);
 }
 
 /** Starts a program of the benchmark, and waits until it listens. */

@@ -1,7 +1,7 @@
 /** A coordinator and its participants for steps that do nothing, in each of the ways in which a transaction can be written. */
 import { type Contenders, looping } from './contest.js';
 import type { Database, Ground } from './ground.js';
-import { sagaOf, serviceSaga, transactionWork, twoBranchTcc, twoStepSaga } from './load/index.js';
+import { sagaOf, serviceSaga, transactionWork, twoStepSaga } from './load/index.js';
 import { type Running, startProgram } from './processes.js';
 import { credentialsOf, productionFor } from './production.js';
 
@@ -10,10 +10,10 @@ const SLOW_CALL_MS = 200;
 export const SLOW_LOAD = 1_000;
 
 /**
- * `inline`, `ten` and `remote` are the functions of `saga-service.ts`. `listed` and `tcc` call the participant that does nothing, and
+ * `inline` and `remote` are the functions of `saga-service.ts`. `listed` calls the participant that does nothing, and
  * `slow` has listed steps whose calls take 200 ms.
  */
-export type Form = 'inline' | 'ten' | 'remote' | 'listed' | 'tcc' | 'slow';
+export type Form = 'inline' | 'remote' | 'listed' | 'slow';
 
 /** Whether the services opt in to batches. */
 export type Calls = 'batches' | 'single';
@@ -30,11 +30,11 @@ export async function startSagaServiceOn(ground: Ground, { url }: Database, call
 }
 
 /** `build` is the folder `dist` of the coordinator and the library. */
-export async function startSagaForms(ground: Ground, calls: Calls, build?: string): Promise<Contenders<Form>> {
-  const noop = ground.started(await startProgram('no-op-participant', (port) => [port, calls], build));
-  const sagas = await startSagaService(ground, calls, build);
+export async function startSagaForms(ground: Ground, build?: string): Promise<Contenders<Form>> {
+  const noop = ground.started(await startProgram('no-op-participant', (port) => [port], build));
+  const sagas = await startSagaService(ground, 'single', build);
   const slow = await ground.scriptedParticipant();
-  await slow.behave({ status: 204, delayMs: SLOW_CALL_MS });
+  await slow.behave({ delayMs: SLOW_CALL_MS });
   const env = { ...SAGA_SERVICE_ENV, ...productionFor(['bench']), ASSENT_PARTICIPANT_CONCURRENCY: `slow=${SLOW_LOAD}` };
   const participants = { noop: noop.baseUrl, sagas: sagas.baseUrl, slow: slow.baseUrl };
   const { baseUrl } = await ground.coordinator((await ground.database()).url, participants, { env, build });
@@ -42,10 +42,8 @@ export async function startSagaForms(ground: Ground, calls: Calls, build?: strin
   const slowSteps = ['stock', 'charge'].map((id) => ({ id, contract: `slow.${id}`, payload: {} }));
   return {
     inline: sending(serviceSaga('inline')),
-    ten: sending(serviceSaga('ten')),
     remote: sending(serviceSaga('remote')),
     listed: sending(twoStepSaga),
-    tcc: sending(twoBranchTcc),
-    slow: sending(sagaOf(slowSteps, 'list')),
+    slow: sending(sagaOf(slowSteps)),
   };
 }

@@ -25,11 +25,6 @@ service.saga('inline', async (_order, saga) => {
   return inline(saga, 'charge');
 });
 
-service.saga('ten', async (_order, saga) => {
-  for (let number = 1; number < 10; number += 1) await inline(saga, `step-${number}`);
-  return inline(saga, 'charge');
-});
-
 async function long(shape: Shape, saga: SagaContext): Promise<string> {
   for (let step = 0; step < shape.steps; step += 1)
     await saga.run(`step-${step}`, async () => resultOf(shape, step), { undo: async () => undefined });

@@ -8,16 +8,10 @@ export interface Settings {
   /** Transactions with which each side of a comparison with another product warms up. */
   readonly warmUpCount: number;
   readonly levels: readonly number[];
-  /** Starts per second of the open loop. */
-  readonly rates: readonly number[];
-  /** Transactions that wait for a participant that is away. */
-  readonly backlog: number;
   /** Rows at rest, and finished rows. */
   readonly rows: number;
   /** Sagas as code that sleep, and then wake together; at most `rows`. */
   readonly asleep: number;
-  /** Transactions that wait while the console is measured. */
-  readonly waiting: number;
   /** Due transactions of one batch, for the speed of claiming. */
   readonly dueBatch: number;
   /** Transactions after which the memory of the coordinator is looked at. */
@@ -45,11 +39,8 @@ export const fullSettings: Settings = {
   warmUpMs: 4_000,
   warmUpCount: 8_000,
   levels,
-  rates: [500, 1_000, 2_000, 4_000],
-  backlog: 20_000,
   rows: 1_000_000,
   asleep: 100_000,
-  waiting: 10_000,
   dueBatch: 5_000,
   // The first full garbage collection under load comes only after about 200,000 transactions.
   memoryTransactions: 600_000,
@@ -64,11 +55,8 @@ export const quickSettings: Settings = {
   warmUpMs: 1_000,
   warmUpCount: 1_000,
   levels,
-  rates: [500, 2_000],
-  backlog: 4_000,
   rows: 100_000,
   asleep: 5_000,
-  waiting: 1_000,
   dueBatch: 2_000,
   memoryTransactions: 15_000,
   orphans: 500,

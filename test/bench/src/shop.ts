@@ -8,7 +8,7 @@ import { type Pool, request } from 'undici';
 import { coordinatorVariables, shopVariables } from '../../support/app-process.js';
 import { freePort } from '../../support/ports.js';
 import type { Database, Ground } from './ground.js';
-import { type Running, startApp, startPlainService } from './processes.js';
+import { startApp } from './processes.js';
 
 /** Spread over so many that customers do not wait for one another's rows. */
 export const GOODS = 50;
@@ -19,12 +19,8 @@ const PRICE = 100;
 
 export interface Shop {
   readonly orderUrl: string;
-  /** Coordinator and services. */
-  readonly processes: readonly Running[];
   readonly coordinatorUrl: string;
   readonly databases: Readonly<Record<'coordinator' | 'order' | 'inventory' | 'payment', Database>>;
-  /** Adds a product with so many units. */
-  addProduct(sku: string, units: number): Promise<void>;
   /** Sells by the calls of a saga, one after the other, without a coordinator and an order. */
   sellDirectly(purchase: Purchase): Promise<void>;
   /** Sells one unit of the first product by the calls of one branch, without a coordinator, whose decision takes `DECISION_MS`. */
@@ -44,8 +40,8 @@ export interface Answer {
   readonly text: string;
 }
 
-/** Starts it and fills shelves and wallets. `others`: further participants, with their URLs. `build`: another folder `dist` to run. */
-export async function openShop(ground: Ground, others: Readonly<Record<string, string>> = {}, build?: string): Promise<Shop> {
+/** Starts it and fills shelves and wallets. `build`: another folder `dist` to run. */
+export async function openShop(ground: Ground, build?: string): Promise<Shop> {
   const home = ground.folder();
   const ports = { coordinator: await freePort(), order: await freePort(), inventory: await freePort(), payment: await freePort() };
   const url = (name: keyof typeof ports) => `http://127.0.0.1:${ports[name]}`;
@@ -63,17 +59,16 @@ export async function openShop(ground: Ground, others: Readonly<Record<string, s
       ...placeOf('coordinator'),
       name: 'bench-shop',
       home,
-      participants: { ...participants, ...others },
+      participants,
     }),
     order: shopVariables('order', { ...placeOf('order'), coordinatorUrl: url('coordinator') }),
     inventory: shopVariables('inventory', placeOf('inventory')),
     payment: shopVariables('payment', placeOf('payment')),
   };
-  const processes: Running[] = [];
   for (const name of ['coordinator', 'inventory', 'payment', 'order'] as const) {
     const readyPath = name === 'coordinator' ? '/health/ready' : '/health';
     const env = environments[name];
-    processes.push(ground.started(await startApp({ name, env, port: ports[name], readyPath, home, build })));
+    ground.started(await startApp({ name, env, port: ports[name], readyPath, home, build }));
   }
   const addProduct = async (sku: string, units: number) => {
     await put(`${url('order')}/products/${sku}`, { price: PRICE });
@@ -82,15 +77,7 @@ export async function openShop(ground: Ground, others: Readonly<Record<string, s
   for (let index = 0; index < GOODS; index += 1) await addProduct(`goods-${index}`, UNITS);
   for (let index = 0; index < WALLETS; index += 1) await put(`${url('payment')}/accounts/wallet-${index}`, { balance: BALANCE });
   const sales = directSales(participants, JSON.parse(readFileSync(keysFile, 'utf8')) as typeof participants);
-  return { orderUrl: url('order'), coordinatorUrl: url('coordinator'), processes, databases, addProduct, ...sales };
-}
-
-/** The services of the shop once more, on its databases: they sell by plain calls, without a coordinator and barriers. */
-export async function openPlainShop(ground: Ground, { databases }: Shop): Promise<Pick<Shop, 'orderUrl' | 'processes'>> {
-  const inventory = ground.started(await startPlainService('inventory', databases.inventory.url));
-  const payment = ground.started(await startPlainService('payment', databases.payment.url));
-  const order = ground.started(await startPlainService('order', databases.order.url, [inventory, payment]));
-  return { orderUrl: order.baseUrl, processes: [inventory, payment, order] };
+  return { orderUrl: url('order'), coordinatorUrl: url('coordinator'), databases, ...sales };
 }
 
 /** The `index`th of endless purchases over the first `goods` of all goods, none of which is refused. */
@@ -103,6 +90,16 @@ export async function placeOrder(pool: Pool, mode: string, purchase: Purchase): 
   const headers = { 'content-type': 'application/json', 'idempotency-key': randomUUID() };
   const answer = await pool.request({ method: 'POST', path: '/orders', headers, body: JSON.stringify({ mode, ...purchase }) });
   return { statusCode: answer.statusCode, text: await answer.body.text() };
+}
+
+/** One order, until the shop says that it is confirmed. */
+export function ordering(pool: Pool, pattern: 'tcc' | 'saga'): () => Promise<void> {
+  let index = 0;
+  return async () => {
+    index += 1;
+    const { statusCode, text } = await placeOrder(pool, pattern, purchaseOf(index));
+    if (statusCode !== 201) throw new Error(`answered ${statusCode}: ${text.slice(0, 200)}`);
+  };
 }
 
 function directSales(urls: { inventory: string; payment: string }, keys: typeof urls): Pick<Shop, 'sellDirectly' | 'sellByBranch'> {

@@ -5,7 +5,7 @@ import { v7 as uuidv7 } from 'uuid';
 export { canonicalText, contentHash, NOT_REPEATABLE } from '@assent/transport/api';
 
 const UUID_BYTES = 16;
-/** Random bytes are generated in bulk. Generating them per gid costs twenty times as much, or 4% of a whole saga (`npm run bench`). */
+/** Random bytes are generated in bulk. Generating them per gid costs twenty times as much, or 4% of a whole saga (the benchmark `saga`). */
 const POOL_BYTES = 256 * UUID_BYTES;
 
 const pool = new Uint8Array(POOL_BYTES);

@@ -1,15 +1,7 @@
 /** What is sent to servers while they are measured. */
 export {
-  codeSaga,
-  mixedTransaction,
-  natsSaga,
-  oneStepSaga,
-  refusedSaga,
-  type Step,
   sagaOf,
-  sagaThatHangs,
   serviceSaga,
-  twoBranchTcc,
   twoStepSaga,
   unwatchedCodeSaga,
   unwatchedSaga,

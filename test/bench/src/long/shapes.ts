@@ -1,4 +1,4 @@
-/** The long sagas that are measured. Assent's service and Restate's both take their results from here. */
+/** The long sagas that are measured. */
 import { createHash } from 'node:crypto';
 
 /** The payload of a long saga. */

@@ -17,7 +17,7 @@ import {
 import { DataSource, type EntityManager } from 'typeorm';
 import { Pool } from 'undici';
 import { post } from '../load/index.js';
-import { type Op, Order, operations, type Role, roles } from './business.js';
+import { type Op, Order, operations, type Role } from './business.js';
 import { reserveAtOthers, type Setup } from './setup.js';
 
 const SETUP = Symbol('setup');
@@ -93,13 +93,6 @@ class Orders {
     const url = this.branchUrlOf(this.setup.role);
     await this.dtm.send('registerBranch', { ...branch, data: JSON.stringify(order), confirm: url, cancel: url });
     await this.branch({ ...branch, op: 'try' }, order);
-  }
-
-  @Post('listed')
-  async saga(@Body() order: Order) {
-    const steps = roles.map((role) => ({ action: this.branchUrlOf(role), compensate: this.branchUrlOf(role) }));
-    const payloads = roles.map(() => JSON.stringify(order));
-    await this.dtm.send('submit', { gid: order.id, trans_type: 'saga', steps, payloads, wait_result: true });
   }
 
   @Post('branch')

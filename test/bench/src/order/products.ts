@@ -16,8 +16,6 @@ export interface Product {
   readonly library: 'assent' | 'dtm' | 'restate' | 'dbos' | 'none';
   /** The folder `dist` of the coordinator and the services; default: this one. */
   readonly build?: string;
-  /** Default: 24. */
-  readonly nodeVersion?: 20 | 24;
   readonly options?: Omit<Setup['options'], 'keys'>;
   readonly setup?: Pick<Setup, 'handlers' | 'packages'>;
   /** For Assent; default: `on`. */
@@ -31,9 +29,9 @@ export interface Product {
 }
 
 /** While a process waits for its next round, V8's memory reducer would discard its optimized code, which can triple its CPU time. */
-export function nodeOf({ nodeVersion = 24 }: Pick<Product, 'nodeVersion'>): NodeCommand {
-  const program = findProgram(`node-${nodeVersion}`);
-  if (program === null) throw new Error(`Node ${nodeVersion} could not be downloaded`);
+export function nodeCommand(): NodeCommand {
+  const program = findProgram('node-24');
+  if (program === null) throw new Error('Node 24 could not be downloaded');
   return [program, '--no-memory-reducer'];
 }
 
@@ -41,7 +39,7 @@ export function signingKeyOf(role: Role): string {
   return `whsec_${Buffer.alloc(32, role).toString('base64')}`;
 }
 
-export type Variant = Pick<Product, 'build' | 'nodeVersion' | 'options' | 'setup' | 'accessControl' | 'server'>;
+export type Variant = Pick<Product, 'build' | 'options' | 'setup' | 'accessControl' | 'server'>;
 
 export function assentProduct(ground: Ground, variant: Variant = {}): Product {
   const keys = roles.map((role) => `${role}=${signingKeyOf(role)}`);
@@ -51,7 +49,7 @@ export function assentProduct(ground: Ground, variant: Variant = {}): Product {
     options: { defaults: '0.9' },
     ...variant,
     startNode: (databaseUrl, endpointUrls) =>
-      ground.coordinator(databaseUrl, endpointUrls, { env, build: variant.build, node: nodeOf(variant) }),
+      ground.coordinator(databaseUrl, endpointUrls, { env, build: variant.build, node: nodeCommand() }),
   };
 }
 

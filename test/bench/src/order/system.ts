@@ -9,7 +9,7 @@ import { apiKeyOf } from '../production.js';
 import { Books } from './books.js';
 import { type Order, type Role, roles } from './business.js';
 import { loopback, type Network } from './network.js';
-import { type CoordinatorNode, nodeOf, type Product, signingKeyOf } from './products.js';
+import { type CoordinatorNode, nodeCommand, type Product, signingKeyOf } from './products.js';
 import type { Setup } from './setup.js';
 
 /** Unlike `Com_commit`, this counter includes single statements that commit by themselves, as those of dtm do. */
@@ -70,7 +70,7 @@ export class OrderSystem {
     await store.connection.query(`SET GLOBAL innodb_monitor_enable = '${WRITING_COMMITS}'`);
     await product.createTables?.(store.url);
     const databases = await byRole(() => ground.mariadbDatabase());
-    const startProcess = async () => ground.started(await startAsked('order/service', [product.library], product.build, nodeOf(product)));
+    const startProcess = async () => ground.started(await startAsked('order/service', [product.library], product.build, nodeCommand()));
     const programs = await Promise.all(roles.map(startProcess));
     const services = await byRole(async (role) => {
       const program = programs[roles.indexOf(role)]!;

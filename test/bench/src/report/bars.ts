@@ -1,11 +1,9 @@
 /** What must be reached, and whether it was. The ratios are of one run on one machine; absolute figures of two machines do not compare. */
 import type { Figures } from '../figures.js';
 import type { Bar } from './bar.js';
-import { consoleBars } from './console-bars.js';
 import { orderBars } from './order-bars.js';
 import { recoveryBars } from './recovery-bars.js';
 import { sizingBars } from './sizing-bars.js';
-import { workflowBars } from './workflow-bars.js';
 
 export interface Verdict {
   readonly what: string;
@@ -17,7 +15,6 @@ export interface Verdict {
 const LEASE_S = 5;
 const ratio = ([value]: readonly number[]) => value!.toFixed(2);
 const seconds = ([value]: readonly number[]) => `${value!.toFixed(2)} s`;
-const percent = ([value]: readonly number[]) => `${(value! * 100).toFixed(2)} %`;
 const atLeast = (bar: number) => (values: readonly number[]) => values[0]! >= bar;
 const atMost = (bar: number) => (values: readonly number[]) => values[0]! <= bar;
 
@@ -30,81 +27,11 @@ const coordinatorBars: readonly Bar[] = [
     show: ([value]) => value!.toFixed(3),
   },
   {
-    what: 'the same with roles, audit, metrics and logs on',
-    wanted: '≥ 0.25',
-    figures: ['secured.direct_ratio', 'secured.ratio'],
-    isMet: atLeast(0.25),
-    show: ([direct, without]) => `${direct!.toFixed(3)}, ${without!.toFixed(2)} of what it is without roles`,
-  },
-  {
-    what: 'latency at one in flight (p50, warm), against direct calls plus two single-row commits',
-    wanted: '≤ 2.0',
-    figures: ['latency.ratio'],
-    isMet: atMost(2),
-    show: ratio,
-  },
-  {
     what: 'sagas a second at one in flight, against the server of --target',
     wanted: '≥ 1.5',
     figures: ['target.1.assent_against_it'],
     isMet: atLeast(1.5),
     show: ratio,
-  },
-  {
-    what: '2-branch TCC driven by the coordinator (4 calls), against the saga (2 calls)',
-    wanted: '≥ 0.6',
-    figures: ['tcc.ratio'],
-    isMet: atLeast(0.6),
-    show: ratio,
-  },
-  {
-    what: 'latency (p50) of a saga as code with 5 steps, one and 16 in flight, against the saga with listed steps',
-    wanted: '≤ 1.8',
-    figures: ['code.latency.1.ratio', 'code.latency.16.ratio'],
-    isMet: ([one, many]) => one! <= 1.8 && many! <= 1.8,
-    show: ([one, many]) => `${one!.toFixed(2)}, ${many!.toFixed(2)}`,
-  },
-  {
-    what: '2-step saga over NATS, against the same over HTTP',
-    wanted: '≥ 0.7',
-    figures: ['nats.ratio'],
-    isMet: atLeast(0.7),
-    show: ratio,
-  },
-  {
-    what: 'throughput of orders beside a participant that hangs, against normal',
-    wanted: '> 0.8',
-    figures: ['nats.beside_hanging_ratio'],
-    isMet: ([value]) => value! > 0.8,
-    show: ratio,
-  },
-  {
-    what: 'participants that answer 64 % of all calls: speed with protection, against without; no transaction is lost',
-    wanted: '≥ 0.8, 0 lost',
-    figures: ['protection.ratio', 'protection.lost'],
-    isMet: ([value, lost]) => value! >= 0.8 && lost === 0,
-    show: ([value, lost]) => `${value!.toFixed(2)}, ${lost} lost`,
-  },
-  {
-    what: 'p99 of a contract beside two of its participant that always fail, against alone',
-    wanted: '≤ 2',
-    figures: ['protection.neighbour_p99_ratio'],
-    isMet: atMost(2),
-    show: ratio,
-  },
-  {
-    what: 'calls to a participant that does not answer, per second and node',
-    wanted: '≤ 1',
-    figures: ['protection.calls_per_s_while_away'],
-    isMet: atMost(1.1),
-    show: ratio,
-  },
-  {
-    what: 'from the return of a participant until all that waited for it has ended',
-    wanted: '≤ 2 s',
-    figures: ['protection.back_s'],
-    isMet: atMost(2),
-    show: seconds,
   },
   {
     what: 'commits at the database per transaction at 64 in flight',
@@ -121,13 +48,6 @@ const coordinatorBars: readonly Bar[] = [
       slowestMs! <= 6_000 && unanswered === 0 && committed! >= 0.8 && after! <= 1.25 && refused === 0,
     show: ([slowestMs, unanswered, committed, after, refused]) =>
       `${(slowestMs! / 1_000).toFixed(2)} s, ${unanswered}, ${committed!.toFixed(2)}, ${after!.toFixed(2)} and ${refused} refused`,
-  },
-  {
-    what: 'drain of a backlog of due transactions after a participant outage',
-    wanted: '≥ 2,000/s, and no participant above its concurrency limit',
-    figures: ['drain.tx_per_s', 'drain.most_calls_at_one_participant', 'drain.concurrency_limit'],
-    isMet: ([perSecond, max, limit]) => perSecond! >= 2_000 && max! <= limit!,
-    show: ([perSecond, max, limit]) => `${Math.round(perSecond!).toLocaleString('en')}/s, at most ${max} calls at one of ${limit}`,
   },
   {
     what: 'takeover after kill -9 of a node under load: all of its transactions moving again',
@@ -185,69 +105,6 @@ const coordinatorBars: readonly Bar[] = [
     isMet: atMost(1.15),
     show: ([value, rows]) => `${value!.toFixed(2)} with ${rows!.toLocaleString('en')}`,
   },
-  {
-    what: 'one lost record among finished branches: found by reconciliation, and nothing else',
-    wanted: '1 found, 0 others',
-    figures: ['reconciliation.found', 'reconciliation.invented', 'reconciliation.rows'],
-    isMet: ([found, invented]) => found === 1 && invented === 0,
-    show: ([found, invented, rows]) => `${found} found, ${invented} others, of ${rows!.toLocaleString('en')}`,
-  },
-  {
-    what: 'branches that participants had to list for it, of all compared',
-    wanted: '< 1 %',
-    figures: ['reconciliation.listed_share'],
-    isMet: ([share]) => share! < 0.01,
-    show: percent,
-  },
-  {
-    what: 'share of differing branches that is reported after 0.2 % have lost their records (`AssentManyDifferences` fires above 0.1 %)',
-    wanted: '> 0.1 %',
-    figures: ['reconciliation.reported_share'],
-    isMet: ([share]) => share! > 0.001,
-    show: percent,
-  },
-  {
-    what: 'checkouts during a reconciliation, against without',
-    wanted: '≥ 0.9',
-    figures: ['reconciliation.speed_ratio'],
-    isMet: atLeast(0.9),
-    show: ratio,
-  },
-  {
-    what: 'two nodes on one database, against one, on this machine',
-    wanted: '≥ 0.85',
-    figures: ['two-nodes.ratio'],
-    isMet: atLeast(0.85),
-    show: ratio,
-  },
-];
-
-/** Of the scenario `checkout`. */
-const checkoutBars: readonly Bar[] = [
-  ...[
-    { inFlight: 64, tcc: 1.5, saga: 1.15 },
-    { inFlight: 16, tcc: 1.9, saga: 1.4 },
-  ].map(({ inFlight, ...most }) => ({
-    what: `CPU time of all processes for an order by TCC and by saga, against plain calls, ${inFlight} in flight`,
-    wanted: `≤ ${most.tcc}, ≤ ${most.saga}`,
-    figures: [`checkout.${inFlight}.tcc.cpu_ratio`, `checkout.${inFlight}.saga.cpu_ratio`],
-    isMet: ([tcc, saga]: readonly number[]) => tcc! <= most.tcc && saga! <= most.saga,
-    show: ([tcc, saga]: readonly number[]) => `${tcc!.toFixed(2)}, ${saga!.toFixed(2)}`,
-  })),
-  {
-    what: 'orders a second of one article by TCC and by saga, against plain calls',
-    wanted: '> 1, > 1',
-    figures: ['checkout.one_article.tcc.speed_ratio', 'checkout.one_article.saga.speed_ratio'],
-    isMet: ([tcc, saga]) => tcc! > 1 && saga! > 1,
-    show: ([tcc, saga]) => `${tcc!.toFixed(2)}, ${saga!.toFixed(2)}`,
-  },
-  {
-    what: 'the same with units for a tenth of the orders; units sold too often or not at all',
-    wanted: '≥ 0.6, ≥ 0.6, 0',
-    figures: ['checkout.rush.tcc.speed_ratio', 'checkout.rush.saga.speed_ratio', 'checkout.rush.wrongly_sold'],
-    isMet: ([tcc, saga, wronglySold]) => tcc! >= 0.6 && saga! >= 0.6 && wronglySold === 0,
-    show: ([tcc, saga, wronglySold]) => `${tcc!.toFixed(2)}, ${saga!.toFixed(2)}, ${wronglySold}`,
-  },
 ];
 
 /** Of the scenario `checkout-by-pattern`. */
@@ -287,23 +144,6 @@ const embeddedBars: readonly Bar[] = [
   { what: 'start time that embedding adds, ms', wanted: '≤ 1500', figures: ['embedded.added_start_ms'], isMet: atMost(1_500), show: ratio },
 ];
 
-const postgresBars: readonly Bar[] = [
-  {
-    what: 'sagas per second on PostgreSQL against MariaDB, 64 in flight',
-    wanted: '≥ 0.9',
-    figures: ['postgres.64.ratio'],
-    isMet: atLeast(0.9),
-    show: ratio,
-  },
-  {
-    what: 'sagas per second on PostgreSQL against MariaDB, one at a time',
-    wanted: '≥ 0.8',
-    figures: ['postgres.1.ratio'],
-    isMet: atLeast(0.8),
-    show: ratio,
-  },
-];
-
 const brokerBars: readonly Bar[] = ['Kafka', 'RabbitMQ'].map((broker) => ({
   what: `outbox relay against the bare client of ${broker}`,
   wanted: '≥ 0.5',
@@ -323,16 +163,12 @@ const mongoBars: readonly Bar[] = [1, 32].map((callers) => ({
 export const bars: readonly Bar[] = [
   ...orderBars,
   ...coordinatorBars,
-  ...workflowBars,
   ...sizingBars,
   ...embeddedBars,
-  ...postgresBars,
   ...brokerBars,
   ...mongoBars,
-  ...checkoutBars,
   ...patternBars,
   ...recoveryBars,
-  ...consoleBars,
 ];
 
 /** A bar is judged when all of its figures were measured, and by nothing else. */

@@ -16,26 +16,18 @@ describe('the targets', () => {
   it.each([
     ['2-step saga', { 'saga.64.ratio': 0.25 }, 'met'],
     ['2-step saga', { 'saga.64.ratio': 0.249 }, 'missed'],
-    ['the same with roles', { 'secured.direct_ratio': 0.24, 'secured.ratio': 0.99 }, 'missed'],
-    ['latency at one', { 'latency.ratio': 2.01 }, 'missed'],
-    ['2-branch TCC', { 'tcc.ratio': 0.6 }, 'met'],
     ['commits at the database', { 'saga.64.commits_per_tx': 0.3, 'saga.64.flush_p50_ms': 0.9 }, 'met'],
     ['commits at the database', { 'saga.64.commits_per_tx': 0.3, 'saga.64.flush_p50_ms': 1.1 }, 'missed'],
     ['commits at the database', { 'saga.64.commits_per_tx': 0.1 }, 'not measured'],
-    ['drain', { 'drain.tx_per_s': 2_500, 'drain.most_calls_at_one_participant': 64, 'drain.concurrency_limit': 64 }, 'met'],
-    ['drain', { 'drain.tx_per_s': 2_500, 'drain.most_calls_at_one_participant': 65, 'drain.concurrency_limit': 64 }, 'missed'],
     ['takeover after kill', { 'takeover.killed_s': 7.25 }, 'met'],
     ['takeover after kill', { 'takeover.killed_s': 7.3 }, 'missed'],
     ['takeover of a paused', { 'takeover.paused_s': 12.3 }, 'missed'],
     ['transactions at rest: growth', { 'at-rest.memory_growth_mb': 49, 'at-rest.rows': 1e6 }, 'met'],
     ['transactions at rest: time', { 'at-rest.claim_time_ratio': 1.3, 'at-rest.rows': 1e6 }, 'missed'],
     ['CPU of coordinator', { 'growth.cpu_ratio': 1.16, 'growth.rows': 1e6 }, 'missed'],
-    ['branches that participants had to list', { 'reconciliation.listed_share': 0.01 }, 'missed'],
-    ['share of differing branches', { 'reconciliation.reported_share': 0.001 }, 'missed'],
     ['sales of one product', { 'checkout-by-pattern.one_row.tcc_per_s': 249, 'checkout-by-pattern.one_row.xa_per_s': 100 }, 'missed'],
     ['row locks held', { 'checkout-by-pattern.50.1.xa.held_p50_ms': 19.9 }, 'met'],
     ['appending a message', { 'checkout-by-pattern.append_share': 0.1 }, 'missed'],
-    ['two nodes', { 'two-nodes.ratio': 0.85 }, 'met'],
     ['memory of the coordinator', { 'memory.most_mb': 329, 'memory.earlier.most_mb': 300 }, 'met'],
     ['memory of the coordinator', { 'memory.most_mb': 221, 'memory.earlier.most_mb': 200 }, 'missed'],
     ['memory of the coordinator', { 'memory.most_mb': 100 }, 'not measured'],
@@ -56,7 +48,7 @@ const run = {
   args: ['--scenario', 'saga', '--json', '/somewhere/x.json', '--report', '--profile', '/somewhere'],
   settings: quickSettings,
   database: '10.11.1-MariaDB',
-  broken: { drain: 'the participants never came back\n  at drain.ts' },
+  broken: { takeover: 'the participants never came back\n  at takeover.ts' },
 };
 
 describe('the rows of the page', () => {
@@ -128,7 +120,7 @@ describe('the summary in the terminal', () => {
     expect(told).toContain('saga.64.ratio 0.3 ratio');
     expect(told).toMatch(/2-step saga.* ≥ 0\.25 .*0\.300 .*met/);
     expect(told).toContain('saga.64.failures: 3 operations failed');
-    expect(told).toContain('drain FAILED');
+    expect(told).toContain('takeover FAILED');
     expect(told.match(/not measured/g)).toHaveLength(bars.length - 1);
   });
 });

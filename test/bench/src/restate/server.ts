@@ -9,15 +9,10 @@ import { LaunchedProcess } from '../../../../libs/runtime/src/processes/index.js
 import { freePort } from '../../../support/ports.js';
 import { install } from '../downloads.js';
 import type { Ground } from '../ground.js';
-import { startProgram } from '../processes.js';
 
 const SERVER = `@restatedev/restate-server-${process.platform}-${process.arch}`;
 export const RESTATE_PACKAGES = [`${SERVER}@1.7.12`, '@restatedev/restate-sdk@1.17.2'];
 const READY_WITHIN_MS = 60_000;
-
-export const INLINE_PATH = '/sagas/inline';
-export const TEN_PATH = '/sagas/ten';
-export const LONG_PATH = '/sagas/long';
 
 export interface RestateServer {
   /** The URL of its ingress. */
@@ -26,14 +21,6 @@ export interface RestateServer {
   readonly packages: string;
   /** Registers the service at `uri`, and waits until an invocation of `path` has succeeded. */
   deploy(uri: string, path: string): Promise<void>;
-}
-
-/** Starts Restate with a service whose steps do nothing. Returns the URL of its ingress. */
-export async function startRestate(ground: Ground): Promise<string> {
-  const server = await startRestateServer(ground);
-  const service = ground.started(await startProgram('restate/service', (port) => [server.packages, port]));
-  await server.deploy(service.baseUrl, INLINE_PATH);
-  return server.baseUrl;
 }
 
 export async function startRestateServer(ground: Ground): Promise<RestateServer> {

@@ -70,7 +70,7 @@ async function measureAsleep({ ground, settings, figures, say }: Bench): Promise
   const sleeper = await ground.scriptedParticipant();
   const coordinator = await ground.coordinator(database.url, { sleeper: sleeper.baseUrl });
   const { pid } = coordinator.process;
-  await sleeper.behave({ status: 204, delayMs: 0, sleepMs: DAY_MS });
+  await sleeper.behave({ delayMs: 0, sleepMs: DAY_MS });
   const gid = await aRestingRow(connection, coordinator.baseUrl, unwatchedCodeSaga('sleeper', POLICY.name));
   const memoryBefore = await memoryOf(pid, settings.isQuick);
   say(`writing ${count} sagas that sleep`);
@@ -80,7 +80,7 @@ async function measureAsleep({ ground, settings, figures, say }: Bench): Promise
   figures.add('at-rest.asleep_memory_growth_mb', 'MB', (await memoryOf(pid, settings.isQuick)) - memoryBefore);
   figures.add('at-rest.asleep_look_p50_ms', 'ms', await lookP50Ms(database.url));
   say('waking all of them');
-  await sleeper.behave({ status: 204, delayMs: 5 });
+  await sleeper.behave({ delayMs: 5 });
   const wokenAtMs = Date.now();
   const [[row]] = await connection.query('SELECT definition FROM global_transaction WHERE gid=?', [gid]);
   const [, untilMs] = /"untilMs":([\d.]+)/.exec(String(row!.definition)) ?? [];

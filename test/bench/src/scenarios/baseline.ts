@@ -7,8 +7,7 @@ import type { Variant } from '../order/products.js';
 import { dist } from '../processes.js';
 import { type Form, SLOW_LOAD, startSagaForms } from '../saga-forms.js';
 import { roundsAt } from '../settings.js';
-import { openShop } from '../shop.js';
-import { ordering } from './checkout.js';
+import { openShop, ordering } from '../shop.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const LOADS: readonly (readonly [Form, readonly number[]])[] = [
@@ -24,7 +23,7 @@ export const baseline: Scenario = {
   title: 'throughput and latency against the checkout of --baseline, from one to 1,000 transactions in flight',
   async run(bench) {
     const { ground, settings, figures, say } = bench;
-    const [earlier, current] = [await startSagaForms(ground, 'single', buildOfBaseline(bench)), await startSagaForms(ground, 'single')];
+    const [earlier, current] = [await startSagaForms(ground, buildOfBaseline(bench)), await startSagaForms(ground)];
     for (const [form, levels] of LOADS) {
       const contenders = { current: current[form], earlier: earlier[form] };
       await warmUp(contenders, Math.max(FULL_LOAD, ...levels), (form === 'remote' ? 5 : 1) * settings.warmUpMs);
@@ -50,7 +49,7 @@ export const baselineCheckout: Scenario = {
   async run(bench) {
     const { ground, settings, figures, say } = bench;
     if (bench.baseline === null) return say('skipped: it requires --baseline DIR');
-    const earlier = ground.pool((await openShop(ground, {}, buildOfBaseline(bench))).orderUrl);
+    const earlier = ground.pool((await openShop(ground, buildOfBaseline(bench))).orderUrl);
     const current = ground.pool((await openShop(ground)).orderUrl);
     for (const pattern of ['saga', 'tcc'] as const) {
       const contenders = { current: looping(ordering(current, pattern)), earlier: looping(ordering(earlier, pattern)) };

@@ -6,14 +6,13 @@ import { randomUUID } from 'node:crypto';
 import type { Pool } from 'undici';
 import { isMysql } from '../../../support/chosen-server.js';
 import { until } from '../../../support/until.js';
-import { closedLoop, type Measured, median } from '../closed-loop.js';
+import { alternately, closedLoop, failuresOf, type Measured, median } from '../closed-loop.js';
 import type { Figures } from '../figures.js';
 import { growth, quantileOfHistogram, type Scrape, scrape } from '../gauges.js';
 import type { Database } from '../ground.js';
 import { withPool } from '../load/index.js';
 import { middle } from '../saga-scenario.js';
 import { GOODS, openShop, placeOrder, purchaseOf, type Shop } from '../shop.js';
-import { alternately, failuresOf } from './patterns.js';
 import { type Bench, FULL_LOAD, type Scenario } from './scenario.js';
 
 const PATTERNS = ['direct', 'saga', 'tcc', 'xa', 'message'] as const;

@@ -27,14 +27,11 @@ export const cleanup: Scenario = {
       INSERT INTO stock VALUES ('tea', 1000000000, 0), ('cup', 1000000000, 0)`);
     const env = { ASSENT_PARTICIPANT_KEYS: `shop=${KEY}`, ASSENT_LOG_LEVEL: 'warn' };
     const { baseUrl } = await ground.coordinator(own.url, { shop: `http://127.0.0.1:${port}` }, { env });
-    ground.started(await startAsked('moving-service', ['pool', String(port), shop.url, KEY, baseUrl]));
+    ground.started(await startAsked('moving-service', [String(port), shop.url, KEY, baseUrl]));
     await dateBack(own.connection, 'global_transaction', 'INSERT', ['created_at']);
     await dateBack(own.connection, 'global_transaction', 'UPDATE', ['finished_at']);
     await dateBack(shop.connection, 'branch_barrier', 'INSERT', ['begun_at', 'kept_at']);
-    const saga = sagaOf(
-      ['tea', 'cup'].map((sku) => ({ id: sku, contract: 'shop.sell', payload: { sku } })),
-      'list',
-    );
+    const saga = sagaOf(['tea', 'cup'].map((sku) => ({ id: sku, contract: 'shop.sell', payload: { sku } })));
     const rows = { coordinator: [] as number[], service: [] as number[] };
     let [sagas, failures] = [0, 0];
     await withPool(baseUrl, FULL_LOAD, async (pool) => {

@@ -2,9 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { createParticipant, mongoDatabase } from 'assent/participant/standalone';
 import { loadMongoPackage, type Mongoose, MongoSet, mongoIsInstalled } from '../../../support/mongodb.js';
-import { median } from '../closed-loop.js';
+import { alternately, failuresOf, median } from '../closed-loop.js';
 import { shortRounds } from '../settings.js';
-import { alternately, failuresOf } from './patterns.js';
 import type { Bench, Scenario } from './scenario.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 3).toString('base64')}`;

@@ -8,8 +8,7 @@ import { openLoop } from '../../../support/open-loop.js';
 import type { SqlConnection } from '../../../support/sql-connection.js';
 import { closedLoop } from '../closed-loop.js';
 import { withPool } from '../load/index.js';
-import { openShop, placeOrder, purchaseOf } from '../shop.js';
-import { ordering } from './checkout.js';
+import { openShop, ordering, placeOrder, purchaseOf } from '../shop.js';
 import { FULL_LOAD, type Scenario } from './scenario.js';
 
 const FACTOR = 3;

@@ -1,10 +1,10 @@
-/** An order across three NestJS and TypeORM services, against other products, in other setups, and against an earlier checkout. */
+/** An order across three NestJS and TypeORM services, against other products and against an earlier checkout. */
 import { ratiosOf } from '../contest.js';
 import type { Ground } from '../ground.js';
 import { ALONE, BUSY, compare, type Entrants, HOT, type Results, runRound, SHORT, warmUpAll } from '../order/comparison.js';
-import { loopback, startDelayedNetwork } from '../order/network.js';
+import { loopback } from '../order/network.js';
 import { assentProduct, dbosProduct, dtmProduct, noCoordinator, restateProduct } from '../order/products.js';
-import { OrderSystem, startAll } from '../order/system.js';
+import { type OrderSystem, startAll } from '../order/system.js';
 import { buildOfBaseline, newestDefaultsOf } from './baseline.js';
 import type { Bench, Scenario } from './scenario.js';
 
@@ -118,39 +118,6 @@ export const orderCosts: Scenario = {
     for (const load of [SHORT, ALONE]) await compare(bench, 'order-costs.method', methods, load, ['production']);
   },
 };
-
-export const orderOnNode20: Scenario = {
-  name: 'order-node-20',
-  title: 'the handwritten TCC order against dtm on Node 20 (needs Go)',
-  async run(bench) {
-    const { ground } = bench;
-    await warmUpAndCompare(bench, 'order-node-20', {
-      dtm: [await OrderSystem.start(ground, { ...dtmProduct(ground), nodeVersion: 20 }), '/tcc'],
-      assent: [await OrderSystem.start(ground, assentProduct(ground, { nodeVersion: 20 })), '/tcc/handwritten'],
-    });
-  },
-};
-
-export const orderSetups: Scenario = {
-  name: 'order-setups',
-  title: 'that order against dtm as a listed saga, and by TCC on two nodes and with 1 ms per hop (needs Go)',
-  async run(bench) {
-    const { ground } = bench;
-    const { theirs, ours } = await startAll(ground, { theirs: dtmProduct(ground), ours: assentProduct(ground) });
-    await warmUpAndCompare(bench, 'order-setups.listed', { dtm: [theirs, '/listed'], assent: [ours, '/listed/handwritten'] });
-    const tcc: Entrants = { dtm: [theirs, '/tcc'], assent: [ours, '/tcc/handwritten'] };
-    for (const system of [theirs, ours]) await system.arrange(loopback, 'two_nodes');
-    await warmUpAndCompare(bench, 'order-setups.two_nodes', tcc);
-    const delayed = await startDelayedNetwork(ground);
-    for (const system of [theirs, ours]) await system.arrange(delayed, 'one_node');
-    await warmUpAndCompare(bench, 'order-setups.delayed', tcc);
-  },
-};
-
-async function warmUpAndCompare(bench: Bench, stage: string, entrants: Entrants): Promise<void> {
-  await warmUpAll(bench, entrants);
-  for (const load of [BUSY, ALONE]) await compare(bench, stage, entrants, load);
-}
 
 /** Both sides run the same program, with the newest `defaults` that the baseline knows. */
 export const baselineOrder: Scenario = {

@@ -110,9 +110,9 @@ async function startNode({ ground, settings }: Bench, build: string, participant
 }
 
 async function overloadParticipants(bench: Bench, pair: Pair): Promise<Run> {
-  await pair.participant.behave({ status: 204, delayMs: SERVICE_MS });
+  await pair.participant.behave({ delayMs: SERVICE_MS });
   const run = await measure(bench, pair);
-  await pair.participant.behave({ status: 204, delayMs: 0 });
+  await pair.participant.behave({ delayMs: 0 });
   return run;
 }
 

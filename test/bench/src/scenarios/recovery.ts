@@ -17,10 +17,7 @@ const ENDS_WITHIN_MS = 1_800_000;
 const RECENT = 10_000;
 const LOST = 100;
 
-const twoSteps = sagaOf(
-  ['deduct', 'charge'].map((id) => ({ id, contract: `sagas.${id}`, payload: {} })),
-  'list',
-);
+const twoSteps = sagaOf(['deduct', 'charge'].map((id) => ({ id, contract: `sagas.${id}`, payload: {} })));
 
 /** A coordinator, and a service with the library whose steps write only their records. */
 async function startSystem(ground: Ground, checks: 'on' | 'off') {

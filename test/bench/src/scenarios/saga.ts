@@ -11,7 +11,7 @@ export const saga: Scenario = {
   async run(bench) {
     const { settings, ground } = bench;
     const { coordinator, participant, database } = await plainGround(bench);
-    const targets = { coordinator: coordinator.baseUrl, participant: participant.baseUrl, databaseUrl: database.url };
+    const targets = { coordinator: coordinator.baseUrl, participant: participant.baseUrl };
     await withPool(coordinator.baseUrl, FULL_LOAD, (pool) => closedLoop(FULL_LOAD, settings.warmUpMs, transactionWork(pool, twoStepSaga)));
     const meters = { coordinator, server: await ground.server(), connection: database.connection };
     for (const inFlight of settings.levels) {

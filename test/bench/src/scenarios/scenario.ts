@@ -32,7 +32,7 @@ export interface Plain {
   readonly coordinator: Running;
 }
 
-/** One coordinator in its shipped configuration on an empty database, and participants that do nothing (`noop`) or refuse (`refuser`). */
+/** One coordinator in its shipped configuration on an empty database, and a participant that does nothing (`noop`). */
 export async function plainGround({ ground }: Bench): Promise<Plain> {
   const database = await ground.database();
   const participant = await ground.noOpParticipant();
@@ -41,5 +41,5 @@ export async function plainGround({ ground }: Bench): Promise<Plain> {
 }
 
 export function noOpNames({ baseUrl }: Running): Readonly<Record<string, string>> {
-  return { noop: baseUrl, refuser: baseUrl };
+  return { noop: baseUrl };
 }

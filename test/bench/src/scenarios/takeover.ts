@@ -67,7 +67,7 @@ async function takeOver(bench: Bench, harm: Harm): Promise<{ movingS: number; fi
   const { ground } = bench;
   const database = await ground.database();
   const participant = await ground.scriptedParticipant();
-  await participant.behave({ status: 204, delayMs: SLOW_MS });
+  await participant.behave({ delayMs: SLOW_MS });
   const participants = { stock: participant.baseUrl, wallet: participant.baseUrl };
   const proxy = await startTcpProxy((await ground.server()).port);
   ground.started({ stop: () => proxy.close() });
@@ -79,7 +79,7 @@ async function takeOver(bench: Bench, harm: Harm): Promise<{ movingS: number; fi
   const incarnation = String(row!.incarnation);
   const harmedAt = await harmUnderLoad(bench, { node, proxy }, () => ownedBy(database, incarnation), harms[harm]);
   const owned = await ownedBy(database, incarnation);
-  await participant.behave({ status: 204, delayMs: 0 });
+  await participant.behave({ delayMs: 0 });
   await until('others drive all of its transactions', async () => (await ownedBy(database, incarnation)) === 0, {
     everyMs: LOOK_EVERY_MS,
     withinMs: WITHIN_MS,
