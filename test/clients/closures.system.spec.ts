@@ -3,7 +3,7 @@ import { createParticipant, type Participant } from 'assent/participant/standalo
 import { TestCoordinator } from 'assent/testing';
 import { DataSource } from 'typeorm';
 import { testClosures } from '../../libs/participant/test/support/closure-suite.js';
-import { mariadb, runsAllDatabases, type TestServer, testServers } from '../support/databases.js';
+import { type Choice, inMatrix, mariadb, mysqlServer, type TestServer } from '../support/databases.js';
 import { adapters, drivers } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
 import { describeShop, quiet } from './support/shop.js';
@@ -16,21 +16,20 @@ beforeAll(() => {
 afterAll(() => jest.restoreAllMocks());
 
 /** One client shows what MySQL does differently from MariaDB. The full matrix repeats that with the others. */
-function serversOf({ name, server }: Stack): readonly TestServer[] {
-  return server === mariadb && (name === 'mysql2' || runsAllDatabases) ? testServers : [server];
+function serversOf({ name, server }: Stack): Choice<TestServer> {
+  if (server !== mariadb) return server;
+  return [mariadb, name === 'mysql2' ? mysqlServer : inMatrix(mysqlServer)];
 }
 
-const stacks = [...adapters, ...drivers, ...recipes].flatMap((stack) => serversOf(stack).map((server) => ({ ...stack, server })));
-
-for (const stack of stacks)
-  describeShop(`the application's work with ${stack.name}`, stack.server, ({ url }) => {
+for (const stack of [...adapters, ...drivers, ...recipes])
+  describeShop(`the application's work with ${stack.name}`, serversOf(stack), ({ url }, server) => {
     const coordinator = new TestCoordinator({ 'stock.reserve': () => undefined });
     let observer: DataSource;
     let opened: Awaited<ReturnType<Stack['open']>>;
     let shop: Participant;
 
     beforeAll(async () => {
-      observer = await new DataSource({ type: stack.server.type, url: url() }).initialize();
+      observer = await new DataSource({ type: server.type, url: url() }).initialize();
       await observer.query('CREATE TABLE shelf (sku VARCHAR(50) PRIMARY KEY, units INT NOT NULL)');
       await observer.query("INSERT INTO shelf VALUES ('tea', 10)");
       opened = await stack.open(url());
@@ -45,7 +44,7 @@ for (const stack of stacks)
     });
 
     testClosures({
-      isPostgres: stack.server.type === 'postgres',
+      isPostgres: server.type === 'postgres',
       coordinator,
       observer: () => observer,
       execute: stack.execute,

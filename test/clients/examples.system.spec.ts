@@ -5,18 +5,18 @@ import { schemaScript } from '@assent/participant/schema';
 import { BranchCaller, conformance } from 'assent/testing';
 import { HotelProcess } from '../e2e/support/hotel-process.js';
 import { COMMAND_WITHIN_MS, runCommand } from '../outside/support/command.js';
-import { describeInMatrixWith, describeWith, itInMatrix, postgres } from '../support/databases.js';
+import { describeOn, inMatrix, itInMatrix, postgres } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { blocksOfPage } from '../tooling/code-blocks.js';
 import { projectFolder } from './support/folders.js';
 import { KEY } from './support/shop.js';
 import { describeWithDatabase } from './support/stack.js';
 
-for (const [name, describeOn] of [
-  ['hono-drizzle', describeWith],
-  ['nest-prisma', describeInMatrixWith],
+for (const [name, server] of [
+  ['hono-drizzle', postgres],
+  ['nest-prisma', inMatrix(postgres)],
 ] as const) {
-  describeOn(postgres)(`npm run example -- ${name} on PostgreSQL`, () => {
+  describeOn(server, `npm run example -- ${name}`, () => {
     const folder = projectFolder(join('examples', name));
 
     it(

@@ -14,7 +14,7 @@ import { z } from 'zod';
 import { runCommand } from '../outside/support/command.js';
 import { classWith, evaluate, sample } from '../recipes/samples.js';
 import { Services } from '../recipes/services.js';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { pgPool } from './support/adapters.js';
 import { projectFolder } from './support/folders.js';
@@ -85,7 +85,7 @@ async function generateClient(folder: string): Promise<typeof PrismaClient> {
   return (await import(join(folder, 'node_modules/@generated/postgresql'))).PrismaClient;
 }
 
-describeOnPostgres('An existing checkout', (server) => {
+describeOn(postgres, 'An existing checkout', (server) => {
   const folder = projectFolder();
   const pools: { end(): Promise<void> }[] = [];
   let services: Services;

@@ -3,9 +3,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { PrismaClient } from '@generated/postgresql';
 import { PrismaPg } from '@prisma/adapter-pg';
 import { type BatchHooks, hookBatches, prismaClientOf } from '../../libs/participant/src/databases/pool/prisma-internals.js';
-import { describeWith, postgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 
-describeWith(postgres)('the internals of Prisma', () => {
+describeOn(postgres, 'the internals of Prisma', () => {
   const caller = new AsyncLocalStorage<number>();
   const callers = new WeakMap<object, number | undefined>();
   /** The caller of the first query of each batch. */

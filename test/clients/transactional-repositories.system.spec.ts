@@ -8,13 +8,14 @@ import {
   runInTransaction,
   StorageDriver,
 } from 'typeorm-transactional';
-import { describeOnEachServerDialect } from '../../libs/participant/test/support/data-sources.js';
+import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { fail, ignore, reject, TRANSACTIONAL, useScriptedService } from '../../libs/participant/test/support/scripted-service.js';
+import { describeOn, mainServers } from '../support/databases.js';
 
 initializeTransactionalContext({ storageDriver: StorageDriver.ASYNC_LOCAL_STORAGE });
 
-describeOnEachServerDialect('the methods of typeorm-transactional', (open) => {
-  const service = useScriptedService(open, { ...TRANSACTIONAL, defaults: '0.6' });
+describeOn(mainServers, 'the methods of typeorm-transactional', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, defaults: '0.6' });
   beforeAll(() => void addTransactionalDataSource(service.dataSource));
   afterAll(() => void deleteDataSourceByName('default'));
   const takeOne = async () => service.shelves.save({ sku: 'tea', units: (await service.units()) - 1 });

@@ -3,9 +3,9 @@ import { schemaScript } from '@assent/participant/schema';
 import { createParticipant, guardPool, poolDatabase } from 'assent/participant/standalone';
 import { TestCoordinator } from 'assent/testing';
 import pg from 'pg';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 
-describeOnPostgres('a participant beside the pool of its application', (server) => {
+describeOn(postgres, 'a participant beside the pool of its application', (server) => {
   const stops: (() => Promise<unknown>)[] = [];
   afterAll(async () => {
     for (const stop of stops.reverse()) await stop();

@@ -5,8 +5,8 @@ import mysql from 'mysql2/promise';
 import { Meddler } from '../../libs/participant/test/support/meddler.js';
 import { callAt } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY, newGid } from '../../libs/participant/test/support/running-service.js';
-import { createClusterDatabase, describeOnGalera } from '../support/clusters.js';
-import { describeOnEachServer, mariadb as mariadbServer } from '../support/databases.js';
+import { createClusterDatabase, galera } from '../support/clusters.js';
+import { describeOn, mariadb as mariadbServer, mysqlServer } from '../support/databases.js';
 import { administer } from '../support/mysql-client.js';
 import { adapters, drivers } from './support/adapters.js';
 import { quiet } from './support/shop.js';
@@ -95,7 +95,7 @@ async function withMariadb(settings: string, work: (tx: mariadb.PoolConnection, 
   }
 }
 
-describeOnGalera('on Galera', () => {
+describeOn(galera, 'a cluster', () => {
   useDatabase(createClusterDatabase);
 
   describe.each([...adapters, ...drivers].filter(({ server }) => server === mariadbServer))('with $name', (stack) => {
@@ -135,7 +135,7 @@ describeOnGalera('on Galera', () => {
   }
 });
 
-describeOnEachServer('a batch whose rows the driver sends one by one', (server) => {
+describeOn([mariadbServer, mysqlServer], 'a batch whose rows the driver sends one by one', (server) => {
   useDatabase(() => server.createDatabase().then(({ url, drop }) => ({ urls: [url], drop })));
 
   it.each([

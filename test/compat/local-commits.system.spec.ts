@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { schemaStatements } from '@assent/participant/schema';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
@@ -23,7 +23,7 @@ const outcomeWith = (value: (first: string) => string) => ({
 
 captureWarnings('commitWith', 'commitsOnReturn');
 
-describeOnPostgres('the program of the build 86f81faf', (server) => {
+describeOn(postgres, 'the program of the build 86f81faf', (server) => {
   let database: TestDatabase;
   beforeEach(async () => {
     database = await server.createDatabase();

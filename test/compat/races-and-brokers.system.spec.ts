@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { schemaStatements } from '@assent/participant/schema';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
 import { resume, run } from './f196a6ec/program.js';
@@ -69,7 +69,7 @@ const makeRecent = (nowMs: number) => `
   UPDATE dead_letter SET ended_at = ${nowMs} WHERE ended_at IS NOT NULL;
   UPDATE outbox_message SET created_at = ${nowMs}, ended_at = ${nowMs} WHERE ended_at IS NOT NULL`;
 
-describeOnPostgres('the program of the build f196a6ec', (server) => {
+describeOn(postgres, 'the program of the build f196a6ec', (server) => {
   let database: TestDatabase;
   beforeEach(async () => {
     database = await server.createDatabase();

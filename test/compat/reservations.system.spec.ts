@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { schemaStatements } from '@assent/participant/schema';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
 import { resume, run } from './804ccf84/program.js';
@@ -27,7 +27,7 @@ const outcome = {
   failed: ['aborted', 'error', cancelled],
 };
 
-describeOnPostgres('the program of the build 804ccf84', (server) => {
+describeOn(postgres, 'the program of the build 804ccf84', (server) => {
   let database: TestDatabase;
   beforeEach(async () => {
     database = await server.createDatabase();

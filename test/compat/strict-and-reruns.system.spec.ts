@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { schemaStatements } from '@assent/participant/schema';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
 import { resume, run } from './30150dad/program.js';
@@ -39,7 +39,7 @@ function recentDump(): string {
   return dump.replace(/^INSERT INTO public\..*$/gm, (row) => row.replace(/\b\d{13}\b/g, (atMs) => String(Number(atMs) + ageMs)));
 }
 
-describeOnPostgres('the program of the build 30150dad', (server) => {
+describeOn(postgres, 'the program of the build 30150dad', (server) => {
   let database: TestDatabase;
   beforeEach(async () => {
     database = await server.createDatabase();

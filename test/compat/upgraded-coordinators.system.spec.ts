@@ -11,11 +11,11 @@ import { send, startCoordinator, type TestCoordinator, testFolder } from '../e2e
 import { ScriptedParticipant } from '../e2e/support/scripted-participant.js';
 import { serveStages, stagedSaga } from '../e2e/support/staged-saga.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { administer } from '../support/postgres-client.js';
 import { until } from '../support/until.js';
 
-describeOnPostgres('a coordinator', (server) => {
+describeOn(postgres, 'a coordinator', (server) => {
   let database: TestDatabase;
   beforeAll(async () => {
     database = await server.createDatabase();

@@ -8,10 +8,10 @@ import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../libs/
 import { openDataSource, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 import { until } from '../support/until.js';
 
-describeOnPostgres('a service', (server) => {
+describeOn(postgres, 'a service', (server) => {
   let db: PlainPool;
   beforeAll(async () => {
     db = await openPlainPool(server);

@@ -4,12 +4,13 @@ import { KeyAdministration } from '../../apps/coordinator/src/admin/keys/key-adm
 import { ApiKeys } from '../../apps/coordinator/src/rest/access/api-keys.js';
 import { StoreHandle } from '../../apps/coordinator/src/rest/handles.js';
 import { WriterConnection } from '../../libs/store/src/mysql/writer-connection.js';
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../support/clusters.js';
+import { describeOn } from '../support/databases.js';
 import { aBegin, anAttempt, anUpdate, Node } from './support/rows.js';
 
 const LEASE_MS = 10_000;
 
-describeOnGalera('two coordinators, each on its own node of a Galera cluster,', () => {
+describeOn(galera, 'two coordinators at different nodes', () => {
   let database: ClusterDatabase;
   const opened: OpenedStore[] = [];
 

@@ -4,7 +4,7 @@ import { readStoreStats } from '@assent/store';
 import { AlertCandidates } from '../../apps/coordinator/src/admin/alerts/alert-tables.js';
 import { SqlTransactionHistory } from '../../apps/coordinator/src/admin/reconciliation/runs.js';
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
-import { describeOnStoreServers, storeServers, type TestServer } from '../support/databases.js';
+import { describeOn, inMatrix, pgbouncer, postgres, type TestServer } from '../support/databases.js';
 import { emptyStore } from '../support/empty-store.js';
 import { aBegin, Node } from './support/rows.js';
 
@@ -48,8 +48,4 @@ function suite(server: TestServer): void {
   });
 }
 
-describeOnStoreServers(
-  'JSON with escaped NUL and lone surrogates',
-  suite,
-  storeServers.filter(({ type }) => type === 'postgres'),
-);
+describeOn([postgres, inMatrix(pgbouncer)], 'JSON with escaped NUL and lone surrogates', suite);

@@ -5,7 +5,7 @@ import { inTransaction, type OpenedStore, openTransactionStore } from '@assent/s
 import { systemClock } from '../../apps/coordinator/src/rest/handles.js';
 import { Writer } from '../../libs/engine/src/writer/writer.js';
 import { RecordingMonitor } from '../../libs/engine/test/recording-monitor.js';
-import { describeOnStoreServers, type TestDatabase } from '../support/databases.js';
+import { describeOn, storeServers, type TestDatabase } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { FalseErrors } from './support/false-errors.js';
 import { aBegin, bits63, Node } from './support/rows.js';
@@ -98,7 +98,7 @@ function otherWrites(unproven: readonly (number | string)[]): void {
   });
 }
 
-describeOnStoreServers('an error for a commit that has succeeded', (server) => {
+describeOn(storeServers, 'an error for a commit that has succeeded', (server) => {
   beforeAll(async () => {
     database = await server.createDatabase();
     proxy = await FalseErrors.start(database.url);

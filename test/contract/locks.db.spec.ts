@@ -1,8 +1,12 @@
 /** The `LockStore` of each database. */
-import { describeEveryDatabase } from './support/opened.js';
+
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, Node } from './support/rows.js';
 
-describeEveryDatabase('a lock', (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'a lock', (dbms) => {
+  const opened = storeOn(dbms);
+
   async function arranged() {
     const { store } = opened();
     const begins = [

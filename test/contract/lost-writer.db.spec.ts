@@ -1,11 +1,11 @@
 /** A store reports the loss of its writer's connection at once, so that the node holds back its calls before its next flush. */
 import { openTransactionStore } from '@assent/store';
-import { describeOnStoreServers } from '../support/databases.js';
+import { describeOn, storeServers } from '../support/databases.js';
 import { startTcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
 import { bits63, Node } from './support/rows.js';
 
-describeOnStoreServers('the connection for flushes', (server) => {
+describeOn(storeServers, 'the connection for flushes', (server) => {
   it('is reported each time that it breaks while idle, but not when the store closes it', async () => {
     const database = await server.createDatabase();
     const url = new URL(database.url);

@@ -1,12 +1,12 @@
 import { StoreUnavailableError } from '@assent/engine';
 import { type OpenedStore, openTransactionStore } from '@assent/store';
 import mysql from 'mysql2/promise';
-import { describeOnFurtherServersInMatrix, type TestDatabase } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, type TestDatabase } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { DatabaseProxy } from './support/proxy.js';
 import { aBegin, anAudit, anImage, anUpdate, bits63, Node } from './support/rows.js';
 
-describeOnFurtherServersInMatrix('two connections', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'two connections', (server) => {
   let database: TestDatabase;
   let proxy: DatabaseProxy;
   let opened: OpenedStore;

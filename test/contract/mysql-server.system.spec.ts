@@ -7,7 +7,7 @@ import { inspectDatabase, openTransactionStore } from '@assent/store';
 import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
 import { certificate, keyOfNobody } from '../support/certificate.js';
-import { describeOnFurtherServersInMatrix } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
 import { startMysql } from '../support/mysql.js';
 import type { SqlServer } from '../support/sql-server.js';
@@ -17,7 +17,7 @@ import { aBegin, anAttempt, anUpdate, Node } from './support/rows.js';
 const LEASE_MS = 3_000;
 
 /** A server of its own: what is done to it here must not happen to other suites. */
-describeOnFurtherServersInMatrix('a server', ({ type }) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'a server', ({ type }) => {
   const start = type === 'mariadb' ? startMariadb : startMysql;
   let server: SqlServer;
   const folder = mkdtempSync(join(tmpdir(), 'assent-certificates-'));

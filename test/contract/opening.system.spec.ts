@@ -10,7 +10,7 @@ import { databaseOptions } from '@assent/service';
 import { MigrationBlockedError, migrations, openTransactionStore } from '@assent/store';
 import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { describeOnFurtherServersInMatrix, describeOnMysql, type TestDatabase } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, type TestDatabase } from '../support/databases.js';
 import { startTcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
 import { aBegin, Node } from './support/rows.js';
@@ -148,7 +148,7 @@ describe('opening a store on SQLite', () => {
   });
 });
 
-describeOnFurtherServersInMatrix('opening a store', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'opening a store', (server) => {
   let database: TestDatabase;
   let admin: mysql.Connection;
 
@@ -265,7 +265,7 @@ describeOnFurtherServersInMatrix('opening a store', (server) => {
   });
 });
 
-describeOnMysql('a password that the server has not cached', (server) => {
+describeOn(mysqlServer, 'a password that the server has not cached', (server) => {
   it('is accepted without TLS in a private network; elsewhere the error names the remedy', async () => {
     const database = await server.createDatabase();
     const admin = await mysql.createConnection({ uri: await server.start() });

@@ -3,7 +3,8 @@ import { shippedPolicies } from '@assent/protocol';
 import { type Job, JobRetention, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { PolicyTable } from '../../apps/coordinator/src/admin/policies/policies.feature.js';
 import { IdempotencyKeys } from '../../apps/coordinator/src/rest/idempotency.js';
-import { describeEveryDatabase } from './support/opened.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { storeOn } from './support/opened.js';
 import { anAudit } from './support/rows.js';
 
 const aJob = (id: string, changes: Partial<Job> = {}): Job => ({
@@ -12,7 +13,9 @@ const aJob = (id: string, changes: Partial<Job> = {}): Job => ({
   ...changes,
 });
 
-describeEveryDatabase("operators' work", (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], "operators' work", (dbms) => {
+  const opened = storeOn(dbms);
+
   it('stores the first of two requests with one key, and its response, until it expires', async () => {
     const keys = new IdempotencyKeys(opened().dataSource);
     const request = { principal: 'ada', name: 'k-1', hash: 'a'.repeat(64), actionId: 'd-1', createdAtMs: 100 };

@@ -3,7 +3,7 @@ import { StoreUnavailableError } from '@assent/engine';
 import { inTransaction, type OpenedStore, openTransactionStore, type StoreOptions } from '@assent/store';
 import pg from 'pg';
 import { CREATE_FLUSH_PROCEDURE, FLUSH_PROCEDURE } from '../../libs/store/src/postgres/procedure.js';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { DatabaseProxy } from './support/proxy.js';
 import { aBegin, anUpdate, bits63, Node } from './support/rows.js';
@@ -181,7 +181,7 @@ function sessionDefaults(): void {
   });
 }
 
-describeOnPostgres('the store', (server) => {
+describeOn(postgres, 'the store', (server) => {
   beforeAll(async () => {
     database = await server.createDatabase();
     admin = new pg.Client({ connectionString: database.url });

@@ -12,7 +12,7 @@ import { Retention } from '../../apps/coordinator/src/admin/retention/retention.
 import { packBatch } from '../../libs/store/src/postgres/batch.js';
 import { FLUSH_PROCEDURE } from '../../libs/store/src/postgres/procedure.js';
 import { hashOfTag } from '../../libs/store/src/tags.js';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { aBegin, aCommand, anAttempt, anAttention, anAudit, anUpdate, bits63, Node } from './support/rows.js';
 
 const ROWS = 100_000;
@@ -156,7 +156,7 @@ const searches: readonly (readonly [string, Partial<SearchFilter>, SearchPositio
   ['a name that no transaction has', { name: 'unknown' }, middle, WINDOW_PAGES],
 ];
 
-describeOnPostgres('the plans', (server) => {
+describeOn(postgres, 'the plans', (server) => {
   describe.each(staleness)('with %s', (_statistics, preparation) => {
     let created: TestDatabase;
     let database: Database;

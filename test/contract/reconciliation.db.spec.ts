@@ -8,7 +8,8 @@ import {
   Runs,
   SqlTransactionHistory,
 } from '../../apps/coordinator/src/admin/reconciliation/runs.js';
-import { describeEveryDatabase } from './support/opened.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, anAudit, BEGUN_AT_MS, Node } from './support/rows.js';
 
 const aRun = (id: string, changes: Partial<Run> = {}): Run => ({
@@ -22,7 +23,8 @@ const lost = (gid: string, changes: Partial<SeenDifference> = {}): SeenDifferenc
   ...changes,
 });
 
-describeEveryDatabase('the history of transactions', (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'the history of transactions', (dbms) => {
+  const opened = storeOn(dbms);
   const history = () => new SqlTransactionHistory(opened().dataSource, opened().store);
 
   it('is read in the order of their begin, page by page', async () => {
@@ -62,7 +64,8 @@ describeEveryDatabase('the history of transactions', (opened) => {
   });
 });
 
-describeEveryDatabase('a reconciliation', (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'a reconciliation', (dbms) => {
+  const opened = storeOn(dbms);
   let runs: Runs;
   let findings: Findings;
   let ids: number;

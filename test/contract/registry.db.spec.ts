@@ -1,19 +1,15 @@
 /** Which announcements are new, on every dialect: two nodes may hear one at the same time. */
 import { type ReceivedAnnouncement, SqlRegistryStore } from '../../apps/coordinator/src/calling/registry-store.js';
-import { storeServers } from '../support/databases.js';
-import { emptyStore } from '../support/empty-store.js';
-import { describeEveryDatabase } from './support/opened.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite, storeServers } from '../support/databases.js';
+import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, BEGUN_AT_MS, Node } from './support/rows.js';
 
-describe.each([
-  ['SQLite', 'SQLite'],
-  ...storeServers.map((server) => [server.title, server.url === null ? null : server] as const),
-] as const)('received announcements, on %s', (_dialect, ground) => {
-  const test = ground === null ? it.skip : it;
+describeOn([sqlite, storeServers], 'received announcements', (dbms) => {
+  const opened = storeOn(dbms);
   let registry: SqlRegistryStore;
 
-  beforeEach(async () => {
-    if (ground !== null) registry = new SqlRegistryStore((await emptyStore(ground)).dataSource);
+  beforeEach(() => {
+    registry = new SqlRegistryStore(opened().dataSource);
   });
 
   const said = (saidAt: number, digit: string, of: Partial<ReceivedAnnouncement> = {}): ReceivedAnnouncement => ({
@@ -25,14 +21,14 @@ describe.each([
   });
   const hear = (one: ReceivedAnnouncement, maxInstances = 100) => registry.receive(one, maxInstances);
 
-  test('are limited for each participant, also if its instances have left', async () => {
+  it('are limited for each participant, also if its instances have left', async () => {
     for (const instance of ['i-1', 'i-2']) expect(await hear(said(100, 'a', { instance }), 2)).toBe('first');
     expect(await hear(said(100, 'a', { instance: 'i-3' }), 2)).toBe('too_many');
     expect(await hear(said(101, 'a'), 2)).toBe('first');
     expect(await hear(said(100, 'a', { participant: 'payment' }), 2)).toBe('first');
   });
 
-  test('are not accepted again, nor are earlier ones', async () => {
+  it('are not accepted again, nor are earlier ones', async () => {
     expect(await hear(said(100, 'a'))).toBe('first');
     expect(await hear(said(100, 'a'))).toBe('repeated');
     expect(await hear(said(100, 'b'))).toBe('first');
@@ -42,13 +38,13 @@ describe.each([
     expect(await hear(said(100, 'b'))).toBe('older');
   });
 
-  test('are compared only with those of the same instance', async () => {
+  it('are compared only with those of the same instance', async () => {
     await hear(said(100, 'a'));
     expect(await hear(said(90, 'a', { instance: 'i-2' }))).toBe('first');
     expect(await hear(said(90, 'a', { participant: 'payment' }))).toBe('first');
   });
 
-  test('are accepted once by all nodes together', async () => {
+  it('are accepted once by all nodes together', async () => {
     for (const saidAt of [100, 101]) {
       const hearings = await Promise.all(Array.from({ length: 6 }, () => hear(said(saidAt, 'a'))));
       expect(hearings.toSorted()).toEqual(['first', ...Array(5).fill('repeated')]);
@@ -57,13 +53,13 @@ describe.each([
     expect(different).toEqual(Array(4).fill('first'));
   });
 
-  test('are limited to sixteen per second, the limit of the column', async () => {
+  it('are limited to sixteen per second, the limit of the column', async () => {
     for (let place = 0; place < 16; place += 1) expect(await hear(said(100, place.toString(16)))).toBe('first');
     expect(await hear(said(100, 'g'))).toBe('repeated');
     expect(await hear(said(101, 'g'))).toBe('first');
   });
 
-  test('outlive the instance, and are deleted when their signatures have expired', async () => {
+  it('outlive the instance, and are deleted when their signatures have expired', async () => {
     await hear(said(100, 'a'));
     await registry.remove('inventory', 'i-1');
     expect(await hear(said(100, 'a'))).toBe('repeated');
@@ -73,7 +69,7 @@ describe.each([
     expect(await hear(said(100, 'a'))).toBe('first');
   });
 
-  test('instances keep their parsed contracts until they announce others', async () => {
+  it('instances keep their parsed contracts until they announce others', async () => {
     const about = { participant: 'inventory', instance: 'i-1', service: 'shop', version: '1', endpoints: ['nats:'] };
     const contractsAfter = async (ops: readonly string[], atMs: number) => {
       await registry.saveInstance({ ...about, contracts: [{ name: 'inventory.reserve', ops, schemaHash: null }] }, atMs);
@@ -85,7 +81,9 @@ describe.each([
   });
 });
 
-describeEveryDatabase('branches whose contract no instance serves', (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'branches whose contract no instance serves', (dbms) => {
+  const opened = storeOn(dbms);
+
   it('are counted while they wait, also after the circuit breaker has opened', async () => {
     const node = await Node.enter(opened().store);
     const unserved = { code: 'contract_unserved', cause: 'contract_unserved' };

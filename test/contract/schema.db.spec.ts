@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type OpenedStore, openTransactionStore } from '@assent/store';
-import { createTestDatabase, describeOnMariadb, describeOnPostgres, mariadb } from '../support/databases.js';
+import { createTestDatabase, describeOn, mariadb, postgres as postgresServer } from '../support/databases.js';
 
 const LEASE_MS = 5_000;
 
@@ -19,7 +19,7 @@ function columnsOfEntities({ dataSource }: OpenedStore): Record<string, string[]
   return Object.fromEntries(tables) as Record<string, string[]>;
 }
 
-describeOnMariadb('the schema on MariaDB', () => {
+describeOn(mariadb, 'the schema', () => {
   it('equals the reviewed dump, and the entities', async () => {
     const database = await createTestDatabase();
     const opened = await openTransactionStore({ url: database.url, leaseMs: LEASE_MS });
@@ -92,7 +92,7 @@ function readColumns({ dataSource }: OpenedStore, schema: string): Promise<reado
   );
 }
 
-describeOnPostgres('the schema', (server) => {
+describeOn(postgresServer, 'the schema', (server) => {
   const opened: OpenedStore[] = [];
   const open = async (on: typeof server) => {
     opened.push(await openTransactionStore({ url: (await on.reuseDatabase()).url, leaseMs: LEASE_MS }));

@@ -2,7 +2,8 @@
 import { childGidOf } from '@assent/protocol';
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
 import { withTexts } from '../../libs/store/src/texts.js';
-import { describeEveryDatabase } from './support/opened.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { storeOn } from './support/opened.js';
 import { aBegin, anImage, anUpdate, Node } from './support/rows.js';
 import { describeEveryStore } from './support/stores.js';
 
@@ -44,7 +45,8 @@ it('reads a row again if retention has removed its texts between the two queries
   expect(await withTexts([row], { textsOf: async () => [], rowOf: async () => undefined })).toEqual([]);
 });
 
-describeEveryDatabase('retention of sagas as code', (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'retention of sagas as code', (dbms) => {
+  const opened = storeOn(dbms);
   const DAY_MS = 86_400_000;
   const createdAtMs = Date.now() - 40 * DAY_MS;
   const child = childGidOf('parent', 'kid');

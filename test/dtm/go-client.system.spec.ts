@@ -1,5 +1,5 @@
 /** The Go client of dtm, unchanged, with a barrier on MySQL. */
-import { describeOnMysql } from '../support/databases.js';
+import { describeOn, mysqlServer } from '../support/databases.js';
 import { canRunGo, prepareGoBank } from './support/bank.js';
 import { bankSuite, pay, SUCCESS } from './support/bank-suite.js';
 
@@ -15,7 +15,7 @@ const patterns = {
 
 if (!canRunGo) it.skip('the Go client of dtm needs Go', () => undefined);
 else {
-  describeOnMysql('the Go client of dtm', (server) =>
+  describeOn(mysqlServer, 'the Go client of dtm', (server) =>
     bankSuite(
       server,
       async (folder) => [await prepareGoBank(folder)],

@@ -3,10 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { AssentClient, AssentRequestError, assentFetch } from '@assent/client';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { decorated, job, Services } from '../propagation/support/services.js';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { type Answer, send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase, Ground } from './support/databases.js';
+import { coordinatorSqlite, Ground, groundOn } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const admin = makeApiKey();
@@ -17,7 +17,7 @@ const apiKeys = `root:admin=${admin},order:service=${order},billing:service=${bi
 
 const as = (key: string) => ({ authorization: `Bearer ${key}` });
 
-describeOnCoordinatorServer('On a database server', () => {
+describeOn(coordinatorServer, 'Access', () => {
   it('a key that one node creates or revokes is valid or invalid at the other within seconds', async () => {
     const ground = await Ground.onServer();
     const start = (name: string) => ground.start({ ASSENT_AUTH: 'on', ASSENT_API_KEYS: apiKeys, ASSENT_NODE_NAME: name });
@@ -41,7 +41,8 @@ describeOnCoordinatorServer('On a database server', () => {
 
 const initiated = (gid: string) => ({ gid, name: 'checkout', pattern: 'tcc', driver: 'initiator', branches: [] });
 
-describeOnEveryDatabase('Access control', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Access control', (dbms) => {
+  const ground = groundOn(dbms);
   let participant: ScriptedParticipant;
   let assent: TestCoordinator;
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Webhook } from 'standardwebhooks';
-import { describeOnFurtherServersInMatrix } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../support/databases.js';
 import { type PostgresServer, startPostgres } from '../support/postgres.js';
 import { findProgram } from '../support/programs.js';
 import { testFolder } from './support/coordinators.js';
@@ -93,7 +93,7 @@ describe('the barrier on SQLite', () => {
   barrierOf('SQLite', 'BEGIN IMMEDIATE', async () => [sqliteSession(file), sqliteSession(file)]);
 });
 
-describeOnFurtherServersInMatrix('the barrier', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'the barrier', (server) => {
   barrierOf('MySQL and MariaDB', 'BEGIN', async () => {
     const { url } = await server.createDatabase();
     return [await mysqlSession(url), await mysqlSession(url)];

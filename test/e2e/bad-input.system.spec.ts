@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { request } from 'undici';
 import { routes } from '../../apps/coordinator/src/features.js';
 import { allErrors } from '../documents/errors.js';
-import { runsAllDatabases } from '../support/databases.js';
+import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { storedVersions } from './support/stored.js';
 
@@ -180,9 +180,10 @@ describe('Bad input', () => {
   }
 
   const bodied = routes.filter((route) => route.body !== undefined);
+  const namesAndPaths = bodied.map((route) => [route.name, route.path] as const);
   const pathOf = (path: string) => path.replace('{gid}', GID);
 
-  it.each(bodied.map((route) => [route.name, route.path] as const))('to %s: 4xx with a code, and nothing stored', async (name, path) => {
+  itAgainInMatrix.each(namesAndPaths)('to %s: 4xx with a code, and nothing stored', async (name, path) => {
     const before = (await storedVersions(folder)).size;
     let accepted = 0;
     await fc.assert(
@@ -200,7 +201,7 @@ describe('Bad input', () => {
     expect((await storedVersions(folder)).size).toBe(before + accepted);
   });
 
-  it.each(bodied.map((route) => [route.name, route.path] as const))('to %s that is not JSON: 4xx with a code', async (_name, path) => {
+  it.each(namesAndPaths)('to %s that is not JSON: 4xx with a code', async (_name, path) => {
     const before = (await storedVersions(folder)).size;
     const bodies: (string | Buffer)[] = [
       '',
@@ -345,7 +346,7 @@ describe('Bad input', () => {
     expect(JSON.parse(answer.slice(answer.indexOf('\r\n\r\n') + 4))).toMatchObject({ code, status });
   });
 
-  it('does not affect the health of the coordinator', async () => {
+  itAgainInMatrix('does not affect the health of the coordinator', async () => {
     expect((await assent.get('/health/ready')).status).toBe(200);
   });
 });

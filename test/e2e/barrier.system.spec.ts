@@ -3,12 +3,14 @@ import { v7 as uuidv7 } from 'uuid';
 import { BusinessRejection } from '../../libs/participant/src/index.js';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { type HeldCall, SlowNetwork } from './support/slow-network.js';
 
-describeOnEveryDatabase('the barrier of a participant', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'the barrier of a participant', (dbms) => {
+  const ground = groundOn(dbms);
   let service: RunningService;
   let network: SlowNetwork;
   let assent: TestCoordinator;

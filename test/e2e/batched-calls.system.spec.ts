@@ -6,14 +6,14 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { createParticipant, type Participant } from '../../libs/participant/src/bindings/standalone/index.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
-import { coordinatorServer, describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 5).toString('base64')}`;
 const SAGAS = 12;
 
-describeOnCoordinatorServer.each(['configured', 'registered'])('a %s service that takes batches', (kind) => {
+function takingBatches(kind: 'configured' | 'registered'): void {
   let plain: PlainPool;
   let folder: TestFolder;
   let assent: TestCoordinator;
@@ -104,4 +104,7 @@ describeOnCoordinatorServer.each(['configured', 'registered'])('a %s service tha
       expect(withoutTimes).not.toMatch(/403|bad_answer/);
     }
   });
-});
+}
+
+describeOn(coordinatorServer, 'a configured service that takes batches', () => takingBatches('configured'));
+describeOn(coordinatorServer, 'a registered service that takes batches', () => takingBatches('registered'));

@@ -3,12 +3,14 @@
  * every database.
  */
 import { randomUUID } from 'node:crypto';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
-describeOnEveryDatabase('The command table', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'The command table', (dbms) => {
+  const ground = groundOn(dbms);
   let participant: ScriptedParticipant;
   let assent: TestCoordinator;
 

@@ -11,7 +11,7 @@ import { StartWarnings } from '../../libs/participant/src/bindings/nest/start-wa
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../libs/participant/test/support/plain-pools.js';
 import { buildService, KEY } from '../../libs/participant/test/support/running-service.js';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { databaseOf, startCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
@@ -85,7 +85,7 @@ it('names the remedy if the coordinator does not know the service, and checks fr
   expect(isReachable()).toBe(true);
 });
 
-describeOnPostgres('a service on a guarded pool', (server) => {
+describeOn(postgres, 'a service on a guarded pool', (server) => {
   let pool: PlainPool;
 
   beforeAll(async () => {

@@ -1,6 +1,6 @@
 /** The database goes away and comes back: 503 and not ready meanwhile, and nobody has to restart anything. */
 import { randomUUID } from 'node:crypto';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
 import { startPostgres } from '../support/postgres.js';
 import { until } from '../support/until.js';
@@ -30,7 +30,7 @@ async function postgres(earlier = {}): Promise<Server> {
   return { ...server, urlOf: (name) => `${url}?schema=${name}`, restart: () => postgres({ port, folder }) };
 }
 
-describeOnCoordinatorServer('While the database is unavailable', () => {
+describeOn(coordinatorServer, 'While the database is unavailable', () => {
   let folder: TestFolder;
   let participant: ScriptedParticipant;
   let server: Server;

@@ -10,7 +10,7 @@ import { migrations, openDataSource, openSqlite } from '../../libs/participant/t
 import { callAt, keptLog, openPlainPool } from '../../libs/participant/test/support/plain-pools.js';
 import { bodyOf, KEY, signedHeaders } from '../../libs/participant/test/support/running-service.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { send, startCoordinator, testFolder } from './support/coordinators.js';
@@ -139,7 +139,7 @@ describe('The dead letters of a Nest service', () => {
   });
 });
 
-describeOnPostgres('The dead letters of a standalone service', (server) => {
+describeOn(postgres, 'The dead letters of a standalone service', (server) => {
   it('appear in the overview of its embedded coordinator', async () => {
     const [folder, plain] = [testFolder(), await openPlainPool(server)];
     const [port, viewerKey] = [await freePort(), `assent_${'v'.repeat(43)}`];

@@ -3,7 +3,7 @@ import { AssentClient } from '@assent/client';
 import { createParticipant, type Participant, type SagaDefaults } from '@assent/participant/standalone';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY, newGid } from '../../libs/participant/test/support/running-service.js';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
@@ -11,7 +11,7 @@ import { ScriptedParticipant } from './support/scripted-participant.js';
 const HOUR = 3_600_000;
 const operatorKey = 'the-key-of-the-operators';
 
-describeOnPostgres('a repeated start', (server) => {
+describeOn(postgres, 'a repeated start', (server) => {
   let folder: TestFolder;
   let flows: ScriptedParticipant;
   let coordinator: TestCoordinator;

@@ -4,7 +4,7 @@ import { jetstreamManager, StorageType } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import mysql from 'mysql2/promise';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnMariadb, describeOnMysql, mariadb } from '../support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { type TestFolder, testFolder } from './support/coordinators.js';
 
@@ -53,14 +53,14 @@ describe('assent doctor', () => {
     });
   });
 
-  describeOnMariadb('a participant on MariaDB', () => {
+  describeOn(mariadb, 'a participant', () => {
     it('is told that it cannot have XA branches', async () => {
       const { code, wrong } = await examine({}, '--xa', `${await mariadb.start()}/mysql`);
       expect([code, wrong[0]?.detail]).toEqual([1, expect.stringContaining('cannot keep prepared branches')]);
     });
   });
 
-  describeOnMysql('a participant with XA branches', ({ url, createDatabase }) => {
+  describeOn(mysqlServer, 'a participant with XA branches', ({ url, createDatabase }) => {
     it('needs the right to recover them, and is told the statement that grants it', async () => {
       const { name, drop } = await createDatabase();
       const user = `u_${randomBytes(4).toString('hex')}`;

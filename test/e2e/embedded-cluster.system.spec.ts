@@ -5,9 +5,12 @@ import { resolve } from 'node:path';
 import { AssentClient } from '@assent/client';
 import { accountsOf, type BankSettings } from '../support/bank.js';
 import {
-  describeOnFurtherServersInMatrix,
-  describeOnPostgres,
-  storeServers,
+  describeOn,
+  inMatrix,
+  mariadb,
+  mysqlServer,
+  pgbouncer,
+  postgres,
   type TestDatabase,
   type TestServer,
 } from '../support/databases.js';
@@ -69,9 +72,9 @@ function movingOut(server: TestServer): void {
   });
 }
 
-describeOnFurtherServersInMatrix('An application with an embedded coordinator', movingOut, storeServers);
+describeOn([mariadb, inMatrix(mysqlServer, postgres, pgbouncer)], 'An application with an embedded coordinator', movingOut);
 
-describeOnPostgres('Two versions of an application with embedded coordinators', (server) => {
+describeOn(postgres, 'Two versions of an application with embedded coordinators', (server) => {
   withDatabase(() => server.createDatabase());
   afterEach(() => instances.stopAll());
 
@@ -113,7 +116,7 @@ describeOnPostgres('Two versions of an application with embedded coordinators', 
   });
 });
 
-describeOnPostgres('An application whose event loop is blocked', (server) => {
+describeOn(postgres, 'An application whose event loop is blocked', (server) => {
   withDatabase(() => server.createDatabase());
   const variables = { ASSENT_LEASE_MS: '3000', ASSENT_DRAIN_MS: '0' };
   let bank: ReturnType<typeof spawn>;

@@ -30,9 +30,12 @@ import * as plain from '../../libs/participant/src/bindings/nest-pool/index.js';
 import { createParticipant } from '../../libs/participant/src/bindings/standalone/index.js';
 import { openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import {
-  describeOnFurtherServersInMatrix,
-  describeOnMysql,
-  storeServers,
+  describeOn,
+  inMatrix,
+  mariadb,
+  mysqlServer,
+  pgbouncer,
+  postgres,
   type TestDatabase,
   type TestServer,
 } from '../support/databases.js';
@@ -268,9 +271,13 @@ function onPlainPool(server: TestServer): void {
   });
 }
 
-describeOnFurtherServersInMatrix('A Nest application on a plain pool with an embedded coordinator', onPlainPool, storeServers);
+describeOn(
+  [mariadb, inMatrix(mysqlServer, postgres, pgbouncer)],
+  'A Nest application on a plain pool with an embedded coordinator',
+  onPlainPool,
+);
 
-describeOnMysql('An XA transaction of an embedded coordinator', (server) => {
+describeOn(mysqlServer, 'An XA transaction of an embedded coordinator', (server) => {
   let database: TestDatabase;
   let app: INestApplication;
 

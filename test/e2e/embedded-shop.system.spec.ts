@@ -13,7 +13,7 @@ import { TestCoordinator } from 'assent/testing';
 import pg from 'pg';
 import { z } from 'zod';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnStoreServers, postgres, storeServers, type TestDatabase, type TestServer } from '../support/databases.js';
+import { describeOn, inMatrix, pgbouncer, postgres, type TestDatabase, type TestServer } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
 import { type TestFolder, testFolder } from './support/coordinators.js';
@@ -179,5 +179,4 @@ function shopOn(server: TestServer): void {
   describe('under every fault', underFaults);
 }
 
-const postgresServers = storeServers.filter(({ type }) => type === 'postgres');
-describeOnStoreServers('A shop with one database', shopOn, postgresServers);
+describeOn([postgres, inMatrix(pgbouncer)], 'A shop with one database', shopOn);

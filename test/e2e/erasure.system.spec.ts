@@ -5,9 +5,10 @@ import { childGidOf, successorGidOf } from '@assent/protocol';
 import { openTransactionStore } from '@assent/store';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnServerFirst } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const SECRET = 'ada@example.com';
@@ -25,7 +26,8 @@ const steps = {
 };
 const last = { steps: { go: { signal: 'go' } }, end: { rejected: { code: 'GONE', message: SECRET } } };
 
-describeOnServerFirst('erasing a transaction', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'erasing a transaction', (dbms) => {
+  const ground = groundOn(dbms);
   let assent: TestCoordinator;
   let shop: ScriptedParticipant;
   const post = (path: string, body: object, key = keys.root) => assent.post(`/v1/${path}`, body, { 'x-api-key': key });

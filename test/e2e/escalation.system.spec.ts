@@ -2,9 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 interface Message {
   readonly type: string;
@@ -12,7 +13,8 @@ interface Message {
   readonly subject: string;
 }
 
-describeOnEveryDatabase('Escalation', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Escalation', (dbms) => {
+  const ground = groundOn(dbms);
   let server: Server;
   let assent: TestCoordinator;
   let origin: string;

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { TransactionEvent } from '@assent/protocol';
 import { AckPolicy, type JetStreamManager, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
@@ -211,7 +211,7 @@ describeOnNats('Events of a coordinator', () => {
   });
 });
 
-describeOnCoordinatorServer('Events of coordinators on one database', () => {
+describeOn(coordinatorServer, 'Events of coordinators on one database', () => {
   const suite = describeOnNats;
   suite('with a broker that comes back', () => {
     it('are published by another node if their own has ended', async () => {

@@ -7,7 +7,7 @@ import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { migrations, type OpenedDatabase, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
-import { coordinatorServer, describeOnMariadb, type TestDatabase } from '../support/databases.js';
+import { coordinatorServer, describeOn, mariadb, type TestDatabase } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { startTcpProxy, type TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
@@ -17,7 +17,7 @@ import { deployment, shopProviders } from './support/saga-service.js';
 const VALID = `assent_${'v'.repeat(43)}`;
 const EXPIRED = `assent_${'e'.repeat(43)}`;
 
-describeOnMariadb('A service with two nodes', () => {
+describeOn(mariadb, 'A service with two nodes', () => {
   const folder = testFolder();
   let store: TestDatabase;
   let first: TestCoordinator;

@@ -1,9 +1,10 @@
 /** Four eyes through a whole coordinator: an action that a rule holds back is done when somebody else agrees, and the audit has both names. */
 import { randomUUID } from 'node:crypto';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnServerFirst } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const keys = {
@@ -11,7 +12,8 @@ const keys = {
   ...{ order: makeApiKey(), eve: makeApiKey() },
 };
 
-describeOnServerFirst('An action that needs an approval', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'An action that needs an approval', (dbms) => {
+  const ground = groundOn(dbms);
   let shop: ScriptedParticipant;
   let assent: TestCoordinator;
 

@@ -3,10 +3,10 @@
  * promise of docs/operations/repairs.md#run-aborted-sagas-again, checked against what the shop has received.
  */
 
-import { runsAllDatabases } from '../support/databases.js';
+import { coordinatorServer, describeOn, inMatrix, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { SeededRandom } from '../support/random.js';
 import { BrokenShop, type Order, type Report, type Start } from './support/broken-shop.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 const CUSTOMERS = Number(process.env.RERUN_CUSTOMERS ?? (runsAllDatabases ? 50 : 6));
 const SEED = Number(process.env.RERUN_SEED ?? 1);
@@ -52,14 +52,15 @@ function violationsOf(shop: BrokenShop, sagas: readonly Placed[], paidBefore: re
   return Object.entries(violations).flatMap(([kind, orders]) => (orders.length === 0 ? [] : `${kind}: ${orders.length}, as ${orders[0]}`));
 }
 
-describeOnEveryDatabase('After a bad deployment', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'After a bad deployment', (dbms) => {
+  const ground = groundOn(dbms);
   let shop: BrokenShop;
   beforeAll(async () => {
     shop = await BrokenShop.start(ground());
   });
   afterAll(() => shop.stop());
 
-  it.each([
+  itAgainInMatrix.each([
     ['nothing', []],
     ['keys', ['key', 'step:mail']],
     ['locks', ['lock', 'step:shop.gift/voucher']],

@@ -1,11 +1,13 @@
 /** Reconciliation and `assent recover` for a service whose grouped handlers have lost commits. */
-import { describeOnEachDatabase } from '../../libs/participant/test/support/data-sources.js';
+import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { atOnce, groupedShelves } from '../../libs/participant/test/support/grouped-shelves.js';
 import { runService } from '../../libs/participant/test/support/running-service.js';
 import { Note, Shelf } from '../../libs/participant/test/support/scripted-service.js';
+import { allServers, describeOn, sqlites } from '../support/databases.js';
 import { ForgetfulTheatre } from './support/forgetful-theatre.js';
 
-describeOnEachDatabase('calls that have shared a commit', (open) => {
+describeOn([sqlites, allServers], 'calls that have shared a commit', (dbms) => {
+  const open = openOn(dbms);
   let theatre: ForgetfulTheatre;
 
   beforeAll(async () => {

@@ -3,9 +3,10 @@ import { openTransactionStore } from '@assent/store';
 import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { anAudit } from '../contract/support/rows.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { BrokenShop, historyIn, type Report, requests } from './support/broken-shop.js';
-import { describeOnServerFirst } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 /** Gids whose alphabetical order is not that of their arrival. */
 const idsOf = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name}-${(index * 7) % 10}-${index}`);
@@ -18,7 +19,8 @@ const stored: Job = {
   ...{ createdAtMs: Date.now(), finishedAtMs: Date.now() },
 };
 
-describeOnServerFirst('A job', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'A job', (dbms) => {
+  const ground = groundOn(dbms);
   let shop: BrokenShop;
   beforeAll(async () => {
     const { store, dataSource } = await openTransactionStore({ url: ground().url, leaseMs: 5_000 });

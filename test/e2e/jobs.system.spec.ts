@@ -3,12 +3,12 @@ import { openTransactionStore } from '@assent/store';
 import { v7 as uuidv7 } from 'uuid';
 import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { anAudit } from '../contract/support/rows.js';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
 import type { Answer, TestCoordinator } from './support/coordinators.js';
-import { describeOnServerFirst, Ground } from './support/databases.js';
+import { coordinatorSqlite, Ground, groundOn } from './support/databases.js';
 
 interface Poster {
   get(path: string): Promise<Answer>;
@@ -37,7 +37,8 @@ const stateOf = async (assent: Poster, id: string) => String((await assent.get(`
 const countsOf = async (assent: Poster, id: string) =>
   (await assent.get(`/v1/jobs/${id}`)).body.counts as unknown as Record<string, number>;
 
-describeOnServerFirst('a job', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'a job', (dbms) => {
+  const ground = groundOn(dbms);
   let assent: TestCoordinator;
 
   beforeAll(async () => {
@@ -176,7 +177,7 @@ describeOnServerFirst('a job', (ground) => {
   });
 });
 
-describeOnCoordinatorServer('a job of a thousand transactions whose coordinator is killed while it runs', () => {
+describeOn(coordinatorServer, 'a job of a thousand transactions whose coordinator is killed while it runs', () => {
   it('is continued by the next node, and each transaction is handled once', async () => {
     const ground = await Ground.onServer();
     const port = await freePort();

@@ -1,6 +1,6 @@
 /** Transactions whose participants answer more than a row of the database, or one packet to it, holds. */
 import { randomUUID } from 'node:crypto';
-import { describeOnFurtherServersInMatrix, describeOnMariadb, postgres, type TestServer, testServers } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, postgres, type TestServer } from '../support/databases.js';
 import { startMariadb } from '../support/mariadb.js';
 import { until } from '../support/until.js';
 import { type Answer, runsOnPostgres, startCoordinator, testFolder } from './support/coordinators.js';
@@ -49,13 +49,10 @@ function twentyLargeSteps(server: TestServer): void {
   });
 }
 
-describeOnFurtherServersInMatrix(
-  'a saga of 20 steps that answer nearly 1 MB each',
-  twentyLargeSteps,
-  runsOnPostgres ? [postgres] : testServers,
-);
+const servers = runsOnPostgres ? postgres : [mariadb, inMatrix(mysqlServer)];
+describeOn(servers, 'a saga of 20 steps that answer nearly 1 MB each', twentyLargeSteps);
 
-(runsOnPostgres ? describe.skip : describeOnMariadb)('a server with a packet limit of 1 MiB', () => {
+describeOn(runsOnPostgres ? [] : mariadb, 'a packet limit of 1 MiB', () => {
   it('stays within the row: 20 steps with results of 60 KB commit', async () => {
     const server = await startMariadb({ args: ['--max-allowed-packet=1M'] });
     const { read, forward } = await run(`${server.url}/assent`, 20, 60);

@@ -1,12 +1,12 @@
 /** Several coordinators on one database: commands and waits at any node, hand-over, a rolling restart. */
 import { randomUUID } from 'node:crypto';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { type Answer, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 import { SharedDatabase } from './support/shared-database.js';
 
-describeOnCoordinatorServer('Coordinators on one database', () => {
+describeOn(coordinatorServer, 'Coordinators on one database', () => {
   let folder: TestFolder;
   let participant: ScriptedParticipant;
   let database: SharedDatabase;

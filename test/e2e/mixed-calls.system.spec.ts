@@ -2,7 +2,7 @@
 import { type OpenDatabase, openOn, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
-import { itInMatrix, postgres, testServers } from '../support/databases.js';
+import { itAgainInMatrix, itInMatrix, mariadb, postgres } from '../support/databases.js';
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 
 const BRANCHES = 150;
@@ -100,7 +100,7 @@ const fixed = ({ totals }: Outcome) => ({
 
 describe('mixed calls', () => {
   const seen: Record<string, object> = {};
-  it('have the right effects on SQLite', async () => {
+  itAgainInMatrix('have the right effects on SQLite', async () => {
     const outcome = await mix(openSqlite());
     seen.sqlite = fixed(outcome);
     expect(outcome.wrong).toEqual([]);
@@ -110,8 +110,8 @@ describe('mixed calls', () => {
     expect(outcome.wrong).toEqual([]);
     expect(fixed(outcome)).toEqual(seen.sqlite);
   });
-  (testServers[0]?.url === null ? it.skip : itInMatrix)('have the same on MariaDB', async () => {
-    const outcome = await mix(openOn(testServers[0]!));
+  (mariadb.url === null ? it.skip : itInMatrix)('have the same on MariaDB', async () => {
+    const outcome = await mix(openOn(mariadb));
     expect(outcome.wrong).toEqual([]);
     expect(fixed(outcome)).toEqual(seen.sqlite);
   });

@@ -12,7 +12,7 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
 import { paymentWith } from '../../apps/payment/src/payment.module.js';
 import { AppProcess, shopVariables } from '../support/app-process.js';
-import { coordinatorServer, createTestDatabase, describeOnMariadb, type TestDatabase } from '../support/databases.js';
+import { coordinatorServer, createTestDatabase, describeOn, mariadb, type TestDatabase } from '../support/databases.js';
 import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
@@ -28,11 +28,10 @@ const PRICE = 100;
 /** Fifteen minutes for the long run. */
 const WITHIN_MS = 300_000 + ORDERS * 60;
 
-const suite = natsIsInstalled() ? describeOnMariadb : describe.skip;
 const root = new URL('../../', import.meta.url);
 const contentType = { 'content-type': 'application/json' };
 
-suite('Orders over NATS', () => {
+describeOn(natsIsInstalled() ? mariadb : [], 'Orders over NATS', () => {
   let folder: TestFolder;
   let nats: NatsServer;
   let coordinator: TestCoordinator;

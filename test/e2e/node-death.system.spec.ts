@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
@@ -14,7 +14,7 @@ const LEASE_MS = 3_000;
 /** What is promised: a node that is gone, and one that is stopped or cut off and may still have calls in flight. */
 const TAKEOVER_MS = { killed: LEASE_MS * 1.25 + 1_000, stopped: LEASE_MS * 2.25 + 1_000 };
 
-describeOnCoordinatorServer('A coordinator beside another', () => {
+describeOn(coordinatorServer, 'A coordinator beside another', () => {
   let folder: TestFolder;
   let participant: ScriptedParticipant;
   let database: SharedDatabase;

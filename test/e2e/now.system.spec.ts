@@ -1,7 +1,7 @@
 /** `GET /v1/now`: it names the participant that causes a problem, whichever node responds, and is calm without one. */
 import { randomUUID } from 'node:crypto';
 import { request } from 'undici';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
@@ -79,7 +79,7 @@ describe('The overview', () => {
   });
 });
 
-describeOnCoordinatorServer('The overview of two nodes', () => {
+describeOn(coordinatorServer, 'The overview of two nodes', () => {
   it('has the participant that only the other node has called', async () => {
     const folder = testFolder();
     const payment = await ScriptedParticipant.start();

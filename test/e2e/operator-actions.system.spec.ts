@@ -1,11 +1,13 @@
 /** Moving transactions by hand over HTTP: what is legal, what it does, who is told, and that a repeated request does nothing twice. */
 import { v7 as uuidv7 } from 'uuid';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { Answer, TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
-describeOnEveryDatabase('an operator', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'an operator', (dbms) => {
+  const ground = groundOn(dbms);
   let shop: ScriptedParticipant;
   let assent: TestCoordinator;
 

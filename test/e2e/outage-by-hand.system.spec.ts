@@ -1,6 +1,6 @@
 /** An outage as an operator sees it who has nothing but HTTP: the cause in two calls, one job after the repair, and what became of each order. */
 import { v7 as uuidv7 } from 'uuid';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
 import { Ground } from './support/databases.js';
@@ -23,7 +23,7 @@ interface ItemPage {
   readonly next: number | null;
 }
 
-describeOnCoordinatorServer('a participant that is down while 500 orders wait', () => {
+describeOn(coordinatorServer, 'a participant that is down while 500 orders wait', () => {
   let ground: Ground;
   let bank: ScriptedParticipant;
   let assent: TestCoordinator;

@@ -1,13 +1,15 @@
 /** Who sees the payloads and results of branches: services their own, viewers field names, operators each on request, which is audited. */
 import { randomUUID } from 'node:crypto';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const keys = { order: makeApiKey(), eve: makeApiKey(), ada: makeApiKey() };
 
-describeOnEveryDatabase('payloads and results', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'payloads and results', (dbms) => {
+  const ground = groundOn(dbms);
   let shop: ScriptedParticipant;
   let assent: TestCoordinator;
   const gid = randomUUID();

@@ -22,7 +22,7 @@ import {
   Try,
 } from '../../libs/participant/src/index.js';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 7).toString('base64')}`;
@@ -107,7 +107,7 @@ async function startService(name: string, options: DataSourceOptions): Promise<I
   return app;
 }
 
-describeOnPostgres('a service', (server) => {
+describeOn(postgres, 'a service', (server) => {
   let database: TestDatabase;
   let folder: TestFolder;
   let hotel: INestApplication;

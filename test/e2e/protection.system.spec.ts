@@ -1,6 +1,6 @@
 /** Participants that fail, hang, are paused and come back: what is sent to them, what an operator sees and orders, and that nobody else is slowed down. */
 import { randomUUID } from 'node:crypto';
-import { describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
@@ -159,7 +159,7 @@ describe('A failing participant', () => {
   });
 });
 
-describeOnCoordinatorServer('A participant command', () => {
+describeOn(coordinatorServer, 'A participant command', () => {
   it('is paused at every node within a second or two', async () => {
     const folder = testFolder();
     const payment = await ScriptedParticipant.start();

@@ -4,9 +4,10 @@ import { Invariant, type InvariantContext } from '../../libs/participant/src/ind
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { HoldSeat, PrintTicket } from '../../libs/participant/test/support/test-service.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnServerFirst } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 class Books {
   @Invariant('no seat is sold twice')
@@ -23,7 +24,8 @@ interface RunBody {
   readonly repairs: readonly { readonly class: string; readonly state: string; readonly repaired: number; readonly failed: number }[];
 }
 
-describeOnServerFirst('reconciliation', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'reconciliation', (dbms) => {
+  const ground = groundOn(dbms);
   let service: RunningService;
   let assent: TestCoordinator;
 

@@ -3,15 +3,13 @@ import { randomUUID } from 'node:crypto';
 import { type BranchServing, createService, readNatsUrl } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
-import { coordinatorServer, createTestDatabase, describeOnMariadb, type TestDatabase } from '../support/databases.js';
+import { coordinatorServer, createTestDatabase, describeOn, mariadb, type TestDatabase } from '../support/databases.js';
 import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
-const suite = natsIsInstalled() ? describeOnMariadb : describe.skip;
-
-suite('A service that announces itself', () => {
+describeOn(natsIsInstalled() ? mariadb : [], 'A service that announces itself', () => {
   let folder: TestFolder;
   let nats: NatsServer;
   let databases: TestDatabase[];

@@ -10,7 +10,7 @@ import { openTransactionStore } from '@assent/store';
 import pg from 'pg';
 import { certificate, renewedCertificate } from '../support/certificate.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnStoreServers, itInMatrix, mariadb, postgres } from '../support/databases.js';
+import { describeOn, itInMatrix, mariadb, postgres } from '../support/databases.js';
 import { RentedDatabase } from '../support/rented-database.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
@@ -190,20 +190,16 @@ function postgresServer(): void {
   });
 }
 
-describeOnStoreServers(
-  'a coordinator on a rented database',
-  ({ type }) => {
-    beforeAll(async () => {
-      database = await RentedDatabase.start(type);
-    });
-    afterAll(() => database.stop());
-    passwords();
-    limits();
-    if (type === 'postgres') postgresServer();
-    else mysqlServer();
-  },
-  [mariadb, postgres],
-);
+describeOn([mariadb, postgres], 'a coordinator on a rented database', ({ type }) => {
+  beforeAll(async () => {
+    database = await RentedDatabase.start(type);
+  });
+  afterAll(() => database.stop());
+  passwords();
+  limits();
+  if (type === 'postgres') postgresServer();
+  else mysqlServer();
+});
 
 it.each([
   ['Max client connections reached', true],

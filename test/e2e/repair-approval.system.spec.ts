@@ -3,16 +3,18 @@ import { v7 as uuidv7 } from 'uuid';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 const roles = { root: 'admin', ada: 'operator', ben: 'operator', order: 'service', eve: 'viewer' } as const;
 type Name = keyof typeof roles;
 const names = Object.keys(roles) as Name[];
 const keys = Object.fromEntries(names.map((name) => [name, makeApiKey()])) as Record<Name, string>;
 
-describeOnEveryDatabase('the repair of findings', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'the repair of findings', (dbms) => {
+  const ground = groundOn(dbms);
   let theatre: RunningService;
   let assent: TestCoordinator;
 

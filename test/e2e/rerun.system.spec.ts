@@ -1,9 +1,10 @@
 /** Repair after a bad deployment through a whole coordinator: finding the sagas that a bug has aborted, and running each of them once more. */
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const ORDERS = Number(process.env.RERUN_ORDERS ?? 40);
@@ -11,7 +12,8 @@ const roles = { root: 'admin', ada: 'operator', order: 'service' } as const;
 const keys = { root: makeApiKey(), ada: makeApiKey(), order: makeApiKey() };
 type Who = keyof typeof keys;
 
-describeOnEveryDatabase('Rerunning aborted sagas', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Rerunning aborted sagas', (dbms) => {
+  const ground = groundOn(dbms);
   let shop: ScriptedParticipant;
   let assent: TestCoordinator;
 

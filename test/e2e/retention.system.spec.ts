@@ -3,12 +3,14 @@ import { openTransactionStore } from '@assent/store';
 import { v7 as uuidv7 } from 'uuid';
 import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { anAudit } from '../contract/support/rows.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import type { TestCoordinator } from './support/coordinators.js';
-import { describeOnServerFirst } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 const DAY_MS = 86_400_000;
 
-describeOnServerFirst('retention', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'retention', (dbms) => {
+  const ground = groundOn(dbms);
   let assent: TestCoordinator;
 
   beforeAll(async () => {

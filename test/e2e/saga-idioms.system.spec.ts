@@ -6,7 +6,7 @@ import { openSqlite } from '../../libs/participant/test/support/data-sources.js'
 import { runServiceOnNats } from '../../libs/participant/test/support/nats-service.js';
 import { KEY, runService } from '../../libs/participant/test/support/running-service.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOnCoordinatorServer, itInMatrix } from '../support/databases.js';
+import { coordinatorServer, describeOn, itInMatrix } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
@@ -287,7 +287,7 @@ describeOnNats('Over NATS, a saga function', () => {
   });
 });
 
-describeOnCoordinatorServer('With two nodes, of which the other one receives the signals, a saga function', () => {
+describeOn(coordinatorServer, 'With two nodes, of which the other one receives the signals, a saga function', () => {
   beforeAll(async () => {
     const database = await SharedDatabase.create();
     cleanUps.push(() => database.drop());

@@ -9,7 +9,7 @@ import { BusinessRejection, createParticipant } from '@assent/participant/standa
 import { replaySaga } from '@assent/testing';
 import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { coordinatorServer, describeOnCoordinatorServer } from '../support/databases.js';
+import { coordinatorServer, describeOn } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
@@ -34,7 +34,7 @@ async function coordinatorFor(address: string, environment = {}): Promise<TestCo
   return assent;
 }
 
-describeOnCoordinatorServer('A saga that reserves with a handle and with a typed contract', () => {
+describeOn(coordinatorServer, 'A saga that reserves with a handle and with a typed contract', () => {
   type Contracts = { 'shop.freeze': Contract<{ cents: number }, { price: number }> };
   let plain: PlainPool;
   beforeAll(async () => {

@@ -2,10 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { routes } from '../../apps/coordinator/src/features.js';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { signedAnnouncement } from './support/announcer.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnEveryDatabase } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
 
 const keys = { root: makeApiKey(), order: makeApiKey(), backoffice: makeApiKey(), billing: makeApiKey(), eye: makeApiKey() };
@@ -26,7 +27,8 @@ function checkout(body: string): ScriptedAnswer {
   return refused === undefined ? { status: 200, body: steps } : { status: 409, body: { ...steps[refused]!.refused, step: refused } };
 }
 
-describeOnEveryDatabase('A saga with a journal', (ground) => {
+describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'A saga with a journal', (dbms) => {
+  const ground = groundOn(dbms);
   let participant: ScriptedParticipant;
   let assent: TestCoordinator;
   const KEY = `whsec_${Buffer.alloc(32, 5).toString('base64')}`;

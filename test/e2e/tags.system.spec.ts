@@ -2,15 +2,17 @@
 import { childGidOf, successorGidOf } from '@assent/protocol';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
-import { describeOnServerFirst } from './support/databases.js';
+import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
 const keys = { root: makeApiKey(), viewer: makeApiKey(), order: makeApiKey(), billing: makeApiKey() };
 type Who = keyof typeof keys;
 
-describeOnServerFirst('tags', (ground) => {
+describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'tags', (dbms) => {
+  const ground = groundOn(dbms);
   let assent: TestCoordinator;
   let shop: ScriptedParticipant;
   const post = (who: Who, path: string, body: object, headers = {}) =>

@@ -5,7 +5,7 @@ import type { EntityManager } from 'typeorm';
 import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { sqliteIn, variablesIn } from '../e2e/support/embedded.js';
-import { describeOnPostgres, type TestDatabase } from '../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { Announce, emitted, events } from './support/announcements.js';
 import { type CheckoutApp, Order, startCheckout } from './support/checkout-app.js';
@@ -69,7 +69,7 @@ async function order(rest: () => unknown, options: { idempotencyKey?: string; co
   return error;
 }
 
-describeOnPostgres('a checkout with an embedded coordinator', (server) => {
+describeOn(postgres, 'a checkout with an embedded coordinator', (server) => {
   let folder: TestFolder;
 
   beforeAll(async () => {
@@ -146,7 +146,7 @@ describeOnPostgres('a checkout with an embedded coordinator', (server) => {
   });
 });
 
-describeOnPostgres('a guarded pool with an embedded coordinator', (server) => {
+describeOn(postgres, 'a guarded pool with an embedded coordinator', (server) => {
   let folder: TestFolder;
   let own: PlainPool;
   let service: Participant<Sql>;

@@ -1,7 +1,7 @@
 /** On each version of Nest, a method in a service with a database commits only through `commitWith`, whose work runs once. */
 import type { EntityManager } from 'typeorm';
 import { migrations } from '../../libs/participant/test/support/data-sources.js';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import type * as OrderRows from './support/order-rows.js';
 import type { Service } from './support/services.js';
@@ -34,7 +34,7 @@ describe.each(kits)('a method with a branch on Nest %i', (major, { kit, openOrde
 });
 
 for (const [major, { kit, openOrderRows }] of kits)
-  describeOnPostgres(`work that loses a conflict on Nest ${major}`, (server) => {
+  describeOn(postgres, `work that loses a conflict on Nest ${major}`, (server) => {
     const services = new kit.Services('0.9');
     const ONCE = { isolationLevel: 'REPEATABLE READ' } as const;
     const conflict = { driverError: { code: '40001' } };

@@ -1,6 +1,7 @@
 /** The writes that the method of a global transaction sends through TypeORM. */
 import { outsideHandler } from '@assent/participant';
-import { describeOnEachDatabase, type OpenedDatabase } from '../../libs/participant/test/support/data-sources.js';
+import { type OpenedDatabase, openOn } from '../../libs/participant/test/support/data-sources.js';
+import { allServers, describeOn, sqlites } from '../support/databases.js';
 import { type CheckoutApp, Order, startCheckout } from './support/checkout-app.js';
 
 let shop: CheckoutApp;
@@ -28,7 +29,9 @@ async function writeInEveryWay(): Promise<void> {
 
 afterEach(() => jest.restoreAllMocks());
 
-describeOnEachDatabase("a method's own writes", (open) => {
+describeOn([sqlites, allServers], "a method's own writes", (dbms) => {
+  const open = openOn(dbms);
+
   function useShop(options: Parameters<typeof startCheckout>[1] = {}): void {
     let database: OpenedDatabase;
     beforeAll(async () => {

@@ -2,8 +2,9 @@
 import { Injectable } from '@nestjs/common';
 import { ClientProxyFactory } from '@nestjs/microservices';
 import { concatMap, lastValueFrom } from 'rxjs';
-import { describeOnEachDialect } from '../../libs/participant/test/support/data-sources.js';
+import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../libs/participant/test/support/scripted-service.js';
+import { describeOn, mainServers, sqlites } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { job, reserve, type Service, Services } from './support/services.js';
@@ -28,8 +29,8 @@ class Prices {
   }
 }
 
-describeOnEachDialect('a service with transactional repositories', (open, database) => {
-  const service = useScriptedService(open, TRANSACTIONAL, { providers: [Prices] });
+describeOn([sqlites, mainServers], 'a service with transactional repositories', (dbms) => {
+  const service = useScriptedService(openOn(dbms), TRANSACTIONAL, { providers: [Prices] });
 
   it("keeps a write after a reply in the handler's transaction, even without propagation", async () => {
     const price = service.app.get(Prices).client.send('run', lookup);
@@ -44,7 +45,7 @@ describeOnEachDialect('a service with transactional repositories', (open, databa
   const tea = job((assent) => reserve(assent));
   const send = (payload: object) => lastValueFrom(shop.proxy.send('run', payload));
 
-  (database === 'sqlite' ? it.skip : it).each([
+  (dbms.type === 'sqlite' ? it.skip : it).each([
     ['a lookup', () => send(lookup), { status: 'committed', confirmed: ['cup'] }],
     ['a try', () => reserve(shop.assent), { status: 'aborted', confirmed: [] }],
     ['a message with a branch', () => send(tea), { status: 'aborted', confirmed: [] }],

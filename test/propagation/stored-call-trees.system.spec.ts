@@ -1,7 +1,7 @@
 /** Generated checkouts that end with `commitWith`, each sent several times: a row commits if and only if its branches are confirmed. */
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
-import { runsAllDatabases } from '../support/databases.js';
+import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { Checkout, isHarmless, type Reply, type Step, stepsOf, type Variety } from './support/call-trees.js';
 import type * as OrderRows from './support/order-rows.js';
@@ -116,17 +116,21 @@ describe.each<[number, Variety['routes']]>([
     return stored.length;
   }
 
-  it('stores one row with exactly the confirmed items if a call has succeeded, and otherwise nothing', async () => {
-    const counts = new Set<number>();
-    const order = fc.tuple(
-      stepsOf(2, { routes, faults: ['before', 'after', 'returned'] }),
-      fc.array(click, { minLength: 1, maxLength: 3 }),
-      fc.constantFrom('', RETRIED),
-    );
-    const together = fc.asyncProperty(fc.array(order, { minLength: 10, maxLength: 10 }), async (orders) => {
-      for (const count of await Promise.all(orders.map(check))) counts.add(count);
-    });
-    await fc.assert(together, { numRuns: runsAllDatabases ? 12 : 4, endOnFailure: true });
-    expect(counts).toEqual(new Set([0, 1]));
-  }, 300_000);
+  itAgainInMatrix(
+    'stores one row with exactly the confirmed items if a call has succeeded, and otherwise nothing',
+    async () => {
+      const counts = new Set<number>();
+      const order = fc.tuple(
+        stepsOf(2, { routes, faults: ['before', 'after', 'returned'] }),
+        fc.array(click, { minLength: 1, maxLength: 3 }),
+        fc.constantFrom('', RETRIED),
+      );
+      const together = fc.asyncProperty(fc.array(order, { minLength: 10, maxLength: 10 }), async (orders) => {
+        for (const count of await Promise.all(orders.map(check))) counts.add(count);
+      });
+      await fc.assert(together, { numRuns: runsAllDatabases ? 12 : 4, endOnFailure: true });
+      expect(counts).toEqual(new Set([0, 1]));
+    },
+    300_000,
+  );
 });

@@ -15,7 +15,8 @@ import { OrderRow } from '../../examples/checkout/src/order/order.entity.js';
 import { FreezeMoney } from '../../examples/checkout/src/payment/freeze-money.branch.js';
 import { PaymentController } from '../../examples/checkout/src/payment/payment.controller.js';
 import { Wallet } from '../../examples/checkout/src/payment/wallet.entity.js';
-import { describeOnEachDatabaseInMatrix, openSqlite } from '../../libs/participant/test/support/data-sources.js';
+import { openOn, openSqlite } from '../../libs/participant/test/support/data-sources.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
 import { classWith, evaluate, sample } from './samples.js';
@@ -58,7 +59,8 @@ const Consumer = classWith<{ requested(order: object): Promise<void> }>(sample(G
 
 const newOrder = (cents = 500) => ({ id: randomUUID(), account: 'ada', sku: 'tea', quantity: 1, cents, cart: 'cart' });
 
-describeOnEachDatabaseInMatrix('The checkout', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'The checkout', (dbms) => {
+  const open = openOn(dbms);
   const services = new Services();
   const { coordinator } = services;
   const events: string[] = [];

@@ -1,12 +1,13 @@
 /** The query by which an operator learns the outcome of a `commitWith` whose service stays away. The console offers the same one. */
 import { commitBranch } from '@assent/protocol';
 import { store, useCheckout } from '../../libs/participant/test/support/checkout.js';
-import { describeOnEachDatabase } from '../../libs/participant/test/support/data-sources.js';
+import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { newGid } from '../../libs/participant/test/support/running-service.js';
+import { allServers, describeOn, sqlites } from '../support/databases.js';
 import { localCommitQuery } from './local-commit-query.js';
 
-describeOnEachDatabase('the query for the outcome of a local transaction', (open) => {
-  const { order, service } = useCheckout(open, { defaults: '0.9' });
+describeOn([sqlites, allServers], 'the query for the outcome of a local transaction', (dbms) => {
+  const { order, service } = useCheckout(openOn(dbms), { defaults: '0.9' });
   const outcomeOf = async (gid: string) => (await service.dataSource.query<object[]>(localCommitQuery(gid))).flatMap(Object.values);
 
   it('returns succeeded for a stored order, and failed for one that was rolled back', async () => {

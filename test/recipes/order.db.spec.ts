@@ -3,7 +3,7 @@ import { AssentClient } from 'assent/client';
 import { BusinessRejection, createParticipant, guardPool, poolDatabase } from 'assent/participant/standalone';
 import { TestCoordinator } from 'assent/testing';
 import { Pool } from 'pg';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 
 type Share = { name: string; amount: number };
 type Order = { id: string; cents: number };
@@ -49,7 +49,7 @@ function openShop(pool: Pool, coordinator: TestCoordinator) {
   return { shop, place };
 }
 
-describeOnPostgres('an order', (server) => {
+describeOn(postgres, 'an order', (server) => {
   it.each(['TCC', 'saga'] as const)('by %s buys once if it is repeated, and nothing if it cannot be paid', async (pattern) => {
     const database = await server.createDatabase();
     const pool = guardPool(new Pool({ connectionString: database.url }));

@@ -2,7 +2,7 @@
 import { createParticipant, guardPool, poolDatabase } from 'assent/participant/standalone';
 import { TestCoordinator } from 'assent/testing';
 import { Pool } from 'pg';
-import { describeOnPostgres } from '../support/databases.js';
+import { describeOn, postgres } from '../support/databases.js';
 
 const CARDS = 40;
 
@@ -36,7 +36,7 @@ function openBilling(pool: Pool, coordinator: TestCoordinator, chargedAtMs: numb
   return { billing, charge };
 }
 
-describeOnPostgres('sagas that take turns', (server) => {
+describeOn(postgres, 'sagas that take turns', (server) => {
   it('charge at most ten cards in each second', async () => {
     const database = await server.createDatabase();
     const pool = guardPool(new Pool({ connectionString: database.url }));

@@ -1,16 +1,13 @@
 /** Databases on a private Galera cluster, for what may depend on the node that an instance uses. */
-import { describeWith, type TestDatabase, testServer } from './databases.js';
+import { type TestDatabase, testServer } from './databases.js';
 import { administer } from './mysql-client.js';
 
-const galera = testServer('Galera', 'mariadb', 'ASSENT_TEST_GALERA');
+export const galera = testServer('Galera', 'mariadb', 'ASSENT_TEST_GALERA');
 
 export interface ClusterDatabase extends Pick<TestDatabase, 'name' | 'drop'> {
   /** The URLs of the database at each node. */
   readonly urls: readonly [string, string, string];
 }
-
-/** `describe` where a Galera cluster can run, else a skipped one. */
-export const describeOnGalera = describeWith(galera);
 
 /** Creates an empty database, and returns when all nodes have it. */
 export async function createClusterDatabase(): Promise<ClusterDatabase> {

@@ -1,7 +1,7 @@
 import mysql from 'mysql2/promise';
-import { describeOnEachServer } from './databases.js';
+import { describeOn, mariadb, mysqlServer } from './databases.js';
 
-describeOnEachServer('a private server', (server) => {
+describeOn([mariadb, mysqlServer], 'a private server', (server) => {
   it('provides a separate database for each suite', async () => {
     const database = await server.createDatabase();
     const connection = await mysql.createConnection({ uri: database.url });

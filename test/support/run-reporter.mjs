@@ -32,7 +32,9 @@ export default class RunReporter {
 
 const isSkipped = ({ status }) => status === 'pending';
 
+/** The matrix has no longer run, so a marked test that it skips lacks its server or does not match `-t`. */
 function longerRunOf({ fullName }) {
+  if (process.env.ASSENT_TEST_DATABASES === 'all') return undefined;
   return Object.keys(LONGER_RUNS).find((run) => fullName.includes(`[ASSENT_TEST_DATABASES=${run}]`));
 }
 

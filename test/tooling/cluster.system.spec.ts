@@ -1,14 +1,14 @@
 /** `npm run cluster` as somebody meets it who wants to see two coordinators share their work. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { createTestDatabase, describeInMatrixWith, mariadb, type TestDatabase } from '../support/databases.js';
+import { createTestDatabase, describeOn, inMatrix, mariadb, type TestDatabase } from '../support/databases.js';
 import { freePortsInARow } from '../support/ports.js';
 
 const START_WITHIN_MS = 120_000;
 /** One for each node. */
 const CLUSTER_PORTS = 2;
 
-describeInMatrixWith(mariadb)('npm run cluster', () => {
+describeOn(inMatrix(mariadb), 'npm run cluster', () => {
   let database: TestDatabase;
   let cluster: ChildProcess;
   let told = '';

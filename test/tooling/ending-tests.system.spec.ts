@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { processes } from '../../scripts/processes.mjs';
-import { describeInMatrixWith, itInMatrix, mariadb } from '../support/databases.js';
+import { describeOn, inMatrix, itInMatrix, mariadb } from '../support/databases.js';
 import { until } from '../support/until.js';
 
 const WITHIN_MS = 240_000;
@@ -140,17 +140,18 @@ describe('npm test of a suite without databases', () => {
   });
 });
 
-describeInMatrixWith(mariadb)('npm test of one test on MariaDB', () => {
+describeOn(inMatrix(mariadb), 'npm test of one test', () => {
   const suite = `
     import { connect } from 'node:net';
-    import { describeOnEachServer, testServers } from '${repository}/test/support/databases';
+    import { describeOn, mariadb, mysqlServer } from '${repository}/test/support/databases';
     const runs = ({ url }) =>
       url !== null && new Promise((resolve) => connect(new URL(url).port).once('connect', () => resolve(true)).once('error', () => resolve(false)));
-    describeOnEachServer('a suite', (server) => {
+    const servers = [mariadb, mysqlServer];
+    describeOn(servers, 'a suite', (server) => {
       it('starts its server', async () => {
-        const before = await Promise.all(testServers.map(runs));
+        const before = await Promise.all(servers.map(runs));
         await (await server.createDatabase()).drop();
-        expect([before, await Promise.all(testServers.map(runs))]).toEqual([[false, false], [true, false]]);
+        expect([before, await Promise.all(servers.map(runs))]).toEqual([[false, false], [true, false]]);
       });
     });`;
 

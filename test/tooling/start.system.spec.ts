@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sqliteDriver } from '@assent/database/sqlite';
-import { describeInMatrix, describeOnPostgres, itInMatrix } from '../support/databases.js';
+import { describeInMatrix, describeOn, itInMatrix, postgres } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
 import { queryOnce } from '../support/sql-connection.js';
 
@@ -172,7 +172,7 @@ describeInMatrix('npm start -- --once', () => {
   );
 });
 
-describeOnPostgres('npm start -- --once', (server) => {
+describeOn(postgres, 'npm start -- --once', (server) => {
   itInMatrix(
     'keeps the transactions on the server, apart from the state of earlier runs on SQLite',
     async () => {

@@ -1,8 +1,8 @@
 /** The contracts of the inventory follow the rules of a participant, on each database. */
 import { BranchCaller, type ContractOptions, conformance, createSqliteDatabase } from 'assent/testing';
-import { describeOnMysql } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../test/support/databases.js';
 import { inventoryWithHandlers } from '../test/ordinary-handlers.js';
-import { describeOnEachDatabaseInMatrix, inventoryKey, inventoryOf, type OpenDatabase } from '../test/running-inventory.js';
+import { inventoryKey, inventoryOf, type OpenDatabase, openOn } from '../test/running-inventory.js';
 import { inventoryWith } from './inventory.module.js';
 
 /** Tests each contract on one running inventory. */
@@ -18,7 +18,9 @@ function checkContracts(openDatabase: OpenDatabase, contracts: readonly string[]
   for (const contract of contracts) describe(contract, () => conformance({ ...tea, contract }));
 }
 
-describeOnEachDatabaseInMatrix('the inventory', (openDatabase) => checkContracts(openDatabase, ['inventory.reserve', 'inventory.deduct']));
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'the inventory', (dbms) =>
+  checkContracts(openOn(dbms), ['inventory.reserve', 'inventory.deduct']),
+);
 describe('the inventory with ordinary handlers', () =>
   checkContracts(createSqliteDatabase, ['inventory.reserve', 'inventory.deduct'], inventoryWithHandlers));
-describeOnMysql('the XA branch of the inventory', (server) => checkContracts(server.reuseDatabase, ['inventory.sell']));
+describeOn(mysqlServer, 'the XA branch of the inventory', (server) => checkContracts(server.reuseDatabase, ['inventory.sell']));

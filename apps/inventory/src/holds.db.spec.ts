@@ -1,8 +1,9 @@
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInMatrix, inventoryOf } from '../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../test/support/databases.js';
+import { inventoryOf, openOn } from '../test/running-inventory.js';
 
-describeOnEachDatabaseInMatrix('the units of an unpaid order', (openDatabase) => {
-  const inventory = inventoryOf(openDatabase);
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'the units of an unpaid order', (dbms) => {
+  const inventory = inventoryOf(openOn(dbms));
   const payUntilMs = Date.now() + 900_000;
 
   /** An order, with functions that call the contracts for it. */

@@ -1,11 +1,12 @@
 import { createSqliteDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabase, inventoryOf, RunningInventory } from '../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../test/support/databases.js';
+import { inventoryOf, openOn, RunningInventory } from '../test/running-inventory.js';
 
 const lines = [{ sku: 'tea', quantity: 2 }];
 
-describeOnEachDatabase('the invariants of the inventory', (openDatabase) => {
-  const inventory = inventoryOf(openDatabase);
+describeOn([sqlite, mariadb, inMatrix(mysqlServer)], 'the invariants of the inventory', (dbms) => {
+  const inventory = inventoryOf(openOn(dbms));
   const violations = async () => {
     const { body } = await inventory().branch('inventory.reconcile', {}).call('invariants');
     return (body as { violations: unknown }).violations;

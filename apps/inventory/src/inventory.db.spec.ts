@@ -2,10 +2,12 @@ import { databaseOptions } from '@assent/service';
 import { Movements } from 'assent/participant';
 import { createSqliteDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabase, inventoryOf } from '../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../test/support/databases.js';
+import { inventoryOf, openOn } from '../test/running-inventory.js';
 import type { UnitsByPlace } from './stock/stock.js';
 
-describeOnEachDatabase('the inventory', (openDatabase) => {
+describeOn([sqlite, mariadb, inMatrix(mysqlServer)], 'the inventory', (dbms) => {
+  const openDatabase = openOn(dbms);
   const inventory = inventoryOf(openDatabase);
   const contentType = { 'content-type': 'application/json' };
 

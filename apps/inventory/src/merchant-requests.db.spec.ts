@@ -1,9 +1,10 @@
 import { createSqliteDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInMatrix, inventoryOf, RunningInventory } from '../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../test/support/databases.js';
+import { inventoryOf, openOn, RunningInventory } from '../test/running-inventory.js';
 
-describeOnEachDatabaseInMatrix('corrections of the stock', (openDatabase) => {
-  const inventory = inventoryOf(openDatabase);
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'corrections of the stock', (dbms) => {
+  const inventory = inventoryOf(openOn(dbms));
 
   const correct = (sku: string, key: string, change: number, reason = 'counted') =>
     inventory().send('POST', `/stock/${sku}/corrections`, { change, reason }, { 'idempotency-key': key });

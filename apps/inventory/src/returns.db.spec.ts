@@ -1,7 +1,8 @@
-import { describeOnEachDatabaseInMatrix, inventoryOf } from '../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../test/support/databases.js';
+import { inventoryOf, openOn } from '../test/running-inventory.js';
 
-describeOnEachDatabaseInMatrix('returned units', (openDatabase) => {
-  const inventory = inventoryOf(openDatabase);
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'returned units', (dbms) => {
+  const inventory = inventoryOf(openOn(dbms));
 
   const sell = async (sku: string, quantity: number) => {
     await inventory().stockUp(sku, 10);

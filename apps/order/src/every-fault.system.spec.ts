@@ -6,7 +6,7 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import { Test } from '@nestjs/testing';
 import { COORDINATOR, createSqliteDatabase, FakeCoordinator, type TemporaryDatabase, TestCoordinator } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnMysql } from '../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../test/support/databases.js';
 import { freePortsInARow } from '../../../test/support/ports.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { inventoryWith } from '../../inventory/src/inventory.module.js';
@@ -87,4 +87,4 @@ function theCheckout(openDatabase: () => Promise<TemporaryDatabase>, modes: read
 }
 
 describe('the checkout under every fault on SQLite', () => theCheckout(createSqliteDatabase, ['tcc', 'saga', 'code', 'rpc']));
-describeOnMysql('the checkout under every fault', (server) => theCheckout(server.reuseDatabase, ['xa']));
+describeOn(mysqlServer, 'the checkout under every fault', (server) => theCheckout(server.reuseDatabase, ['xa']));

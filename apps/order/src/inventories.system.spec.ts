@@ -1,6 +1,6 @@
 /** The shop with two inventories: `inventory` has the tea, `eu` has the cups, and also some tea. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { describeOnNats, startNats } from '../../../test/support/nats.js';
 import { until } from '../../../test/support/until.js';
 import { Shop } from '../test/support/shop.js';
@@ -192,7 +192,7 @@ async function reconcile({ urls }: Shop): Promise<Run> {
 }
 
 describe('a shop with two inventories', () => twoInventories(createSqliteDatabase));
-describeOnServersInMatrix('a shop with two inventories', (server) => twoInventories(server.reuseDatabase));
+describeOn(inMatrix(mariadb, mysqlServer), 'a shop with two inventories', (server) => twoInventories(server.reuseDatabase));
 describeOnNats('two inventories without a link', () => {
   it('sell exactly their shares, and a transfer arrives afterwards', () => sellsApart(createSqliteDatabase));
 });

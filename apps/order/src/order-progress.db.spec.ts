@@ -4,7 +4,7 @@ import type { Status, TransactionEvent } from '@assent/protocol';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { aTransaction, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
 import { until } from '../../../test/support/until.js';
 import { runningOrders } from '../test/support/running-orders.js';
@@ -87,5 +87,5 @@ function followedOrders(openDatabase: () => Promise<TemporaryDatabase>): void {
 
 describeOnNats('orders that follow their events', () => {
   describe('on SQLite', () => followedOrders(createSqliteDatabase));
-  describeOnServersInMatrix('orders', (server) => followedOrders(server.reuseDatabase));
+  describeOn(inMatrix(mariadb, mysqlServer), 'orders', (server) => followedOrders(server.reuseDatabase));
 });

@@ -1,6 +1,6 @@
 import { aProblem, aTransaction, createSqliteDatabase, type Scripted, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { runningOrders } from '../test/support/running-orders.js';
 import { BegunTransactions } from './order-transactions.js';
@@ -276,4 +276,4 @@ function theOrderService(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('the order service on SQLite', () => theOrderService(createSqliteDatabase));
-describeOnServersInMatrix('the order service', (server) => theOrderService(server.reuseDatabase));
+describeOn(inMatrix(mariadb, mysqlServer), 'the order service', (server) => theOrderService(server.reuseDatabase));

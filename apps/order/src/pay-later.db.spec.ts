@@ -1,6 +1,6 @@
 /** Orders that are paid later, in the whole shop with a real coordinator. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { openShops, type Shop } from '../test/support/shop.js';
 import type { OrderOptions } from './configuration.js';
@@ -129,4 +129,4 @@ function ordersPaidLater(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('orders that are paid later on SQLite', () => ordersPaidLater(createSqliteDatabase));
-describeOnServersInMatrix('orders that are paid later', (server) => ordersPaidLater(server.reuseDatabase));
+describeOn(inMatrix(mariadb, mysqlServer), 'orders that are paid later', (server) => ordersPaidLater(server.reuseDatabase));

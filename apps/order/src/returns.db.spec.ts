@@ -1,6 +1,6 @@
 /** Returns and cancels of confirmed orders, in the whole shop with a real coordinator. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { type Answer, openShops, type Shop } from '../test/support/shop.js';
 import type { OrderView } from './orders/order.controller.js';
@@ -113,4 +113,4 @@ function returnsOfOrders(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('returns on SQLite', () => returnsOfOrders(createSqliteDatabase));
-describeOnServersInMatrix('returns', (server) => returnsOfOrders(server.reuseDatabase));
+describeOn(inMatrix(mariadb, mysqlServer), 'returns', (server) => returnsOfOrders(server.reuseDatabase));

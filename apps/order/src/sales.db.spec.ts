@@ -1,6 +1,6 @@
 /** Sold units, counted from the events of a real inventory. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
 import { until } from '../../../test/support/until.js';
 import { Shop } from '../test/support/shop.js';
@@ -40,4 +40,4 @@ function theSales(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describeOnNats('sales on SQLite', () => theSales(createSqliteDatabase));
-describeOnServersInMatrix('sales', (server) => describeOnNats('from events', () => theSales(server.reuseDatabase)));
+describeOn(inMatrix(mariadb, mysqlServer), 'sales', (server) => describeOnNats('from events', () => theSales(server.reuseDatabase)));

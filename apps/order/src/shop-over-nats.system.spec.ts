@@ -1,6 +1,6 @@
 /** The shop over NATS, whose services announce themselves to the coordinator: orders by a saga as code. */
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnMysql } from '../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../test/support/nats.js';
 import { until } from '../../../test/support/until.js';
 import { Shop } from '../test/support/shop.js';
@@ -31,5 +31,5 @@ function theShop(openDatabase: () => Promise<TemporaryDatabase>): void {
 
 describeOnNats('A shop over NATS', () => {
   describe('on SQLite', () => theShop(createSqliteDatabase));
-  describeOnMysql('with its databases', (server) => theShop(() => server.createDatabase()));
+  describeOn(mysqlServer, 'with its databases', (server) => theShop(() => server.createDatabase()));
 });

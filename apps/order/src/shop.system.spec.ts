@@ -2,7 +2,7 @@
 import { parseFaults } from '@assent/service';
 import { AssentClient, BranchRejectedError } from 'assent/client';
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { openShops, type Shop } from '../test/support/shop.js';
 import type { ShopContracts } from './order-transactions.js';
@@ -189,4 +189,4 @@ function theShop(openDatabase: () => Promise<TemporaryDatabase>, hasXa: boolean)
 }
 
 describe('the shop on SQLite', () => theShop(createSqliteDatabase, false));
-describeOnServersInMatrix('the shop', (server) => theShop(server.reuseDatabase, server.type === 'mysql'));
+describeOn(inMatrix(mariadb, mysqlServer), 'the shop', (server) => theShop(server.reuseDatabase, server.type === 'mysql'));

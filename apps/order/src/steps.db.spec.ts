@@ -2,7 +2,7 @@
 import { databaseOptions, LockedRows } from '@assent/service';
 import { aTransaction, BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnFurtherServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { orderKey, runningOrders } from '../test/support/running-orders.js';
 import type { OrderView } from './orders/order.controller.js';
@@ -110,4 +110,4 @@ function theSteps(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('the steps of an order on SQLite', () => theSteps(createSqliteDatabase));
-describeOnFurtherServersInMatrix('the steps of an order', (server) => theSteps(server.reuseDatabase));
+describeOn([mariadb, inMatrix(mysqlServer)], 'the steps of an order', (server) => theSteps(server.reuseDatabase));

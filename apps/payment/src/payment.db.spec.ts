@@ -3,7 +3,7 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Movements } from 'assent/participant';
 import { BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { paymentWith } from './payment.module.js';
 
 const key = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('base64')}`;
@@ -296,7 +296,7 @@ function thePaymentService(openDatabase: () => Promise<TemporaryDatabase>): void
 }
 
 describe('the payment service on SQLite', () => thePaymentService(createSqliteDatabase));
-describeOnServersInMatrix('the payment service', (server) => thePaymentService(server.reuseDatabase));
+describeOn(inMatrix(mariadb, mysqlServer), 'the payment service', (server) => thePaymentService(server.reuseDatabase));
 
 it('lets only the merchant open accounts', async () => {
   const database = await createSqliteDatabase();

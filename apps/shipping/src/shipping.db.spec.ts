@@ -2,7 +2,7 @@ import { createService, databaseOptions, LockedRows } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { aTransaction, BranchCaller, createSqliteDatabase, ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOnServersInMatrix } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import type { ShipmentView } from './shipments.js';
 import { shippingWith } from './shipping.module.js';
@@ -150,4 +150,4 @@ function theShippingService(openDatabase: () => Promise<TemporaryDatabase>): voi
 }
 
 describe('the shipping service on SQLite', () => theShippingService(createSqliteDatabase));
-describeOnServersInMatrix('the shipping service', (server) => theShippingService(server.reuseDatabase));
+describeOn(inMatrix(mariadb, mysqlServer), 'the shipping service', (server) => theShippingService(server.reuseDatabase));

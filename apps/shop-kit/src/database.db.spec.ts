@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { createTestDatabase, describeOnMariadb, mariadb } from '../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb } from '../../../test/support/databases.js';
 import { databaseOptions, ensureDatabase, executeSql, isSqlite } from './database.js';
 
 describe('the database of a service in a file', () => {
@@ -17,7 +17,7 @@ describe('the database of a service in a file', () => {
   });
 });
 
-describeOnMariadb('the database of a service on a server', () => {
+describeOn(mariadb, 'the database of a service', () => {
   it('is created if it is missing, and otherwise unchanged', async () => {
     const database = await createTestDatabase();
     await database.drop();

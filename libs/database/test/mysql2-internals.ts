@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type * as Mysql2 from 'mysql2';
-import { describeOnMariadb, mariadb } from '../../../test/support/databases.js';
+import { describeOn, mariadb } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import {
   beforeResult,
@@ -25,7 +25,7 @@ import {
 export function describeMysql2Internals(folder: string): void {
   const mysql = createRequire(resolve(folder, 'package.json'))('mysql2') as typeof Mysql2;
 
-  describeOnMariadb('the internals of mysql2', () => {
+  describeOn(mariadb, 'the internals of mysql2', () => {
     let uri: string;
     let pool: Mysql2.Pool;
     const take = () => promisify(pool.getConnection.bind(pool))();

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { Pool as MysqlPool, PoolCluster } from 'mysql2';
 import type { Pool as PgPool } from 'pg';
 import type * as TypeOrm from 'typeorm';
-import { describeWith, type TestDatabase, type TestServer } from '../../../test/support/databases.js';
+import { describeOn, type TestDatabase, type TestServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { openConnectionsOf, poolsOfCluster } from '../src/mysql/index.js';
 import { clientsOf } from '../src/postgres/index.js';
@@ -29,7 +29,7 @@ export function describeTypeOrmInternals(server: TestServer, folder: () => strin
   const connectionsOf = ({ driver }: TypeOrm.DataSource) =>
     isPostgres ? clientsOf(poolsOf<PgPool>(driver).master!) : openConnectionsOf(poolsOf<MysqlPool>(driver).pool!);
 
-  describeWith(server)(`the internals of TypeORM on ${server.title}`, () => {
+  describeOn(server, 'the internals of TypeORM', () => {
     const opened: TypeOrm.DataSource[] = [];
     let database: TestDatabase;
     let dataSource: TypeOrm.DataSource;

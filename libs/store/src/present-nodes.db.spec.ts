@@ -1,5 +1,6 @@
-import { describeEveryDatabase } from '../../../test/contract/support/opened.js';
+import { storeOn } from '../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../test/contract/support/rows.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../test/support/databases.js';
 import { inTransaction } from './data-source.js';
 import type { OpenedStore } from './open.js';
 import { readStoreStats } from './stats.js';
@@ -20,7 +21,9 @@ function costOf({ dataSource, dialect }: OpenedStore, sql: string): Promise<numb
   });
 }
 
-describeEveryDatabase('several nodes', (opened, name) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'several nodes', (dbms) => {
+  const opened = storeOn(dbms);
+
   it('are found without reading the history of starts', async () => {
     const { store, outbox, dataSource } = opened();
     const starts = Array.from({ length: STARTS }, (_, n) => `('${n + 1}', 'pod-${n}', '${n % 2 === 0 ? 'dead' : 'stopped'}', 1, 1, 1)`);
@@ -36,12 +39,12 @@ describeEveryDatabase('several nodes', (opened, name) => {
     logged.mockRestore();
     expect(statements).not.toEqual([]);
     for (const sql of statements) {
-      if (name === 'SQLite') expect(JSON.stringify(await dataSource.query(`EXPLAIN QUERY PLAN ${sql}`))).not.toMatch(/SCAN [nlg]\b/);
+      if (dbms.type === 'sqlite') expect(JSON.stringify(await dataSource.query(`EXPLAIN QUERY PLAN ${sql}`))).not.toMatch(/SCAN [nlg]\b/);
       else expect(await costOf(opened(), sql)).toBeLessThan(STARTS / 10);
     }
   });
 
-  (name === 'SQLite' ? it.skip : it)('get disjoint shares that cover all due transactions', async () => {
+  (dbms.type === 'sqlite' ? it.skip : it)('get disjoint shares that cover all due transactions', async () => {
     const { store } = opened();
     const gids = Array.from({ length: 90 }, (_, n) => `due-${n}`);
     await (await Node.enter(store)).commit({ begins: gids.map((gid) => aBegin(gid, null, { dueAtMs: 5 })) });

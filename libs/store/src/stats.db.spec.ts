@@ -1,9 +1,12 @@
-import { describeEveryDatabase } from '../../../test/contract/support/opened.js';
+import { storeOn } from '../../../test/contract/support/opened.js';
 import { aBegin, anAttention, BEGUN_AT_MS, Node } from '../../../test/contract/support/rows.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../test/support/databases.js';
 import { dialectOf } from './dialect.js';
 import { readEndedBefore, readStoreStats, statsStatements } from './stats.js';
 
-describeEveryDatabase('how everything stands', (opened, name) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'how everything stands', (dbms) => {
+  const opened = storeOn(dbms);
+
   it('are zero in an empty database', async () => {
     const storeStats = await readStoreStats(opened().dataSource);
     expect(storeStats).toMatchObject({ atRest: 0, oldestSinceMs: null, oldestGid: null, attention: [], nodes: [] });
@@ -102,20 +105,20 @@ describeEveryDatabase('how everything stands', (opened, name) => {
   });
 
   // The plans on PostgreSQL are checked in `test/contract/postgres-plans.system.spec.ts`.
-  (name === 'PostgreSQL' ? it.skip : it)('never require reading finished transactions', async () => {
+  (dbms.type === 'postgres' ? it.skip : it)('never require reading finished transactions', async () => {
     const node = await Node.enter(opened().store, 'a');
     const final = Array.from({ length: 400 }, (_, at) => aBegin(`final-${at}`, null, { status: 'committed' }));
     const open = Array.from({ length: 8 }, (_, at) =>
       aBegin(`open-${at}`, at % 2 === 0 ? node.incarnation : null, at % 2 === 0 ? {} : { dueAtMs: 1 }),
     );
     await node.commit({ begins: [...final, ...open] });
-    if (name === 'MariaDB') await opened().dataSource.query('ANALYZE TABLE global_transaction');
+    if (dbms.type === 'mariadb') await opened().dataSource.query('ANALYZE TABLE global_transaction');
     for (const statement of statsStatements(dialectOf(opened().dataSource))) {
-      const explain = name === 'SQLite' ? `EXPLAIN QUERY PLAN ${statement}` : `EXPLAIN ${statement}`;
+      const explain = dbms.type === 'sqlite' ? `EXPLAIN QUERY PLAN ${statement}` : `EXPLAIN ${statement}`;
       const steps = await opened().dataSource.query<Record<string, unknown>[]>(explain);
       const tables = /^(global_transaction|t|g)$/;
       const scans = steps.filter((step) =>
-        name === 'SQLite'
+        dbms.type === 'sqlite'
           ? /^SCAN (global_transaction|t|g)\b|\(due_at=\?\)/.test(String(step.detail))
           : tables.test(String(step.table)) && step.key === null,
       );
@@ -125,7 +128,7 @@ describeEveryDatabase('how everything stands', (opened, name) => {
 
   it('include the pool if there is one', () => {
     const load = opened().poolLoad();
-    if (name === 'SQLite') expect(load).toBeNull();
+    if (dbms.type === 'sqlite') expect(load).toBeNull();
     else expect(load).toMatchObject({ open: expect.any(Number), waiting: 0 });
   });
 });

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { request } from 'undici';
-import { describeInMatrixWith, mariadb } from '../../support/databases.js';
+import { describeOn, inMatrix, mariadb } from '../../support/databases.js';
 import type { Report } from './report/index.js';
 
 const WITHIN_MS = 180_000;
@@ -49,7 +49,7 @@ async function otherServer(isHonest: boolean): Promise<{ readonly url: string; r
   return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-describeInMatrixWith(mariadb)('npm run bench', () => {
+describeOn(inMatrix(mariadb), 'npm run bench', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'assent-bench-spec-'));

@@ -4,7 +4,7 @@ import { schemaStatements } from '@assent/participant/schema';
 import { createParticipant, type Database, type Participant } from 'assent/participant/standalone';
 import { BranchCaller } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import type { TestServer } from '../../support/databases.js';
+import type { Choice, TestServer } from '../../support/databases.js';
 import { describeWithDatabase } from './stack.js';
 
 export const KEY = `whsec_${Buffer.alloc(32, 5).toString('base64')}`;
@@ -17,8 +17,12 @@ export interface ShopDatabase {
 }
 
 /** The table `stock` is empty before each test. */
-export function describeShop(subject: string, server: TestServer, suite: (database: ShopDatabase) => void): void {
-  describeWithDatabase(subject, server, (url) => {
+export function describeShop(
+  subject: string,
+  servers: Choice<TestServer>,
+  suite: (database: ShopDatabase, server: TestServer) => void,
+): void {
+  describeWithDatabase(subject, servers, (url, server) => {
     let admin: DataSource;
     beforeAll(async () => {
       admin = await new DataSource({ type: server.type, url: url() }).initialize();
@@ -30,7 +34,8 @@ export function describeShop(subject: string, server: TestServer, suite: (databa
     beforeEach(() => admin.query('DELETE FROM stock'));
     afterAll(() => admin.destroy());
     const query = <Row>(sql: string) => admin.query<Row[]>(sql);
-    suite({ url, query, skus: async () => (await query<{ sku: string }>('SELECT sku FROM stock ORDER BY sku')).map(({ sku }) => sku) });
+    const skus = async () => (await query<{ sku: string }>('SELECT sku FROM stock ORDER BY sku')).map(({ sku }) => sku);
+    suite({ url, query, skus }, server);
   });
 }
 

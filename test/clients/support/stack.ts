@@ -1,6 +1,6 @@
 /** One database client on one server, as the suites of this folder use it. */
 import { type DatabaseUnderTest, databaseConformance } from 'assent/testing';
-import type { TestDatabase, TestServer } from '../../support/databases.js';
+import { type Choice, describeOn, type TestDatabase, type TestServer } from '../../support/databases.js';
 
 export interface Stack<Tx = unknown, Client = unknown> {
   readonly name: string;
@@ -17,15 +17,19 @@ export function stack<Tx, Client>(members: Stack<Tx, Client>): Stack {
   return members as Stack;
 }
 
-/** Runs a suite with a database of its own, or skips it if the server is not installed. */
-export function describeWithDatabase(subject: string, server: TestServer, suite: (url: () => string) => void): void {
-  (server.url === null ? describe.skip : describe)(`${subject} on ${server.title}`, () => {
+/** Runs a suite with a database of its own on each chosen server. */
+export function describeWithDatabase(
+  subject: string,
+  servers: Choice<TestServer>,
+  suite: (url: () => string, server: TestServer) => void,
+): void {
+  describeOn(servers, subject, (server) => {
     let database: TestDatabase;
     beforeAll(async () => {
       database = await server.createDatabase('assent_client');
     });
     afterAll(() => database.drop());
-    suite(() => database.url);
+    suite(() => database.url, server);
   });
 }
 

@@ -1,6 +1,6 @@
-/** The same tests through whole coordinators on SQLite and on MariaDB, or on PostgreSQL in `npm run test:postgres`. */
+/** The databases of whole coordinators: SQLite and MariaDB, or PostgreSQL in `npm run test:postgres`. */
 import { join } from 'node:path';
-import { coordinatorServer, describeInMatrix, describeInMatrixWith, describeOnCoordinatorServer } from '../../support/databases.js';
+import { coordinatorServer, type Dbms, sqlite } from '../../support/databases.js';
 import { runsOnPostgres, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './coordinators.js';
 
 /** A folder and a database of one suite's own. */
@@ -21,8 +21,8 @@ export class Ground {
     return new Ground(folder, `sqlite:${join(folder.path, 'coordinator.sqlite')}`, async () => undefined);
   }
 
-  static async onServer(): Promise<Ground> {
-    const { url, drop } = await coordinatorServer.createDatabase();
+  static async onServer(server = coordinatorServer): Promise<Ground> {
+    const { url, drop } = await server.createDatabase();
     return new Ground(testFolder(), url, drop);
   }
 
@@ -36,28 +36,22 @@ export class Ground {
   }
 }
 
-type Tests = (ground: () => Ground) => void;
+/** The counterpart of `coordinatorServer`: SQLite, or nothing in `npm run test:postgres`. */
+export const coordinatorSqlite = runsOnPostgres ? [] : [sqlite];
 
-/**
- * Runs the tests on SQLite, and in the full matrix also on the server. Whatever `tests` opens it must close in hooks of its own; the ground
- * is there before and after them.
- */
-export function describeOnEveryDatabase(subject: string, tests: Tests): void {
-  if (!runsOnPostgres) describe('On SQLite', () => suiteOn(Ground.onSqlite, subject, tests));
-  describeInMatrixWith(coordinatorServer)(`On ${coordinatorServer.title}`, () => suiteOn(Ground.onServer, subject, tests));
-}
+const grounds: Ground[] = [];
 
-/** The reverse, for features with much SQL of their own: runs the tests on the server, and in the full matrix also on SQLite. */
-export function describeOnServerFirst(subject: string, tests: Tests): void {
-  if (!runsOnPostgres) describeInMatrix('On SQLite', () => suiteOn(Ground.onSqlite, subject, tests));
-  describeOnCoordinatorServer(`On ${coordinatorServer.title}`, () => suiteOn(Ground.onServer, subject, tests));
-}
+// Jest runs the hooks of one block in the order of their declaration, so a hook in `groundOn` would run before those of the suite.
+afterAll(async () => {
+  for (const ground of grounds) await ground.clear();
+});
 
-function suiteOn(open: () => Promise<Ground>, subject: string, tests: Tests): void {
+/** Opens a ground before the tests of a suite. Whatever the suite starts on it, the suite must stop in hooks of its own. */
+export function groundOn(dbms: Dbms): () => Ground {
   let ground: Ground;
   beforeAll(async () => {
-    ground = await open();
+    ground = await (dbms.type === 'sqlite' ? Ground.onSqlite() : Ground.onServer(dbms));
+    grounds.push(ground);
   });
-  afterAll(() => ground.clear());
-  describe(subject, () => tests(() => ground));
+  return () => ground;
 }

@@ -1,5 +1,5 @@
 /** The lab judges its schemes rightly: on SQL by the quick checks, and the inventory of the example shop by all. */
-import { createTestDatabase, describeInMatrixWith, mariadb } from '../../support/databases.js';
+import { createTestDatabase, describeOn, inMatrix, mariadb } from '../../support/databases.js';
 import { checksOf, mistakeIn } from './checks.js';
 import { PrivateServers } from './private-servers.js';
 import type { Scheme } from './scheme.js';
@@ -9,7 +9,7 @@ import { sqlSchemes } from './schemes/sql.js';
 
 const SCALE = 0.1;
 
-describeInMatrixWith(mariadb)('Every SQL scheme of the lab', () => {
+describeOn(inMatrix(mariadb), 'Every SQL scheme of the lab', () => {
   const stops = ['pause', 'late-commit', 'aba', 'together', 'repeat'] as const satisfies readonly CheckName[];
 
   const judged = async (scheme: Scheme) => {
@@ -28,7 +28,7 @@ describeInMatrixWith(mariadb)('Every SQL scheme of the lab', () => {
   });
 });
 
-describeInMatrixWith(mariadb)('The inventory', () => {
+describeOn(inMatrix(mariadb), 'The inventory', () => {
   let outage: PrivateServers;
   beforeAll(async () => {
     outage = await PrivateServers.start();

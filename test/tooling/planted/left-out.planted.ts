@@ -1,5 +1,5 @@
 /** Tests of longer runs, which `reporting.system.spec.ts` expects in the last line, or to run. */
-import { describeInMatrix, describeOnMysql, itInMatrix } from '../../support/databases.js';
+import { describeInMatrix, describeOn, itInMatrix, mysqlServer } from '../../support/databases.js';
 
 const nothing = () => undefined;
 
@@ -7,4 +7,4 @@ it('always runs', nothing);
 it.skip('cannot run here', nothing);
 itInMatrix.each([1, 2])('is repeated with %i', nothing);
 describeInMatrix('a slow tool', () => it('works', nothing));
-describeOnMysql('a suite', () => it('needs its server', nothing));
+describeOn(mysqlServer, 'a suite', () => it('needs its server', nothing));

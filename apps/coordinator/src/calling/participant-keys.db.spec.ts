@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type OpenedStore, openTransactionStore } from '@assent/store';
-import { createTestDatabase, describeOnMariadb } from '../../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb } from '../../../../test/support/databases.js';
 import { emptyStore } from '../../../../test/support/empty-store.js';
 import { agreeOnAllKeys, agreeOnKeys, readKeysFile, writeKeysFile } from './participant-keys.js';
 
@@ -86,7 +86,7 @@ describe('A coordinator that may not write the keys file', () => {
   });
 });
 
-describeOnMariadb('Nodes that start at the same time', () => {
+describeOn(mariadb, 'Nodes that start at the same time', () => {
   it('agree on one key', async () => {
     const database = await createTestDatabase();
     const nodes = await Promise.all([1, 2, 3, 4].map(() => openTransactionStore({ url: database.url, leaseMs: 5_000, poolSize: 1 })));

@@ -2,7 +2,7 @@
 import { type OpenedStore, openTransactionStore } from '@assent/store';
 import { aBegin, anAudit, Node } from '../../../../test/contract/support/rows.js';
 import { runCommand } from '../../../../test/support/coordinator/run-command.js';
-import { describeOnStoreServers, mariadb, postgres, type TestDatabase, type TestServer } from '../../../../test/support/databases.js';
+import { describeOn, mariadb, postgres, type TestDatabase, type TestServer } from '../../../../test/support/databases.js';
 import * as mysqlClient from '../../../../test/support/mysql-client.js';
 import * as postgresClient from '../../../../test/support/postgres-client.js';
 import { agreeOnLocalKeys, LOCAL_ADDRESS } from '../calling/local-participants.js';
@@ -61,17 +61,13 @@ function commands({ type }: TestServer): void {
   });
 }
 
-describeOnStoreServers(
-  'The command',
-  (server) => {
-    beforeAll(async () => {
-      database = await server.createDatabase();
-    });
-    afterAll(() => database.drop());
-    commands(server);
-  },
-  [postgres, mariadb],
-);
+describeOn([postgres, mariadb], 'The command', (server) => {
+  beforeAll(async () => {
+    database = await server.createDatabase();
+  });
+  afterAll(() => database.drop());
+  commands(server);
+});
 
 it('migrate does not fall back to the default SQLite file', async () => {
   expect(await runCommand({}, 'migrate')).toMatchObject({

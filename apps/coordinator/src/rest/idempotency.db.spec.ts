@@ -1,11 +1,13 @@
 import { EngineError } from '@assent/engine';
-import { describeEveryDatabaseInMatrix } from '../../../../test/contract/support/opened.js';
+import { storeOn } from '../../../../test/contract/support/opened.js';
+import { describeOn, inMatrix, sqlite, storeServers } from '../../../../test/support/databases.js';
 import { ApiError } from './errors.js';
 import { StoreHandle } from './handles.js';
 import { IdempotencyKeys, runOnce } from './idempotency.js';
 import { contentHash } from './ids.js';
 
-describeEveryDatabaseInMatrix('A request with an Idempotency-Key', (opened) => {
+describeOn([sqlite, inMatrix(storeServers)], 'A request with an Idempotency-Key', (dbms) => {
+  const opened = storeOn(dbms);
   const content = { action: 'resolve' };
 
   it('runs again if its node died after a temporary refusal, before it released the key', async () => {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import mysql from 'mysql2/promise';
-import { describeOnMariadb, describeOnPostgres, mariadb } from '../../../../test/support/databases.js';
+import { describeOn, mariadb, postgres } from '../../../../test/support/databases.js';
 import { databasesOf, describeState, mysqlUrls, sqliteUrls } from './databases.js';
 
 describe('the databases of the demo', () => {
@@ -27,7 +27,7 @@ describe('the databases of the demo', () => {
   });
 });
 
-describeOnPostgres('the databases of the demo', (server) => {
+describeOn(postgres, 'the databases of the demo', (server) => {
   it("are the coordinator's database on the server, and separate files for the shop", async () => {
     const { url, drop } = await server.createDatabase();
     expect(await databasesOf(url, '.assent')).toEqual({ ...sqliteUrls('.assent/postgresql'), coordinator: url });
@@ -46,7 +46,7 @@ describeOnPostgres('the databases of the demo', (server) => {
   });
 });
 
-describeOnMariadb('the databases of the demo on MariaDB', () => {
+describeOn(mariadb, 'the databases of the demo', () => {
   const prefix = `demo_${randomBytes(4).toString('hex')}`;
   const all = [prefix, `${prefix}_order`, `${prefix}_inventory`, `${prefix}_payment`, `${prefix}_shipping`];
   let server: string;

@@ -1,9 +1,12 @@
 import { databaseOptions } from '@assent/service';
 import { openDataSource, participantMigrations, resumable } from 'assent/participant';
-import { describeOnEachDatabase, RunningInventory } from '../../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../../test/support/databases.js';
+import { openOn, RunningInventory } from '../../test/running-inventory.js';
 import { CreateStock1764000000001 } from './tables.migration.js';
 
-describeOnEachDatabase('an inventory of the first version', (openDatabase) => {
+describeOn([sqlite, mariadb, inMatrix(mysqlServer)], 'an inventory of the first version', (dbms) => {
+  const openDatabase = openOn(dbms);
+
   it('keeps its stock and its movements, and gets an opening movement with the rest', async () => {
     const database = await openDatabase();
     const migrations = [...participantMigrations, ...resumable([CreateStock1764000000001])];

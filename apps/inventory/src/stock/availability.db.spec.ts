@@ -1,8 +1,9 @@
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInMatrix, inventoryOf } from '../../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../../test/support/databases.js';
+import { inventoryOf, openOn } from '../../test/running-inventory.js';
 
-describeOnEachDatabaseInMatrix('the availability of products', (openDatabase) => {
-  const inventory = inventoryOf(openDatabase);
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'the availability of products', (dbms) => {
+  const inventory = inventoryOf(openOn(dbms));
   const ask = (skus: string) => fetch(`${inventory().baseUrl}/availability?sku=${skus}`);
 
   it('is known for several SKUs, and may be a second old', async () => {

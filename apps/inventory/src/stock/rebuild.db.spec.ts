@@ -1,8 +1,9 @@
 import { DataSource } from 'typeorm';
-import { describeOnEachDatabase, inventoryOf } from '../../test/running-inventory.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../../test/support/databases.js';
+import { inventoryOf, openOn } from '../../test/running-inventory.js';
 
-describeOnEachDatabase('a rebuild of the stock', (openDatabase) => {
-  const inventory = inventoryOf(openDatabase);
+describeOn([sqlite, mariadb, inMatrix(mysqlServer)], 'a rebuild of the stock', (dbms) => {
+  const inventory = inventoryOf(openOn(dbms));
   const rebuild = () => inventory().send('POST', '/stock/rebuild');
   const byHand = (sql: string) => inventory().app.get(DataSource).query(sql);
   const violations = async () => {

@@ -2,7 +2,7 @@
 import { databaseOptions } from '@assent/service';
 import { openDataSource, resumable } from 'assent/participant';
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
-import { describeOnFurtherServersInMatrix } from '../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../../test/support/databases.js';
 import { CreateOrders1764000000003, FollowOrders1764000000101, PayLater1767200000003 } from './tables.migration.js';
 
 const before = [CreateOrders1764000000003, FollowOrders1764000000101];
@@ -38,4 +38,4 @@ function theUpgrade(openDatabase: () => Promise<TemporaryDatabase>): void {
 }
 
 describe('the upgrade to orders that are paid later on SQLite', () => theUpgrade(createSqliteDatabase));
-describeOnFurtherServersInMatrix('the upgrade to orders that are paid later', (server) => theUpgrade(server.createDatabase));
+describeOn([mariadb, inMatrix(mysqlServer)], 'the upgrade to orders that are paid later', (server) => theUpgrade(server.createDatabase));

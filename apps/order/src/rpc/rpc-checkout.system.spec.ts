@@ -3,7 +3,7 @@ import { clientTransport, type RpcOptions } from '@assent/service';
 import { ClientProxyFactory } from '@nestjs/microservices';
 import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { lastValueFrom } from 'rxjs';
-import { createTestDatabase, describeOnMariadb } from '../../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb } from '../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../test/support/nats.js';
 import { freePortsInARow } from '../../../../test/support/ports.js';
 import { openShops, type Shop } from '../../test/support/shop.js';
@@ -93,7 +93,7 @@ describeOnNats('The checkout over NATS', () => {
     nats = await startNats();
   });
   afterAll(() => nats.stop());
-  describeOnMariadb('with a database server', () => theCheckout(createTestDatabase, async () => nats.url));
+  describeOn(mariadb, 'with a database server', () => theCheckout(createTestDatabase, async () => nats.url));
 });
 
 describe('A shop without a transport', () => {

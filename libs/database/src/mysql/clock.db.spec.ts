@@ -1,11 +1,11 @@
 import mysql, { type RowDataPacket } from 'mysql2/promise';
-import { describeOnEachServer } from '../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../test/support/databases.js';
 import { SERVER_NOW_MS } from './server.js';
 
 /** The last second of summer time in Berlin. */
 const LAST_SECOND = 1_792_889_999;
 
-describeOnEachServer('the clock of a server', (server) => {
+describeOn([mariadb, mysqlServer], 'the clock of a server', (server) => {
   it('is right in the hour that local time has twice', async () => {
     const connection = await mysql.createConnection({ uri: await server.start() });
     const rows = {

@@ -1,8 +1,9 @@
 import mysql from 'mysql2/promise';
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../test/support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../test/support/clusters.js';
+import { describeOn } from '../../../../test/support/databases.js';
 import { type Migrating, migrateAlone } from './migration-lock.js';
 
-describeOnGalera('the turn to migrate at a cluster that refuses GET_LOCK', () => {
+describeOn(galera, 'the turn to migrate at a cluster that refuses GET_LOCK', () => {
   let database: ClusterDatabase;
   const connections: mysql.Connection[] = [];
 

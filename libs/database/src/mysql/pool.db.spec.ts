@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2';
-import { createTestDatabase, describeOnMariadb, type TestDatabase } from '../../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb, type TestDatabase } from '../../../../test/support/databases.js';
 import { startTcpProxy } from '../../../../test/support/tcp-proxy.js';
 import { readDatabaseUrl } from './database-url.js';
 import { interruptSession, openSession, replaceUnfitConnections, SESSION_DEFAULTS, setUpSession } from './pool.js';
 import { isServerUnavailable } from './server.js';
 
-describeOnMariadb('a pool', () => {
+describeOn(mariadb, 'a pool', () => {
   let database: TestDatabase;
   beforeAll(async () => {
     database = await createTestDatabase();

@@ -1,7 +1,7 @@
 /** Checks that the internals of the installed `pg` still behave as their accessors assume. */
 import { Socket } from 'node:net';
 import pg from 'pg';
-import { describeWith, postgres, type TestDatabase } from '../../../../test/support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../../../../test/support/databases.js';
 import {
   acceptPlainText,
   acceptsPreamble,
@@ -19,7 +19,7 @@ import {
 /** The messages Parse, Bind and Execute for `SELECT 7`. */
 const SELECT_7 = Buffer.from(['P\0\0\0\x10\0SELECT 7\0\0\0', `B\0\0\0\x0c${'\0'.repeat(8)}`, `E\0\0\0\x09${'\0'.repeat(5)}`].join(''));
 
-describeWith(postgres)('the internals of pg', () => {
+describeOn(postgres, 'the internals of pg', () => {
   let database: TestDatabase;
   let pool: pg.Pool;
   let client: pg.PoolClient;

@@ -1,6 +1,7 @@
 /** The cleanup of the outbox and the inbox, and the gauge that shows how far it is behind. */
 import { Registry } from 'prom-client';
-import { describeOnEachDialect, openDataSource } from '../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../test/support/databases.js';
+import { openDataSource, openOn } from '../../test/support/data-sources.js';
 import { outcomeMigrations } from '../bindings/nest-typeorm/outcomes.js';
 import { addPurgeLag, withPromClient } from '../core/metrics.js';
 import { LocalTransactions, outboxMigrations } from '../index.js';
@@ -11,7 +12,9 @@ import { InboxRows } from './outcomes/index.js';
 const DAY_MS = 86_400_000;
 const now = () => 40 * DAY_MS;
 
-describeOnEachDialect('the purges of the outbox and the inbox', (open) => {
+describeOn([sqlites, mainServers], 'the purges of the outbox and the inbox', (dbms) => {
+  const open = openOn(dbms);
+
   it('go on past a message that was sent late, and bring their lag to zero', async () => {
     const { dataSource, close } = await openDataSource(open, { migrations: [...outboxMigrations, ...outcomeMigrations] });
     const fill = (target: string, rowOf: (n: number) => string) =>

@@ -1,9 +1,10 @@
 /** The application's own work with TypeORM in Nest, beside real conflicts and locks. */
 import { DataSource, type EntityManager } from 'typeorm';
+import { allServers, describeOn } from '../../../../test/support/databases.js';
 import { until } from '../../../../test/support/until.js';
 import { COMMITTED, store, UNDONE, useCheckout } from '../../test/support/checkout.js';
 import { conflictFunction, LOSE_CONFLICT, lockRow, ONCE, SELL, testClosures } from '../../test/support/closure-suite.js';
-import { describeOnEachServerOfParticipants, openSqlite } from '../../test/support/data-sources.js';
+import { openOn, openSqlite } from '../../test/support/data-sources.js';
 import { Latch } from '../../test/support/latch.js';
 import { type ScriptedService, Shelf } from '../../test/support/scripted-service.js';
 
@@ -19,10 +20,10 @@ function useObserver(service: ScriptedService): () => DataSource {
   return () => observer;
 }
 
-describeOnEachServerOfParticipants("the application's work under SERIALIZABLE", (open, database) => {
-  const { order, ends, service, coordinator } = useCheckout(open, STRICT, { source: { poolSize: 5 } });
+describeOn(allServers, "the application's work under SERIALIZABLE", (dbms) => {
+  const { order, ends, service, coordinator } = useCheckout(openOn(dbms), STRICT, { source: { poolSize: 5 } });
   const observer = useObserver(service);
-  const isPostgres = database === 'postgres';
+  const isPostgres = dbms.type === 'postgres';
 
   testClosures<EntityManager>({
     isPostgres,
@@ -138,10 +139,14 @@ describeOnEachServerOfParticipants("the application's work under SERIALIZABLE", 
     });
 });
 
-describeOnEachServerOfParticipants('work with a short workMs on a pool of one', (open, database) => {
-  const { order, ends, service } = useCheckout(open, { defaults: '0.9', workMs: 2_000, lockWaitMs: 200 }, { source: { poolSize: 1 } });
+describeOn(allServers, 'work with a short workMs on a pool of one', (dbms) => {
+  const { order, ends, service } = useCheckout(
+    openOn(dbms),
+    { defaults: '0.9', workMs: 2_000, lockWaitMs: 200 },
+    { source: { poolSize: 1 } },
+  );
   const observer = useObserver(service);
-  const timeout = { driverError: database === 'postgres' ? { code: '55P03' } : { errno: 1205 } };
+  const timeout = { driverError: dbms.type === 'postgres' ? { code: '55P03' } : { errno: 1205 } };
 
   it('commits', async () => {
     await Promise.all([order(), service.transactions.run(sell)]);
@@ -149,7 +154,7 @@ describeOnEachServerOfParticipants('work with a short workMs on a pool of one', 
     expect(await service.units()).toBe(9);
   });
 
-  if (database !== 'postgres')
+  if (dbms.type !== 'postgres')
     it('sends no more SET statements for an order that runs once than for a retried one', async () => {
       const read = (manager: EntityManager) => manager.query("SHOW SESSION STATUS LIKE 'Com_set_option'");
       const count = async (retry: boolean) => Number(((await order(read, {}, { retry })) as [{ Value: string }])[0].Value);
@@ -168,14 +173,14 @@ describeOnEachServerOfParticipants('work with a short workMs on a pool of one', 
   });
 });
 
-describeOnEachServerOfParticipants("the application's work under older defaults", (open, database) => {
-  const { order, service } = useCheckout(open, { isolationLevel: 'SERIALIZABLE' });
+describeOn(allServers, "the application's work under older defaults", (dbms) => {
+  const { order, service } = useCheckout(openOn(dbms), { isolationLevel: 'SERIALIZABLE' });
   const calls = {
     commitWith: (work: typeof sell, options?: object) => order(work, {}, options),
     'transactions.run': (work: typeof sell, options?: object) => service.transactions.run(work, options),
   };
   const losingOnce = (): typeof sell => jest.fn(sell).mockImplementationOnce((manager) => manager.query(LOSE_CONFLICT));
-  beforeAll(() => service.dataSource.query(conflictFunction(database === 'postgres')));
+  beforeAll(() => service.dataSource.query(conflictFunction(dbms.type === 'postgres')));
 
   it.each(Object.entries(calls))('warns at the first rerun of %s, unless the call has chosen', async (name, call) => {
     await call(sell);

@@ -7,7 +7,7 @@ import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { defer, of } from 'rxjs';
 import { DataSource } from 'typeorm';
-import { describeOnMariadb, mariadb } from '../../../../test/support/databases.js';
+import { describeOn, mariadb } from '../../../../test/support/databases.js';
 import { migrations, type OpenedDatabase, openOn } from '../../test/support/data-sources.js';
 import { writeEffect } from '../../test/support/plain-pools.js';
 import { newGid, readersOf } from '../../test/support/running-service.js';
@@ -94,7 +94,7 @@ async function awaitsEventHandler(app: INestApplication): Promise<boolean> {
   return effects.length === 1;
 }
 
-describeOnMariadb("defaults: '0.6'", () => {
+describeOn(mariadb, "defaults: '0.6'", () => {
   let database: OpenedDatabase;
   let app: INestApplication;
 

@@ -5,10 +5,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AssentClient } from '@assent/client';
 import type { EntityManager } from 'typeorm';
+import { allServers, describeOn, sqlites } from '../../../../test/support/databases.js';
 import { SeededRandom } from '../../../../test/support/random.js';
 import { useCheckout } from '../../test/support/checkout.js';
 import { conflictFunction, LOSE_CONFLICT } from '../../test/support/closure-suite.js';
-import { describeOnEachDatabase, type OpenDatabase } from '../../test/support/data-sources.js';
+import { type OpenDatabase, openOn } from '../../test/support/data-sources.js';
 import { ignore, Note, Shelf } from '../../test/support/scripted-service.js';
 import { type BranchContext, Cancel, Confirm, TccBranch, Try } from '../index.js';
 
@@ -131,8 +132,8 @@ function usePrograms(open: OpenDatabase, database: string, defaults: '0.8' | '0.
   };
 }
 
-describeOnEachDatabase('generated programs', (open, database) => {
-  const play = usePrograms(open, database, '0.9');
+describeOn([sqlites, allServers], 'generated programs', (dbms) => {
+  const play = usePrograms(openOn(dbms), dbms.type, '0.9');
 
   it.each(SEEDS)('give the same tables with and without conflicts, or an error (seed %i)', async (seed) => {
     const program = generate(seed);
@@ -144,8 +145,8 @@ describeOnEachDatabase('generated programs', (open, database) => {
   });
 });
 
-describeOnEachDatabase('generated programs with unasked reruns', (open, database) => {
-  const play = usePrograms(open, database, '0.8');
+describeOn([sqlites, allServers], 'generated programs with unasked reruns', (dbms) => {
+  const play = usePrograms(openOn(dbms), dbms.type, '0.8');
 
   it('can show wrong tables without an error', async () => {
     const programs = SEEDS.map(generate).filter(({ form, retry }) => form === 'commitWith' && retry === undefined);

@@ -1,16 +1,17 @@
 /** `commitWith` with TypeORM on real databases: its rows commit if and only if the branches are confirmed. */
 import { AssentClient, AssentUnavailableError } from '@assent/client';
 import { defer } from 'rxjs';
+import { allServers, describeOn, mainServers, sqlites } from '../../../../test/support/databases.js';
 import { until } from '../../../../test/support/until.js';
 import { COMMITTED, store, UNDONE, useCheckout } from '../../test/support/checkout.js';
-import { describeOnEachDialect, describeOnEachServerOfParticipants, type OpenDatabase } from '../../test/support/data-sources.js';
+import { type OpenDatabase, openOn } from '../../test/support/data-sources.js';
 import { FaultyNetwork, gidOf, type NetworkFault } from '../../test/support/generated-handlers/faulty-network.js';
 import { Latch } from '../../test/support/latch.js';
 import { newGid } from '../../test/support/running-service.js';
 import { ignore, Note, reject, Shelf } from '../../test/support/scripted-service.js';
 
-describeOnEachDialect('commitWith', (open, database) => {
-  const { order, ends, service, coordinator } = useCheckout(open, { lockWaitMs: 200 }, { source: { poolSize: 10 } });
+describeOn([sqlites, mainServers], 'commitWith', (dbms) => {
+  const { order, ends, service, coordinator } = useCheckout(openOn(dbms), { lockWaitMs: 200 }, { source: { poolSize: 10 } });
   const client = () => service.app.get(AssentClient);
 
   it('commits its rows with the branches, and returns the value of its work', async () => {
@@ -140,7 +141,7 @@ describeOnEachDialect('commitWith', (open, database) => {
     });
   });
 
-  if (database === 'postgres' || database === 'sqlite')
+  if (dbms.type === 'postgres' || dbms.type === 'sqlite')
     it('throws the error of a deferred constraint', async () => {
       await service.dataSource.query('CREATE TABLE line (sku VARCHAR(80) REFERENCES shelf (sku) DEFERRABLE INITIALLY DEFERRED)');
       const ordered = order((manager) => store(manager).then(() => manager.query("INSERT INTO line VALUES ('coffee')")));
@@ -149,7 +150,8 @@ describeOnEachDialect('commitWith', (open, database) => {
     });
 });
 
-describeOnEachServerOfParticipants('the connection of commitWith', (open, database) => {
+describeOn(allServers, 'the connection of commitWith', (dbms) => {
+  const open = openOn(dbms);
   let network: FaultyNetwork;
   const behindNetwork: OpenDatabase = async (more) => {
     const opened = await open(more);
@@ -192,7 +194,7 @@ describeOnEachServerOfParticipants('the connection of commitWith', (open, databa
     expect(await ends()).toEqual(end);
   });
 
-  if (database !== 'postgres')
+  if (dbms.type !== 'postgres')
     it('has an idle timeout, and returns to its pool without it', async () => {
       const sql = 'SELECT CONNECTION_ID() AS id, CAST(@@SESSION.wait_timeout AS CHAR) AS seconds';
       const [before] = await service.transactions.run((manager) => manager.query<object[]>(sql));

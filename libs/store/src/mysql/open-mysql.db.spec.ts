@@ -1,11 +1,11 @@
 import type { FailpointName } from '@assent/protocol';
 import { aBegin, Node } from '../../../../test/contract/support/rows.js';
-import { createTestDatabase, describeOnMariadb, type TestDatabase } from '../../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb, type TestDatabase } from '../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../test/support/tcp-proxy.js';
 import { openMysql } from './open-mysql.js';
 
 /** A flush that is held up between its fence and the rest, which is possible only while the failpoint is armed. */
-describeOnMariadb('writer.after-fence', () => {
+describeOn(mariadb, 'writer.after-fence', () => {
   let database: TestDatabase;
   let proxy: TcpProxy;
   /** Every packet of flushes that has reached the server. */
@@ -49,7 +49,7 @@ describeOnMariadb('writer.after-fence', () => {
   });
 });
 
-describeOnMariadb('A store on a server', () => {
+describeOn(mariadb, 'A store', () => {
   it('writes nothing between the JSON lines of its process, not even about slow statements', async () => {
     const database = await createTestDatabase();
     const { dataSource, store } = await openMysql({ url: database.url, leaseMs: 5_000, poolSize: 1 });

@@ -1,5 +1,5 @@
 /** MariaDB and PostgreSQL stand in for the other engines, by reporting their versions or by imitating their catalogs. */
-import { describeOnEachServer, describeOnMariadb, describeOnPostgres, type TestServer } from '../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer, postgres, type TestServer } from '../../../../test/support/databases.js';
 import { startMariadb } from '../../../../test/support/mariadb.js';
 import { queryOnce } from '../../../../test/support/sql-connection.js';
 import { inspectDatabase, openTransactionStore } from '../open.js';
@@ -17,14 +17,14 @@ async function withDatabase(server: TestServer, use: (url: string) => Promise<vo
   await use(database.url).finally(() => database.drop());
 }
 
-describeOnMariadb('a coordinator', () => {
+describeOn(mariadb, 'a coordinator', () => {
   it('refuses TiDB before it creates its database', async () => {
     const server = await startMariadb({ args: ['--version=8.0.11-TiDB-v8.5.6'] });
     await expectRefusal(`${server.url}/assent`, 'is TiDB').finally(() => server.stop());
   });
 });
 
-describeOnEachServer('a coordinator', (server) => {
+describeOn([mariadb, mysqlServer], 'a coordinator', (server) => {
   it('refuses a table of its own that has no transactions', () =>
     withDatabase(server, async (url) => {
       await queryOnce(url, 'CREATE TABLE notes (id INT) ENGINE=MyISAM');
@@ -34,7 +34,7 @@ describeOnEachServer('a coordinator', (server) => {
     }));
 });
 
-describeOnPostgres('a coordinator', (server) => {
+describeOn(postgres, 'a coordinator', (server) => {
   it('refuses an unlogged table, a table of Citus, and CockroachDB', () =>
     withDatabase(server, async (url) => {
       await open(url);

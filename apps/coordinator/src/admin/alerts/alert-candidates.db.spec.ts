@@ -1,8 +1,11 @@
-import { describeEveryDatabase } from '../../../../../test/contract/support/opened.js';
+import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { aBegin, anAttention, BEGUN_AT_MS, Node } from '../../../../../test/contract/support/rows.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
 import { AlertCandidates } from './alert-tables.js';
 
-describeEveryDatabase('what is unfinished for too long', (opened, name) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'what is unfinished for too long', (dbms) => {
+  const opened = storeOn(dbms);
+
   it('excludes sagas that sleep', async () => {
     const node = await Node.enter(opened().store, 'a');
     const wakesAtMs = BEGUN_AT_MS + 86_400_000;
@@ -14,13 +17,13 @@ describeEveryDatabase('what is unfinished for too long', (opened, name) => {
   });
 
   // The plans on PostgreSQL are checked in `test/contract/postgres-plans.system.spec.ts`.
-  (name === 'PostgreSQL' ? it.skip : it)('are found without reading ended transactions', async () => {
+  (dbms.type === 'postgres' ? it.skip : it)('are found without reading ended transactions', async () => {
     const { dataSource, store } = opened();
     const node = await Node.enter(store, 'a');
     const ended = Array.from({ length: 400 }, (_, at) => aBegin(`ended-${at}`, null, { status: 'committed' }));
     const begins = [aBegin('driven', node.incarnation), aBegin('due', null, { dueAtMs: 1 }), aBegin('parked', null)];
     await node.commit({ begins: [...ended, ...begins], attention: [{ gid: 'parked', rows: [anAttention()] }] });
-    if (name !== 'SQLite') await dataSource.query('ANALYZE TABLE global_transaction');
+    if (dbms.type !== 'sqlite') await dataSource.query('ANALYZE TABLE global_transaction');
     const asked: (readonly [string, unknown[]])[] = [];
     const { logger } = dataSource;
     const noting = { ...logger, logQuery: (sql: string, values: unknown[] = []) => void asked.push([sql, values]) };
@@ -31,9 +34,9 @@ describeEveryDatabase('what is unfinished for too long', (opened, name) => {
 
     const indexes: string[] = [];
     for (const [sql, values] of asked) {
-      const explain = name === 'SQLite' ? `EXPLAIN QUERY PLAN ${sql}` : `EXPLAIN FORMAT=TRADITIONAL ${sql}`;
+      const explain = dbms.type === 'sqlite' ? `EXPLAIN QUERY PLAN ${sql}` : `EXPLAIN FORMAT=TRADITIONAL ${sql}`;
       const steps = await dataSource.query<Record<string, unknown>[]>(explain, values);
-      const texts = steps.map((step) => (name === 'SQLite' ? String(step.detail) : `${String(step.table)} ${String(step.key)}`));
+      const texts = steps.map((step) => (dbms.type === 'sqlite' ? String(step.detail) : `${String(step.table)} ${String(step.key)}`));
       indexes.push(texts.find((text) => /\bt\b/.test(text)) ?? '');
     }
     expect(indexes).toEqual(

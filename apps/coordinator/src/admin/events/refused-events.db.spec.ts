@@ -1,5 +1,5 @@
 import { type OpenedStore, RefusedEventEntity } from '@assent/store';
-import { describeOnServersInMatrix } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { emptyStore, type Ground } from '../../../../../test/support/empty-store.js';
 import { auditEntry, searchAudit } from '../../rest/audit-log.js';
 import { type EventAction, RefusedEvents } from './events.feature.js';
@@ -76,4 +76,4 @@ function behaviour(ground: Ground): void {
 
 describe('Refused events on SQLite', () => behaviour('SQLite'));
 
-describeOnServersInMatrix('Refused events', behaviour);
+describeOn(inMatrix(mariadb, mysqlServer), 'Refused events', behaviour);

@@ -1,7 +1,8 @@
 /** From what the engines of two nodes report, through the table `minute`, to the responses about flows. */
 import type { Refusal } from '@assent/protocol';
 import { aBranch, aCall, aView, monitorAt } from '../../../../../libs/observability/test/views.js';
-import { describeEveryDatabase } from '../../../../../test/contract/support/opened.js';
+import { storeOn } from '../../../../../test/contract/support/opened.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
 import type { EngineHandle, Observers, StoreHandle } from '../../rest/handles.js';
 import { MINUTE_MS, Minutes } from '../participants/node-reports.js';
 import { flowsBody } from './flow-body.js';
@@ -63,7 +64,9 @@ async function shown(period: 'recent' | 'day' = 'recent') {
 
 const state = async () => (await shown()).items[0]?.state;
 
-describeEveryDatabase('A flow', (opened) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'A flow', (dbms) => {
+  const opened = storeOn(dbms);
+
   beforeEach(() => {
     nowMs = START_MS;
     minutes = new Minutes(opened().dataSource);

@@ -1,8 +1,9 @@
 /** How a job waits for suspended calls, keeps its rate, and reads the results of other nodes. */
 import { type Attention } from '@assent/protocol';
 import { type OpenedStore } from '@assent/store';
-import { describeEveryDatabaseInMatrix } from '../../../../../test/contract/support/opened.js';
+import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { anAudit } from '../../../../../test/contract/support/rows.js';
+import { describeOn, inMatrix, sqlite, storeServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import type { AccessControl } from '../../rest/access/index.js';
 import { ApiError } from '../../rest/errors.js';
@@ -44,7 +45,8 @@ function aRunner({ dataSource, store }: OpenedStore, attention: ReadonlyMap<stri
   return { runner, requested, seen };
 }
 
-describeEveryDatabaseInMatrix('A job that retries suspended transactions', (opened) => {
+describeOn([sqlite, inMatrix(storeServers)], 'A job that retries suspended transactions', (dbms) => {
+  const opened = storeOn(dbms);
   let jobs: JobTable;
   beforeEach(async () => {
     jobs = new JobTable(opened().dataSource);
@@ -93,7 +95,8 @@ describeEveryDatabaseInMatrix('A job that retries suspended transactions', (open
   });
 });
 
-describeEveryDatabaseInMatrix('a job', (opened) => {
+describeOn([sqlite, inMatrix(storeServers)], 'a job', (dbms) => {
+  const opened = storeOn(dbms);
   let jobs: JobTable;
 
   /** Seven transactions of a job in this state. */

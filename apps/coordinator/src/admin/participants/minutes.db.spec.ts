@@ -1,10 +1,13 @@
-import { describeEveryDatabase } from '../../../../../test/contract/support/opened.js';
+import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../../../test/contract/support/rows.js';
+import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
 import { drivingNodes, latestOfOthers, Minutes, readDrivingNodes } from './node-reports.js';
 
 const MINUTE_MS = 60_000;
 
-describeEveryDatabase('what nodes do by the minute', (opened, name) => {
+describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'what nodes do by the minute', (dbms) => {
+  const opened = storeOn(dbms);
+
   it('is replaced within a minute, and forgotten', async () => {
     const minutes = new Minutes(opened().dataSource);
     for (const body of ['{"committed":1}', '{"committed":2}']) await minutes.write({ atMs: MINUTE_MS, node: '7', body });
@@ -27,20 +30,20 @@ describeEveryDatabase('what nodes do by the minute', (opened, name) => {
   });
 
   // The plans on PostgreSQL are checked in `test/contract/postgres-plans.system.spec.ts`.
-  (name === 'PostgreSQL' ? it.skip : it)('comes with the transactions that each node drives', async () => {
+  (dbms.type === 'postgres' ? it.skip : it)('comes with the transactions that each node drives', async () => {
     const node = await Node.enter(opened().store, 'a');
     const final = Array.from({ length: 400 }, (_, at) => aBegin(`final-${at}`, null, { status: 'committed' }));
     await node.commit({ begins: [...final, aBegin('driven', node.incarnation)] });
     expect(await readDrivingNodes(opened().dataSource, 0)).toMatchObject([{ name: 'a', state: 'alive', transactions: 1 }]);
-    if (name === 'MariaDB') await opened().dataSource.query('ANALYZE TABLE global_transaction');
+    if (dbms.type === 'mariadb') await opened().dataSource.query('ANALYZE TABLE global_transaction');
     for (const [statement, parameters] of [
       [drivingNodes(opened().dataSource), [0]],
       [latestOfOthers, [0, '1']],
     ] as const) {
-      const explain = name === 'SQLite' ? 'EXPLAIN QUERY PLAN' : 'EXPLAIN';
+      const explain = dbms.type === 'sqlite' ? 'EXPLAIN QUERY PLAN' : 'EXPLAIN';
       const steps = await opened().dataSource.query<Record<string, unknown>[]>(`${explain} ${statement}`, [...parameters]);
       const scans = steps.filter(({ detail, table, key }) =>
-        name === 'SQLite' ? /^SCAN (g|m)\b/.test(String(detail)) : /^(g|m)$/.test(String(table)) && key === null,
+        dbms.type === 'sqlite' ? /^SCAN (g|m)\b/.test(String(detail)) : /^(g|m)$/.test(String(table)) && key === null,
       );
       expect(scans).toEqual([]);
     }

@@ -2,8 +2,9 @@
 import { RetentionMetrics } from '@assent/observability';
 import { LeaderLeases } from '@assent/store';
 import { Registry } from 'prom-client';
-import { describeEveryDatabaseInMatrix } from '../../../../../test/contract/support/opened.js';
+import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../../../test/contract/support/rows.js';
+import { describeOn, inMatrix, sqlite, storeServers } from '../../../../../test/support/databases.js';
 import type { Configuration } from '../../configuration/index.js';
 import { auditEntry, searchAudit } from '../../rest/audit-log.js';
 import { StoreHandle } from '../../rest/handles.js';
@@ -14,7 +15,9 @@ import { RetentionTask } from './retention-task.js';
 
 const DAY_MS = 86_400_000;
 
-describeEveryDatabaseInMatrix('A node whose clock is 40 days ahead', (opened) => {
+describeOn([sqlite, inMatrix(storeServers)], 'A node whose clock is 40 days ahead', (dbms) => {
+  const opened = storeOn(dbms);
+
   it('deletes nothing that is younger than its retention', async () => {
     const nowMs = Date.now();
     const { dataSource } = opened();
@@ -39,7 +42,8 @@ describeEveryDatabaseInMatrix('A node whose clock is 40 days ahead', (opened) =>
   });
 });
 
-describeEveryDatabaseInMatrix('Retention with a backlog', (opened, name) => {
+describeOn([sqlite, inMatrix(storeServers)], 'Retention with a backlog', (dbms) => {
+  const opened = storeOn(dbms);
   const retention = { retentionMs: 30 * DAY_MS, keepFinishedMs: 7 * DAY_MS, keepAuditMs: null, keepJobsMs: 30 * DAY_MS };
   const aTask = (registry = new Registry()) =>
     new RetentionTask(new StoreHandle().open(opened()), { retention } as Configuration, new RetentionMetrics(registry), console);
@@ -70,7 +74,7 @@ describeEveryDatabaseInMatrix('Retention with a backlog', (opened, name) => {
     expect(await opened().dataSource.query('SELECT gid FROM transaction_tag')).toEqual([{ gid: 'kept' }]);
   });
 
-  (name === 'SQLite' ? it : it.skip)('deletes more than a million transactions in one round', async () => {
+  (dbms.type === 'sqlite' ? it : it.skip)('deletes more than a million transactions in one round', async () => {
     let left = 1_001_000;
     jest.spyOn(LeaderLeases.prototype, 'take').mockResolvedValue(true);
     jest.spyOn(performance, 'now').mockReturnValue(0);

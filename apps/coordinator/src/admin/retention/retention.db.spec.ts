@@ -1,13 +1,13 @@
 import { inChunks, type OpenedStore, openTransactionStore } from '@assent/store';
 import { begin } from '../../../../../libs/store/src/mysql/sql/transactions.js';
 import { aBegin, bits63 } from '../../../../../test/contract/support/rows.js';
-import { createTestDatabase, describeOnMariadb, type TestDatabase } from '../../../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb, type TestDatabase } from '../../../../../test/support/databases.js';
 import { Retention } from './retention.js';
 
 const BATCH = 100;
 const EVENTS = 20_000;
 
-describeOnMariadb('a batch of the retention', () => {
+describeOn(mariadb, 'a batch of the retention', () => {
   let database: TestDatabase;
   let opened: OpenedStore;
 

@@ -2,7 +2,7 @@
 import { Controller, Post } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { request } from 'undici';
-import { describeOnPostgres } from '../../../../../test/support/databases.js';
+import { describeOn, postgres } from '../../../../../test/support/databases.js';
 import { Latch } from '../../../test/support/latch.js';
 import { callAt, openPlainPool } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';
@@ -13,7 +13,7 @@ class Step {
   @Action() action() {}
 }
 
-describeOnPostgres('a pool that ends in onModuleDestroy', (server) => {
+describeOn(postgres, 'a pool that ends in onModuleDestroy', (server) => {
   it('serves steps until the requests of the application are answered', async () => {
     const plain = await openPlainPool(server);
     const [arrived, ending] = [new Latch(), new Latch()];

@@ -4,7 +4,7 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { type OpenedDatabase, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { buildService, KEY } from '../../../test/support/running-service.js';
 import { HoldSeat } from '../../../test/support/test-service.js';
@@ -293,7 +293,7 @@ describe('starting a participant', () => {
   });
 });
 
-describeOnEachServer('booting a participant', (server) => {
+describeOn([mariadb, mysqlServer], 'booting a participant', (server) => {
   it('warns of tables in which a refused branch would keep its changes', async () => {
     const database = await openOn(server)();
     const dataSource = await new DataSource(database.options).initialize();

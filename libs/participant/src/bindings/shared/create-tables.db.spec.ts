@@ -6,8 +6,8 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { DataSource, type DataSourceOptions } from 'typeorm';
-import { describeOnEachServer, describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
-import { describeOnEachDatabase } from '../../../test/support/data-sources.js';
+import { allServers, describeOn, sqlites, type TestServer } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { keptLog, type Sql } from '../../../test/support/plain-pools.js';
 import { OutboxModule, OutcomesModule, ParticipantModule, type ParticipantSetup } from '../../index.js';
 import { createParticipant, guardPool, poolDatabase } from '../standalone/index.js';
@@ -41,8 +41,7 @@ function onPool(server: TestServer): void {
   });
 }
 
-describeOnEachServer('createTables on a pool', onPool);
-describeOnPostgres('createTables on a pool', onPool);
+describeOn(allServers, 'createTables on a pool', onPool);
 
 async function startAndStop(options: DataSourceOptions, more: Pick<ParticipantSetup, 'defaults'> = {}): Promise<void> {
   const ours = [
@@ -58,7 +57,9 @@ async function startAndStop(options: DataSourceOptions, more: Pick<ParticipantSe
   await app.close();
 }
 
-describeOnEachDatabase('createTables with TypeORM', (open, database) => {
+describeOn([sqlites, allServers], 'createTables with TypeORM', (dbms) => {
+  const open = openOn(dbms);
+
   it("runs and records the library's migrations, and none of the application's", async () => {
     const { options, drop } = await open({ migrationsRun: false });
     await expectRefusalInProduction(() => startAndStop(options));
@@ -66,7 +67,7 @@ describeOnEachDatabase('createTables with TypeORM', (open, database) => {
     await expectRefusalInProduction(() => startAndStop(options, { defaults: '0.9' }), 'Production');
     expect(warn).toHaveBeenCalledWith(expect.stringContaining('NODE_ENV is "Production"'));
     // Two SQLite connections of one process would block each other.
-    await Promise.all(Array.from({ length: database === 'sqlite' ? 1 : 2 }, () => startAndStop(options)));
+    await Promise.all(Array.from({ length: dbms.type === 'sqlite' ? 1 : 2 }, () => startAndStop(options)));
     const dataSource = await new DataSource(options).initialize();
     const pending = await dataSource.runMigrations().finally(() => dataSource.destroy());
     expect(pending.map(({ name }) => name)).toEqual(['CreateEffects1764000000001']);

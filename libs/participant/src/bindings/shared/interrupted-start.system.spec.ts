@@ -5,12 +5,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { DataSource } from 'typeorm';
-import {
-  describeOnFurtherServersInMatrix,
-  describeOnPostgres,
-  type TestDatabase,
-  type TestServer,
-} from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { keptLog, type Sql } from '../../../test/support/plain-pools.js';
 import { OutboxModule, OutcomesModule, ParticipantModule } from '../../index.js';
@@ -86,7 +81,5 @@ function starts(server: TestServer, live: Life): void {
   });
 }
 
-for (const describeOn of [describeOnFurtherServersInMatrix, describeOnPostgres]) {
-  describeOn('a start on a pool', (server) => starts(server, onPool));
-  describeOn('a start with TypeORM', (server) => starts(server, withTypeOrm));
-}
+describeOn(mainServers, 'a start on a pool', (server) => starts(server, onPool));
+describeOn(mainServers, 'a start with TypeORM', (server) => starts(server, withTypeOrm));

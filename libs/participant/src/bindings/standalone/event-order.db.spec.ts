@@ -1,7 +1,7 @@
 /** A strict standalone participant keeps the order of its events on NATS, with a plain pool as its database client. */
 import { jetstream } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { describeOnPostgres, describeOnServersInMatrix, type TestServer, testServers } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, postgres, type TestServer } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../../../test/support/until.js';
 import { keptLog, openPlainPool } from '../../../test/support/plain-pools.js';
@@ -62,6 +62,6 @@ describeOnNats('a strict standalone participant', () => {
     });
   }
 
-  describeOnServersInMatrix('on NATS', onServer, testServers);
-  describeOnPostgres('on NATS', onServer);
+  describeOn(inMatrix(mariadb, mysqlServer), 'on NATS', onServer);
+  describeOn(postgres, 'on NATS', onServer);
 });

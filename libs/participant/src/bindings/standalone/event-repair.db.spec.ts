@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { runCommand } from '../../../../../test/support/coordinator/run-command.js';
-import { describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, postgres, type TestServer } from '../../../../../test/support/databases.js';
 import { describeOnNats, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../../../test/support/until.js';
 import { keptLog, openPlainPool } from '../../../test/support/plain-pools.js';
@@ -64,7 +64,7 @@ async function withHeldKeys(server: TestServer) {
 }
 
 describeOnNats('assent dead-letters', () => {
-  describeOnPostgres('with held keys', (server) => {
+  describeOn(postgres, 'with held keys', (server) => {
     it.each([
       [['replay', '--all', '--late'], 'Replayed: 1. Failed: 0.', ['b1']],
       [['discard', '--all', '--late', '--reason', 'obsolete'], 'Discarded: 1.', []],

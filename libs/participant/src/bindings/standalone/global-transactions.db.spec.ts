@@ -1,11 +1,11 @@
 /** The methods that start global transactions in a service without Nest. */
 import { AssentClient } from '@assent/client';
 import { TestCoordinator } from '@assent/testing';
-import { describeOnMariadb, mariadb } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb } from '../../../../../test/support/databases.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { createParticipant, type Participant } from './index.js';
 
-describeOnMariadb('a global transaction without Nest', () => {
+describeOn(mariadb, 'a global transaction without Nest', () => {
   const coordinator = new TestCoordinator({ 'stock.reserve': () => undefined }, { handlerTimeoutMs: 60_000 });
   const logger = keptLog();
   let own: PlainPool;

@@ -1,7 +1,7 @@
 /** The handles of a standalone participant. The marked lines must not compile. */
 import { TestCoordinator } from '@assent/testing';
 import { z } from 'zod';
-import { describeOnPostgres } from '../../../../../test/support/databases.js';
+import { describeOn, postgres } from '../../../../../test/support/databases.js';
 import { keptLog, openPlainPool, type PlainPool } from '../../../test/support/plain-pools.js';
 import { type AnyContracts, BusinessRejection, type ContractOf, createParticipant, move, placesOf, type SagaContext } from './index.js';
 
@@ -68,7 +68,7 @@ export async function mistakes({ take, sell, hold, pack, approve }: Shop, saga: 
   await approve.signal('g', 'ok');
 }
 
-describeOnPostgres('handles', (server) => {
+describeOn(postgres, 'handles', (server) => {
   let pool: PlainPool;
   let opened: Shop;
   beforeAll(async () => {

@@ -2,7 +2,7 @@
 
 import { Registry } from 'prom-client';
 import { z } from 'zod';
-import { describeOnStoreServers } from '../../../../../test/support/databases.js';
+import { describeOn, storeServers } from '../../../../../test/support/databases.js';
 import { Latch } from '../../../test/support/latch.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { type CallWords, KEY, newGid } from '../../../test/support/running-service.js';
@@ -18,7 +18,7 @@ const stock = placesOf('stock', {
 const wallets = placesOf('wallet', { columns: ['balance', 'points'], refuse: 'NO_FUNDS' });
 const Line = z.object({ sku: z.string(), n: z.number() });
 
-describeOnStoreServers('a standalone participant', (server) => {
+describeOn(storeServers, 'a standalone participant', (server) => {
   const time = server.type === 'postgres' ? 'TIMESTAMP(3)' : 'DATETIME(3)';
   const recorded: object[] = [];
   const logger = keptLog();

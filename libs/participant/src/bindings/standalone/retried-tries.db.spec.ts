@@ -1,14 +1,14 @@
 /** The TCC branches that a local transaction adds before a conflict makes it run again. */
 import { AssentClient } from '@assent/client';
 import { aBranch, aTransaction, ScriptedCoordinator } from '@assent/testing';
-import { describeOnPostgres } from '../../../../../test/support/databases.js';
+import { describeOn, postgres } from '../../../../../test/support/databases.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../../test/support/plain-pools.js';
 import { createParticipant } from './index.js';
 
 const CONFLICT = "DO $$ BEGIN RAISE EXCEPTION 'in the way' USING ERRCODE = '40001'; END $$";
 
-describeOnPostgres('a local transaction inside a global one', (server) => {
+describeOn(postgres, 'a local transaction inside a global one', (server) => {
   const coordinator = new ScriptedCoordinator();
   let plain: PlainPool;
   let shop: ReturnType<typeof createParticipant<Sql>>;

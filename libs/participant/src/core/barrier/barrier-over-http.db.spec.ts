@@ -1,9 +1,10 @@
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { barrierSuite } from '../../../test/support/barrier-suite.js';
-import { describeOnEachDatabaseInMatrix } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { runService } from '../../../test/support/running-service.js';
 
-describeOnEachDatabaseInMatrix('a branch behind the barrier, called over HTTP', (open) =>
-  barrierSuite(open, {
+describeOn([sqlites, inMatrix(allServers)], 'a branch behind the barrier, called over HTTP', (dbms) =>
+  barrierSuite(openOn(dbms), {
     start: async (database) => runService(await database()),
     busy: { status: 425, body: { code: 'still_running' } },
   }),

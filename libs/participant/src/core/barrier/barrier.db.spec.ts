@@ -1,7 +1,7 @@
 import type { DataSource, EntityManager } from 'typeorm';
-import { describeOnEachServer, describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, sqlites, type TestServer } from '../../../../../test/support/databases.js';
 import { aCall, answer, DAY_MS, effectOf, effectsOf, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabase, openDataSource, openOn } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
@@ -11,7 +11,8 @@ import { SqlBarrierRows } from '../sql/index.js';
 
 const codes = (answers: readonly BarrierAnswer[]) => answers.map((given) => (given.kind === 'rejected' ? given.code : given.kind));
 
-describeOnEachDatabase('the barrier', (open, database) => {
+describeOn([sqlites, allServers], 'the barrier', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let failures: number[];
@@ -23,7 +24,7 @@ describeOnEachDatabase('the barrier', (open, database) => {
     const logger = { logQueryError, logQuery: quiet, logQuerySlow: quiet, logSchemaBuild: quiet, logMigration: quiet, log: quiet };
     ({ dataSource, close } = await openDataSource(open, {
       logger,
-      ...(!['sqlite', 'postgres'].includes(database) && { isolationLevel: 'REPEATABLE READ' }),
+      ...(!['sqlite', 'postgres'].includes(dbms.type) && { isolationLevel: 'REPEATABLE READ' }),
     }));
   });
   afterAll(() => close());
@@ -170,7 +171,7 @@ describeOnEachDatabase('the barrier', (open, database) => {
   const isolated = ['under snapshot isolation, which makes it run again', 'SET SESSION innodb_snapshot_isolation = ON', 2] as const;
 
   // Only MariaDB has snapshot isolation.
-  it.each(database === 'mariadb' ? [readFirst, isolated] : [readFirst])(
+  it.each(dbms.type === 'mariadb' ? [readFirst, isolated] : [readFirst])(
     'sees in a cancel the writes of a try that committed after the snapshot, %s',
     async (_how, before, runs) => {
       const snapshot = new Latch();
@@ -180,11 +181,11 @@ describeOnEachDatabase('the barrier', (open, database) => {
       await snapshot.opened;
       const tried = answer(newBarrier(dataSource), aCall('try', gid));
       // SQLite has one transaction at a time: there the try waits for the cancel.
-      if (database !== 'sqlite') await tried;
+      if (dbms.type !== 'sqlite') await tried;
       go.open();
       expect((await cancel).kind).toBe('succeeded');
-      expect(codes([await tried])).toEqual([database !== 'sqlite' ? 'succeeded' : 'rolled_back']);
-      expect(await effectsOf(dataSource, gid)).toEqual(database !== 'sqlite' ? ['try', 'cancel'] : []);
+      expect(codes([await tried])).toEqual([dbms.type !== 'sqlite' ? 'succeeded' : 'rolled_back']);
+      expect(await effectsOf(dataSource, gid)).toEqual(dbms.type !== 'sqlite' ? ['try', 'cancel'] : []);
       expect(reads()).toBe(runs);
     },
   );
@@ -389,5 +390,4 @@ const underIsolation = (server: TestServer) => {
     },
   );
 };
-describeOnEachServer('the barrier', underIsolation);
-describeOnPostgres('the barrier', underIsolation);
+describeOn(allServers, 'the barrier', underIsolation);

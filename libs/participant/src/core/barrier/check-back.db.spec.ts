@@ -1,9 +1,12 @@
 /** The check-back of a two-phase message against the local transaction of its initiator (docs/internals/machine.md#check-back). */
-import { describeOnEachDatabaseInMatrix } from '../../../test/support/data-sources.js';
+
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 
-describeOnEachDatabaseInMatrix('the check-back of a message', (open, database) => {
+describeOn([sqlites, inMatrix(allServers)], 'the check-back of a message', (dbms) => {
+  const open = openOn(dbms);
   let service: RunningService;
   let gid: string;
 
@@ -39,7 +42,7 @@ describeOnEachDatabaseInMatrix('the check-back of a message', (open, database) =
     await written.opened;
     const checked = check();
     // SQLite runs one local transaction after the other; servers answer after a lock wait.
-    if (database !== 'sqlite') expect((await checked).status).toBe(425);
+    if (dbms.type !== 'sqlite') expect((await checked).status).toBe(425);
     latch.open();
     await sent;
     await checked;

@@ -1,5 +1,6 @@
 import { DataSource } from 'typeorm';
-import { describeOnGalera } from '../../../../../test/support/clusters.js';
+import { galera } from '../../../../../test/support/clusters.js';
+import { describeOn } from '../../../../../test/support/databases.js';
 import { type GaleraCluster, startGalera } from '../../../../../test/support/galera.js';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
@@ -11,7 +12,7 @@ const BRANCHES = 200;
 const TOGETHER = 10;
 
 /** A part of `npm run faults -- --cluster`, with a cluster of its own. */
-describeOnGalera('two instances of a participant whose database nodes die', () => {
+describeOn(galera, 'two instances of a participant whose database nodes die', () => {
   let cluster: GaleraCluster;
   let dataSources: DataSource[] = [];
 

@@ -1,6 +1,7 @@
 import { initiatorBranch } from '@assent/protocol';
 import { DataSource, type EntityManager } from 'typeorm';
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
+import { describeOn } from '../../../../../test/support/databases.js';
 import { aCall, answer, effectOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
@@ -14,7 +15,7 @@ const PAIRS = 40;
 const TOGETHER = 10;
 const POOL_SIZE = 20;
 
-describeOnGalera('two instances of a participant, each on its own node of a Galera cluster,', () => {
+describeOn(galera, 'two instances of a participant at different nodes', () => {
   let database: ClusterDatabase;
   const dataSources: DataSource[] = [];
   let here: Barrier;

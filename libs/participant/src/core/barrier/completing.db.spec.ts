@@ -1,13 +1,15 @@
 import type { DataSource } from 'typeorm';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, effectsOf, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { BarrierBusy, LocalTransactions, OutsideTransactionError, SqlBarrierStore } from '../../index.js';
 
-describeOnEachDatabaseInMatrix('the completion of a pending branch', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'the completion of a pending branch', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;

@@ -1,10 +1,10 @@
 import type { DataSource } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { aCall, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 
-describeOnEachServer('a call whose local transaction meets others', (server) => {
+describeOn([mariadb, mysqlServer], 'a call whose local transaction meets others', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

@@ -1,8 +1,9 @@
 /** Checks the state at each failpoint of the barrier as `libs/protocol/src/failpoints.ts` promises it. */
 import type { FailpointName, Failpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, answer, DAY_MS, effectsOf, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { Barrier, LocalTransactions, SqlBarrierStore } from '../../index.js';
 
@@ -21,7 +22,8 @@ function cutAt(name: FailpointName, at = 1): Failpoints {
   };
 }
 
-describeOnEachDatabaseInMatrix('a participant that crashes', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'a participant that crashes', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;

@@ -2,14 +2,14 @@
 
 import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { describeOnMysql } from '../../../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../../../test/support/databases.js';
 import { startMysql } from '../../../../../test/support/mysql.js';
 import type { SqlServer } from '../../../../../test/support/sql-server.js';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { storageOf } from '../../databases/typeorm/storage.js';
 
-describeOnMysql('a service on a member of a cluster', () => {
+describeOn(mysqlServer, 'a service on a member of a cluster', () => {
   let server: SqlServer;
   let dataSource: DataSource;
   let admin: mysql.Connection;

@@ -1,7 +1,7 @@
 /** Which calls go ahead of the queue when all connections are taken. */
 import { commitBranch } from '@assent/protocol';
 import { DataSource } from 'typeorm';
-import { describeOnMariadb, describeOnPostgres, mariadb, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, postgres, type TestServer } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, DAY_MS, NOW_MS } from '../../../test/support/barriers.js';
 import { Latch } from '../../../test/support/latch.js';
@@ -170,6 +170,6 @@ function suite(server: TestServer, client: 'TypeORM' | 'a guarded pool'): void {
 }
 
 for (const client of ['TypeORM', 'a guarded pool'] as const) {
-  describeOnMariadb(`a service on ${client} whose connections are all taken`, () => suite(mariadb, client));
-  describeOnPostgres(`a service on ${client} whose connections are all taken`, (server) => suite(server, client));
+  describeOn(mariadb, `a service on ${client} whose connections are all taken`, () => suite(mariadb, client));
+  describeOn(postgres, `a service on ${client} whose connections are all taken`, (server) => suite(server, client));
 }

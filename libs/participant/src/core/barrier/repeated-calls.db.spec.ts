@@ -1,10 +1,12 @@
 import type { DataSource } from 'typeorm';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, answer, effectsOf, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { BusinessRejection } from '../../index.js';
 
-describeOnEachDatabaseInMatrix('a transaction that a coordinator has lost and receives again', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'a transaction that a coordinator has lost and receives again', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;

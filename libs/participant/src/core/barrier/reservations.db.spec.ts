@@ -1,10 +1,12 @@
 import type { DataSource } from 'typeorm';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabaseInMatrix, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { countOpenReservations } from '../../index.js';
 
-describeOnEachDatabaseInMatrix('open reservations', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'open reservations', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

@@ -1,9 +1,10 @@
 /** A pool whose connections are all in use for longer than the library waits for one. */
 
 import type { DataSource, DataSourceOptions, QueryRunner } from 'typeorm';
+import { allServers, describeOn } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureConsole } from '../../../../../test/support/warnings.js';
-import { describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { runTeaShop, StockItem } from '../../../test/support/tea-shop.js';
 import type { RunnerDialect } from '../../databases/typeorm/runner-session.js';
@@ -22,7 +23,9 @@ async function occupy(dataSource: DataSource): Promise<QueryRunner[]> {
 
 const release = (runners: readonly QueryRunner[]) => Promise.all(runners.map((runner) => runner.release()));
 
-describeOnEachServerOfParticipants('a busy pool', (open) => {
+describeOn(allServers, 'a busy pool', (dbms) => {
+  const open = openOn(dbms);
+
   it('has all its connections after declared confirms have waited for it in vain', async () => {
     const shop = await runTeaShop((more) => open({ ...more, poolSize: POOL_SIZE } as Partial<DataSourceOptions>));
     const { dataSource } = shop;

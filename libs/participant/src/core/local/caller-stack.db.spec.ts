@@ -1,8 +1,8 @@
 /** The frames of an SQL error that the log and the console show. */
 import { thrownOf } from '@assent/context';
 import type { EntityManager } from 'typeorm';
-import { describeOnPostgres } from '../../../../../test/support/databases.js';
-import { describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, postgres, sqlites } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { keptLog, openPlainPool } from '../../../test/support/plain-pools.js';
 import { KEY } from '../../../test/support/running-service.js';
 import { Shelf, TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
@@ -14,7 +14,9 @@ async function restock(send: () => Promise<unknown>): Promise<void> {
 
 const framesOf = (failing: Promise<unknown>) => failing.catch((error: unknown) => thrownOf(error).stack?.join('\n'));
 
-describeOnEachDialect('the stack of an SQL error', (open) => {
+describeOn([sqlites, mainServers], 'the stack of an SQL error', (dbms) => {
+  const open = openOn(dbms);
+
   describe.each([{}, TRANSACTIONAL])('with the options %j', (options) => {
     const service = useScriptedService(open, options);
     const writerFor = (manager: EntityManager) => (options === TRANSACTIONAL ? service.dataSource.manager : manager);
@@ -31,7 +33,7 @@ describeOnEachDialect('the stack of an SQL error', (open) => {
   });
 });
 
-describeOnPostgres('the stack of an SQL error on a guarded pool', (server) => {
+describeOn(postgres, 'the stack of an SQL error on a guarded pool', (server) => {
   it('shows the function that awaits the statement', async () => {
     const plain = await openPlainPool(server);
     const participant = createParticipant({ name: 'shop', keys: KEY, database: plain.database, logger: keptLog() });

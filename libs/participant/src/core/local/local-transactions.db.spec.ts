@@ -1,10 +1,10 @@
 import { BusinessRejection, RepeatableWorkError, refuseInRepeatableWork } from '@assent/context';
 import { type DataSource, type EntityManager, EntitySchema, type QueryRunner } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, mariadb, mysqlServer, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, answer, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabase, openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
@@ -19,7 +19,8 @@ import {
 const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name: { type: 'varchar', primary: true } } });
 captureWarnings('its work runs again', 'tried to write after the rollback');
 
-describeOnEachDatabase('a local transaction', (open) => {
+describeOn([sqlites, allServers], 'a local transaction', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let transactions: LocalTransactions;
   let close: () => Promise<void>;
@@ -225,7 +226,7 @@ describeOnEachDatabase('a local transaction', (open) => {
   });
 });
 
-describeOnEachServer('local transactions', (server) => {
+describeOn([mariadb, mysqlServer], 'local transactions', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

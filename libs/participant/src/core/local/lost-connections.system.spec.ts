@@ -1,7 +1,7 @@
 /** Connections that look open but are unusable: dropped by a firewall, or connected to a server that is no longer the primary. */
 import type { Pool } from 'mysql2';
 import { DataSource, type DataSourceOptions, type Driver, type EntityManager } from 'typeorm';
-import { describeOnFurtherServersInMatrix, type TestDatabase } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, type TestDatabase } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, answer, effectsOf, newBarrier } from '../../../test/support/barriers.js';
@@ -13,7 +13,7 @@ import { BusinessRejection, CommitFailedError, LocalTransactions, outboxMigratio
 
 const POOL_SIZE = 4;
 
-describeOnFurtherServersInMatrix('a local transaction', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'a local transaction', (server) => {
   let database: TestDatabase;
   let proxy: TcpProxy;
   let options: DataSourceOptions;

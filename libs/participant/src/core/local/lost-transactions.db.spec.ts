@@ -1,7 +1,8 @@
 /** Statements that end the local transaction in which they run, or change its session: most are not sent, and the others are detected. */
 import type { DataSource } from 'typeorm';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, answer, effectOf, effectsOf, heldRows, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { BusinessRejection, LocalTransactions, StatementForbiddenError, TransactionLostError } from '../../index.js';
@@ -53,7 +54,8 @@ describe('the text of a statement', () => {
   });
 });
 
-describeOnEachDatabase('a statement that would end its local transaction or affect later ones', (open, database) => {
+describeOn([sqlites, allServers], 'a statement that would end its local transaction or affect later ones', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let gid: string;
@@ -88,9 +90,9 @@ describeOnEachDatabase('a statement that would end its local transaction or affe
   it('fails after an error with which the database has rolled everything back', async () => {
     await dataSource.query('INSERT INTO seat (name) VALUES (?)', [gid]);
     const failing =
-      database === 'sqlite'
+      dbms.type === 'sqlite'
         ? `INSERT OR ROLLBACK INTO seat (name) VALUES ('${gid}')`
-        : database === 'postgres'
+        : dbms.type === 'postgres'
           ? `INSERT INTO seat (name) VALUES ('${gid}')`
           : "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1206, MESSAGE_TEXT = 'no memory for locks'";
     const run = LocalTransactions.of(dataSource).run(async (manager) => {
@@ -101,9 +103,9 @@ describeOnEachDatabase('a statement that would end its local transaction or affe
     expect(await effectsOf(dataSource, gid)).toEqual([]);
   });
 
-  if (database === 'sqlite') return;
+  if (dbms.type === 'sqlite') return;
 
-  if (database === 'postgres') {
+  if (dbms.type === 'postgres') {
     it('cannot be a commit inside a procedure', async () => {
       await dataSource.query("CREATE PROCEDURE keep_day() LANGUAGE sql AS $$ INSERT INTO effect VALUES ('day', 'b', 'kept') $$");
       await dataSource.query('CREATE PROCEDURE close_day() LANGUAGE plpgsql AS $$ BEGIN COMMIT; END $$');

@@ -1,7 +1,7 @@
 /** Transactions that the server ends without saying so, with TypeORM. The other clients are in test/clients. */
 import { DataSource, type EntityManager } from 'typeorm';
-import { createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
-import { describeOnEachServer, describeOnMariadb } from '../../../../../test/support/databases.js';
+import { createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { startMariadb } from '../../../../../test/support/mariadb.js';
 import { administer } from '../../../../../test/support/mysql-client.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
@@ -97,7 +97,7 @@ describe('a string of statements', () => {
   });
 });
 
-describeOnEachServer('a local transaction on a single server', (server) => {
+describeOn([mariadb, mysqlServer], 'a local transaction on a single server', (server) => {
   useDatabase(() => server.createDatabase());
 
   it('sends nothing but its own statements', async () => {
@@ -176,7 +176,7 @@ describeOnEachServer('a local transaction on a single server', (server) => {
   });
 });
 
-describeOnMariadb('a branch on a server with innodb_rollback_on_timeout', () => {
+describeOn(mariadb, 'a branch on a server with innodb_rollback_on_timeout', () => {
   useDatabase(async () => {
     const server = await startMariadb({ args: ['--innodb-rollback-on-timeout'] });
     await administer(server.url, 'CREATE DATABASE shop');
@@ -191,7 +191,7 @@ describeOnMariadb('a branch on a server with innodb_rollback_on_timeout', () => 
   });
 });
 
-describeOnGalera('a local transaction on Galera', () => {
+describeOn(galera, 'a local transaction', () => {
   useDatabase(async () => {
     const { urls, drop } = await createClusterDatabase();
     return { url: urls[0], drop };

@@ -3,7 +3,8 @@ import { Injectable } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource, EntitySchema } from 'typeorm';
-import { describeOnEachDatabase, migrations } from '../../../test/support/data-sources.js';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { migrations, openOn } from '../../../test/support/data-sources.js';
 import { OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
 import { Inbox, type OutcomeContext, OutcomesModule, outcomeMigrations } from '../../index.js';
 
@@ -25,7 +26,9 @@ class Seats {
   }
 }
 
-describeOnEachDatabase("an event handler with defaults: '0.6'", (open) => {
+describeOn([sqlites, allServers], "an event handler with defaults: '0.6'", (dbms) => {
+  const open = openOn(dbms);
+
   it('is rolled back and retried if it does not await a save', async () => {
     const database = await open({ entities: [Seat], migrations: [...migrations, ...outcomeMigrations] });
     const imports = [TypeOrmModule.forRoot(database.options), OutcomesModule.forRoot({ name: 'shop', nats: null, defaults: '0.6' })];

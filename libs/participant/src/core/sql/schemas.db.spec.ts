@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { Test } from '@nestjs/testing';
 import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource, type DataSourceOptions, type EntityManager, type QueryRunner } from 'typeorm';
-import { describeOnPostgres, type TestDatabase } from '../../../../../test/support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { aCall } from '../../../test/support/barriers.js';
 import { CreateOutbox1767000000000 } from '../../databases/migrations/outbox.migration.js';
 import { CreateOutcomeTables1764000000100 } from '../../databases/migrations/outcomes.migration.js';
@@ -34,7 +34,7 @@ const migrations = [...participantMigrations, ...outboxMigrations, ...outcomeMig
 const firstMigrations = [CreateBranchBarrier1764000000000, CreateOutbox1767000000000, CreateOutcomeTables1764000000100];
 const onPath = (path: string) => ({ extra: { options: `-c search_path=${path}` } });
 
-describeOnPostgres('the tables of the library', (server) => {
+describeOn(postgres, 'the tables of the library', (server) => {
   let database: TestDatabase;
   let admin: DataSource;
   let closers: (() => Promise<void>)[];

@@ -1,9 +1,10 @@
 import type { DataSourceOptions } from 'typeorm';
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
+import { describeOn } from '../../../../../test/support/databases.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { openDataSource } from '../../index.js';
 
-describeOnGalera('migrations of a service on a Galera cluster', () => {
+describeOn(galera, 'migrations of a service', () => {
   let database: ClusterDatabase;
   const open = async (url: string) => {
     const options: DataSourceOptions = { type: 'mariadb', url, migrations };

@@ -1,5 +1,6 @@
 import { DataSource, type DataSourceOptions, type MigrationInterface, type QueryRunner } from 'typeorm';
-import { describeOnEachDialect, type OpenedDatabase } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { type OpenedDatabase, openOn } from '../../../test/support/data-sources.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { openDataSource, outboxMigrations, participantMigrations, resumable } from '../../index.js';
 
@@ -18,7 +19,8 @@ class CreateWares1764000000009 implements MigrationInterface {
 
 const migrations = [...participantMigrations, ...outcomeMigrations, ...outboxMigrations, ...resumable([CreateWares1764000000009])];
 
-describeOnEachDialect('migrations of a service', (open, databaseName) => {
+describeOn([sqlites, mainServers], 'migrations of a service', (dbms) => {
+  const open = openOn(dbms);
   let database: OpenedDatabase;
   beforeEach(async () => {
     database = await open({ migrations, migrationsRun: false });
@@ -31,9 +33,9 @@ describeOnEachDialect('migrations of a service', (open, databaseName) => {
   /** Tables and rows after all migrations. */
   async function whatIsThere(dataSource: DataSource): Promise<unknown> {
     const sql =
-      databaseName === 'sqlite'
+      dbms.type === 'sqlite'
         ? "SELECT name FROM sqlite_master WHERE name NOT LIKE 'sqlite%' ORDER BY name"
-        : databaseName === 'postgres'
+        : dbms.type === 'postgres'
           ? "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public' ORDER BY indexdef"
           : 'SELECT TABLE_NAME AS t, INDEX_NAME AS i, COLUMN_NAME AS c FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = DATABASE() ORDER BY t, i, c';
     const recorded = await dataSource.query<{ name: string }[]>('SELECT DISTINCT name FROM migrations ORDER BY name');
@@ -110,8 +112,8 @@ describeOnEachDialect('migrations of a service', (open, databaseName) => {
     await expect(openDataSource(options)).rejects.toThrow(/Duplicate entry|UNIQUE constraint failed|could not create unique index/);
   });
 
-  if (databaseName !== 'sqlite') {
-    (databaseName === 'postgres' ? it.skip : it)('can be undone again after an interruption', async () => {
+  if (dbms.type !== 'sqlite') {
+    (dbms.type === 'postgres' ? it.skip : it)('can be undone again after an interruption', async () => {
       const dataSource = await openDataSource({ ...database.options, migrations: resumable([CreateWares1764000000009]) });
       await dataSource.query('DROP TABLE ware');
       await dataSource.undoLastMigration();
@@ -140,7 +142,7 @@ describeOnEachDialect('migrations of a service', (open, databaseName) => {
       expect(await after.query('SELECT colour FROM ware')).toHaveLength(2);
       // The pool has one connection, which has run the migrations.
       const timeouts =
-        databaseName === 'postgres'
+        dbms.type === 'postgres'
           ? "SELECT setting, reset_val FROM pg_settings WHERE name = 'lock_timeout'"
           : 'SELECT @@SESSION.lock_wait_timeout AS here, @@GLOBAL.lock_wait_timeout AS everywhere';
       const [waits] = await after.query<object[]>(timeouts);
@@ -148,7 +150,7 @@ describeOnEachDialect('migrations of a service', (open, databaseName) => {
       await after.destroy();
     });
 
-    (databaseName === 'postgres' ? it.skip : it)('write values with quotes on a server without backslash escapes', async () => {
+    (dbms.type === 'postgres' ? it.skip : it)('write values with quotes on a server without backslash escapes', async () => {
       class NameWares1764000000010 implements MigrationInterface {
         async up(runner: QueryRunner): Promise<void> {
           await runner.query('INSERT INTO ware (sku, price) VALUES (?, 1)', ["it's"]);

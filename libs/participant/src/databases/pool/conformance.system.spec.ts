@@ -2,8 +2,11 @@ import { databaseConformance } from '@assent/testing';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
 import {
-  describeOnFurtherServersInMatrix,
-  describeOnPostgres,
+  describeOn,
+  inMatrix,
+  mariadb,
+  mysqlServer,
+  postgres,
   type TestDatabase,
   type TestServer,
 } from '../../../../../test/support/databases.js';
@@ -18,7 +21,7 @@ function urlOn(server: TestServer): () => string {
   return () => database.url;
 }
 
-describeOnPostgres('a guarded pool of pg', (server) => {
+describeOn(postgres, 'a guarded pool of pg', (server) => {
   const url = urlOn(server);
   databaseConformance({
     open() {
@@ -29,7 +32,7 @@ describeOnPostgres('a guarded pool of pg', (server) => {
   });
 });
 
-describeOnFurtherServersInMatrix('a guarded pool of mysql2', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'a guarded pool of mysql2', (server) => {
   const url = urlOn(server);
   databaseConformance({
     open() {

@@ -1,7 +1,7 @@
 /** Runs generated handlers on the plain drivers. `test/clients` runs them on the clients that need further packages. */
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
-import { describeOnFurtherServersInMatrix, describeOnPostgres, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, postgres, type TestServer } from '../../../../../test/support/databases.js';
 import { checkHandlersOn } from '../../../test/support/generated-handlers/index.js';
 import type { Sql } from '../../../test/support/plain-pools.js';
 import { guardPool, poolDatabase } from './index.js';
@@ -20,5 +20,5 @@ function suite(server: TestServer): void {
   });
 }
 
-describeOnPostgres('generated handlers with pg', suite);
-describeOnFurtherServersInMatrix('generated handlers with mysql2', suite);
+describeOn(postgres, 'generated handlers with pg', suite);
+describeOn([mariadb, inMatrix(mysqlServer)], 'generated handlers with mysql2', suite);

@@ -1,7 +1,7 @@
 import { createPool } from 'mysql2';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
-import { describeOnMariadb, describeOnPostgres, mariadb, type TestDatabase } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { Latch } from '../../../test/support/latch.js';
@@ -44,7 +44,7 @@ describe('guardPool', () => {
   });
 });
 
-describeOnPostgres('a guarded pool of pg', (server) => {
+describeOn(postgres, 'a guarded pool of pg', (server) => {
   let database: TestDatabase;
   let pool: pg.Pool;
   const open = (max = 3, schema?: string) => (pool = guardPool(new pg.Pool({ connectionString: database.url, max }), { schema }));
@@ -180,7 +180,7 @@ describeOnPostgres('a guarded pool of pg', (server) => {
   });
 });
 
-describeOnMariadb('a guarded pool of mysql2', () => {
+describeOn(mariadb, 'a guarded pool of mysql2', () => {
   let database: TestDatabase;
   let pool: mysql.Pool;
   const open = (options: mysql.PoolOptions = {}) => (pool = guardPool(mysql.createPool({ uri: database.url, ...options })));

@@ -1,7 +1,7 @@
 /** The options `toRejection` and `observables` on a guarded pool. */
 import { BadRequestException } from '@nestjs/common';
 import { defer, map } from 'rxjs';
-import { describeOnMariadb, mariadb } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb } from '../../../../../test/support/databases.js';
 import { callAt, keptLog, openPlainPool, writeEffect } from '../../../test/support/plain-pools.js';
 import { KEY } from '../../../test/support/running-service.js';
 import { createParticipant } from '../../bindings/standalone/index.js';
@@ -10,7 +10,7 @@ function refuse(): never {
   throw new BadRequestException();
 }
 
-describeOnMariadb("a step on a guarded pool under defaults: '0.6'", () => {
+describeOn(mariadb, "a step on a guarded pool under defaults: '0.6'", () => {
   it.each([
     ['tx', 'HTTP_400'],
     ['pool', 'handler_invalid'],

@@ -1,13 +1,13 @@
 /** The setup that the manual recommends: one guarded pool for the participant, and another for the rest of the application. */
 import { createPool } from 'mysql2/promise';
-import { describeOnMariadb, mariadb } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb } from '../../../../../test/support/databases.js';
 import { callAt, keptLog, openPlainPool, writeEffect } from '../../../test/support/plain-pools.js';
 import { KEY } from '../../../test/support/running-service.js';
 import { createParticipant, guardPool } from '../../bindings/standalone/index.js';
 
 const SETTINGS = 'SELECT @@sql_mode, CAST(@@innodb_lock_wait_timeout AS CHAR), CAST(@@session_track_state_change AS CHAR)';
 
-describeOnMariadb("the application's own guarded pool", () => {
+describeOn(mariadb, "the application's own guarded pool", () => {
   it("keeps its session settings, and refuses a handler's write", async () => {
     const own = await openPlainPool(mariadb);
     const appPool = guardPool(createPool({ uri: own.url, connectionLimit: 1 }));

@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { DataSource } from 'typeorm';
-import { describeOnPostgres, describeOnStoreServers, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, postgres, storeServers, type TestServer } from '../../../../../test/support/databases.js';
 import * as entry from '../../index.js';
 import { guardPool, openPool, poolDatabase } from '../pool/index.js';
 import { SCHEMA_VERSION, type SchemaOptions, schemaScript, schemaStatements } from './index.js';
@@ -37,7 +37,7 @@ async function catalogAfter(server: TestServer, count: number, statements: reado
   return catalog;
 }
 
-describeOnStoreServers('the SQL of the schema', (server) => {
+describeOn(storeServers, 'the SQL of the schema', (server) => {
   const database = server.type === 'postgres' ? 'postgres' : 'mysql';
 
   it('yields the same catalog as the migrations, from an empty database and from earlier versions', async () => {
@@ -49,7 +49,7 @@ describeOnStoreServers('the SQL of the schema', (server) => {
   });
 });
 
-describeOnPostgres('the SQL for another schema', (server) => {
+describeOn(postgres, 'the SQL for another schema', (server) => {
   it('creates all eight tables where a pool with that schema looks for them', async () => {
     const { url, drop } = await server.createDatabase();
     const pool = guardPool(new pg.Pool({ connectionString: url }), { schema: 'My "shop"' });

@@ -2,7 +2,7 @@
 import pg from 'pg';
 import { DataSource } from 'typeorm';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
-import { describeOnPostgres, type TestDatabase } from '../../../../../test/support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { aCall, DAY_MS, effectsOf, heldRows, NOW_MS } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
@@ -18,7 +18,7 @@ import { DeferredStart } from './deferred-start.js';
 
 const limits = { ...defaultLimits, lockWaitMs: 100, answerMs: 1_500 };
 
-describeOnPostgres('a deferred START', (server) => {
+describeOn(postgres, 'a deferred START', (server) => {
   let database: TestDatabase;
   let observer: DataSource;
   let proxy: TcpProxy;

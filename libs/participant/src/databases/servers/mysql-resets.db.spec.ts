@@ -1,6 +1,6 @@
 import { createPool, type PoolOptions } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { defaultLimits } from '../../core/local/index.js';
 import { Transactions } from '../../core/sql/index.js';
 import { LocalTransactions } from '../../index.js';
@@ -10,7 +10,7 @@ const SESSION = `SELECT CONNECTION_ID(), @@sql_mode LIKE '%STRICT_ALL_TABLES%', 
   /*M! @@wsrep_sync_wait, */ HEX('京🍵') AS letters`;
 const limits = { ...defaultLimits, answerMs: 60_000 };
 
-describeOnEachServer('a session of mysql2', (server) => {
+describeOn([mariadb, mysqlServer], 'a session of mysql2', (server) => {
   let database: Awaited<ReturnType<typeof server.createDatabase>>;
   let close: () => Promise<void>;
   beforeAll(async () => {

@@ -1,7 +1,7 @@
 /** What statements read and write in a local transaction on MySQL and MariaDB, where the library shares their session. */
 import { createPool } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { administer } from '../../../../../test/support/mysql-client.js';
 import { defaultLimits } from '../../core/local/index.js';
 import { Transactions } from '../../core/sql/index.js';
@@ -11,7 +11,7 @@ import { guardPool, openPool, poolDatabase } from '../pool/index.js';
 const REFILL = 'UPDATE stock SET n = n + 1';
 const limits = { ...defaultLimits, answerMs: 60_000 };
 
-describeOnEachServer('a local transaction', (server) => {
+describeOn([mariadb, mysqlServer], 'a local transaction', (server) => {
   let database: Awaited<ReturnType<typeof server.createDatabase>>;
   let close: () => Promise<void>;
   beforeAll(async () => {

@@ -1,7 +1,7 @@
 /** Services on a PostgreSQL primary with a real synchronous standby. `test/clients` repeats the answers with the other clients. */
 import { Pool } from 'pg';
 import { DataSource, type EntityManager } from 'typeorm';
-import { itInMatrix } from '../../../../../test/support/databases.js';
+import { describeAgainInMatrix, itInMatrix } from '../../../../../test/support/databases.js';
 import { type Pgbouncer, pgbouncerIsInstalled, startPgbouncer } from '../../../../../test/support/pgbouncer.js';
 import { freePort } from '../../../../../test/support/ports.js';
 import { changeSetting, makeSynchronous } from '../../../../../test/support/postgres-standby.js';
@@ -186,7 +186,8 @@ describeOnCluster('a service with a synchronous standby', (cluster) => {
     answersSuite(cluster, () => client);
   });
 
-  (pgbouncerIsInstalled() ? describe : describe.skip)('behind PgBouncer', () => {
+  // Only the matrix downloads PgBouncer.
+  (pgbouncerIsInstalled() ? describeAgainInMatrix : describe.skip)('behind PgBouncer', () => {
     let port: number;
     let pooler: Pgbouncer;
     beforeAll(async () => {

@@ -1,8 +1,8 @@
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { LocalTransactions } from '../../index.js';
 
-describeOnEachServer('the collation of the connections', (server) => {
+describeOn([mariadb, mysqlServer], 'the collation of the connections', (server) => {
   it.each([
     ['utf8mb4_unicode_ci', 'utf8mb4_unicode_ci'],
     ['utf8mb4_bin', 'utf8mb4_bin'],

@@ -1,7 +1,8 @@
 /** Handlers with transactional repositories that share a lock of the application. */
 import { AsyncResource } from 'node:async_hooks';
+import { allServers, describeOn } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachServerOfParticipants, openSqlite } from '../../../test/support/data-sources.js';
+import { openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import {
   ignore,
@@ -74,7 +75,9 @@ async function writeUnderLock(wrap: (work: Work) => Work): Promise<string[]> {
   return names.filter((_, at) => outcomes[at] === 'succeeded').sort();
 }
 
-describeOnEachServerOfParticipants('a write whose handler has returned', (open) => {
+describeOn(allServers, 'a write whose handler has returned', (dbms) => {
+  const open = openOn(dbms);
+
   describe("with defaults: '0.7'", () => {
     beforeEach(async () => {
       service = await startScriptedService(open, NEWEST);

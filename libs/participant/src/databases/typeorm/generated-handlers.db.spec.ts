@@ -1,6 +1,7 @@
 import { DataSource, type DataSourceOptions, type EntityManager } from 'typeorm';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, DAY_MS, NOW_MS } from '../../../test/support/barriers.js';
-import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import {
   checkGeneratedHandlers,
   createHandlerTables,
@@ -36,7 +37,9 @@ function targetOn(dataSource: DataSource, lockWaitMs: number): Omit<HandlerTarge
   };
 }
 
-describeOnEachDatabase('generated handlers with TypeORM', (open, database) => {
+describeOn([sqlites, allServers], 'generated handlers with TypeORM', (dbms) => {
+  const open = openOn(dbms);
+
   it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {
     const { options, drop } = await open({ migrationsRun: false });
     const server = 'url' in options && options.url !== undefined ? await openHandlerServer(options.url) : null;
@@ -44,7 +47,7 @@ describeOnEachDatabase('generated handlers with TypeORM', (open, database) => {
     try {
       if (server === null) await createHandlerTables('sqlite', (sql) => dataSource.query(sql));
       // SQLite has no row locks, and its transactions wait for each other.
-      const target = targetOn(dataSource, database === 'sqlite' ? 60_000 : 200);
+      const target = targetOn(dataSource, dbms.type === 'sqlite' ? 60_000 : 200);
       await checkGeneratedHandlers({ ...target, database: 'sqlite', ...server?.parts });
     } finally {
       await dataSource.destroy();

@@ -1,13 +1,13 @@
 import mysql from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { describeOnMysql } from '../../../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../../../test/support/databases.js';
 import { startMysql } from '../../../../../test/support/mysql.js';
 import type { SqlServer } from '../../../../../test/support/sql-server.js';
 import { LocalTransactions } from '../../index.js';
 import { storageOf } from './storage.js';
 
 /** A server with the settings of a group that it has not joined yet, which is enough to read them. */
-describeOnMysql('a service on a member of a replication group', () => {
+describeOn(mysqlServer, 'a service on a member of a replication group', () => {
   let server: SqlServer;
   let dataSource: DataSource;
   let admin: mysql.Connection;

@@ -1,7 +1,8 @@
 /** The option `isolationLevel`, and the levels that nested transactions ask for. */
 import { outsideHandler } from '@assent/context';
 import type { EntityManager } from 'typeorm';
-import { describeOnEachDatabase, describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { ignore, type ScriptedService, Shelf, TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
 import { LocalTransactions } from './local-transactions.js';
@@ -13,8 +14,8 @@ async function seesLaterCommit({ shelves }: ScriptedService, manager: EntityMana
   return (await manager.sum(Shelf, 'units')) !== before;
 }
 
-describeOnEachServerOfParticipants('READ COMMITTED on a data source with another level', (open) => {
-  const service = useScriptedService(open, { isolationLevel: 'READ COMMITTED' }, { source: { isolationLevel: 'REPEATABLE READ' } });
+describeOn(allServers, 'READ COMMITTED on a data source with another level', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { isolationLevel: 'READ COMMITTED' }, { source: { isolationLevel: 'REPEATABLE READ' } });
   const probe = (manager: EntityManager) => seesLaterCommit(service, manager);
 
   it('applies to handlers and other local transactions', async () => {
@@ -29,8 +30,8 @@ describeOnEachServerOfParticipants('READ COMMITTED on a data source with another
   });
 });
 
-describeOnEachServerOfParticipants('SERIALIZABLE', (open) => {
-  const service = useScriptedService(open, { ...TRANSACTIONAL, isolationLevel: 'SERIALIZABLE' });
+describeOn(allServers, 'SERIALIZABLE', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, isolationLevel: 'SERIALIZABLE' });
 
   it('keeps code that reads, checks and saves from losing an update', async () => {
     const reads = [new Latch(), new Latch()];
@@ -50,7 +51,9 @@ describeOnEachServerOfParticipants('SERIALIZABLE', (open) => {
   });
 });
 
-describeOnEachDatabase('a nested level', (open, database) => {
+describeOn([sqlites, allServers], 'a nested level', (dbms) => {
+  const open = openOn(dbms);
+
   describe('with isolationLevel', () => {
     const service = useScriptedService(open, TRANSACTIONAL);
 
@@ -69,12 +72,12 @@ describeOnEachDatabase('a nested level', (open, database) => {
 
     it('only warns, and only if it is ignored', async () => {
       const usual = ({ sqlite: 'SERIALIZABLE', postgres: 'READ COMMITTED', mysql: 'REPEATABLE READ', mariadb: 'REPEATABLE READ' } as const)[
-        database
+        dbms.type
       ];
       await service.step(({ manager }) => manager.transaction(usual, service.units));
       expect(service.logged()).toBe('');
       expect(await service.step(({ manager }) => manager.transaction('SERIALIZABLE', service.units))).toBe('succeeded');
-      expect(service.logged().includes(`It asks for SERIALIZABLE, but runs at ${usual}.`)).toBe(database !== 'sqlite');
+      expect(service.logged().includes(`It asks for SERIALIZABLE, but runs at ${usual}.`)).toBe(dbms.type !== 'sqlite');
     });
 
     it('cannot be fixed by a later call of LocalTransactions.of', () => {

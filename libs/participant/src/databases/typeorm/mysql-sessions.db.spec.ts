@@ -1,10 +1,10 @@
 import type { DataSource } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { LocalTransactions, OutsideTransactionError } from '../../index.js';
 import { prepareSessions } from './mysql-sessions.js';
 
-describeOnEachServer('sessions of local transactions', (server) => {
+describeOn([mariadb, mysqlServer], 'sessions of local transactions', (server) => {
   let dataSource: DataSource;
   let transactions: LocalTransactions;
   let close: () => Promise<void>;
@@ -42,7 +42,7 @@ describeOnEachServer('sessions of local transactions', (server) => {
   });
 });
 
-describeOnEachServer('a session that has run several statements at once', (server) => {
+describeOn([mariadb, mysqlServer], 'a session that has run several statements at once', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   const run = (sql: string) => LocalTransactions.of(dataSource).run((manager) => manager.query<unknown[]>(sql));
@@ -82,7 +82,7 @@ describeOnEachServer('a session that has run several statements at once', (serve
   });
 });
 
-describeOnEachServer('sessions of a service whose data source has another character set', (server) => {
+describeOn([mariadb, mysqlServer], 'sessions of a service whose data source has another character set', (server) => {
   it.each(['latin1', 'cp1251'])('keep every letter with %s', async (charset) => {
     const { dataSource, close } = await openDataSource(openOn(server), { charset });
     const transactions = LocalTransactions.of(dataSource);
@@ -98,7 +98,7 @@ describeOnEachServer('sessions of a service whose data source has another charac
   });
 });
 
-describeOnEachServer('local transactions that read before they update the same row', (server) => {
+describeOn([mariadb, mysqlServer], 'local transactions that read before they update the same row', (server) => {
   it('wait for each other, and none is repeated', async () => {
     const { dataSource, close } = await openDataSource(openOn(server), { poolSize: 20 });
     const transactions = LocalTransactions.of(dataSource);

@@ -1,8 +1,9 @@
 /** With `ownConnections`, the application's sessions behave as without the library, and handlers still get the application's settings. */
 import type { EventEmitter } from 'node:events';
 import type { DataSource, EntityManager } from 'typeorm';
+import { allServers, describeOn } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachServerOfParticipants, openSqlite } from '../../../test/support/data-sources.js';
+import { openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { allMigrations, participant, useApplications } from '../../../test/support/own-pool.js';
 import { runService } from '../../../test/support/running-service.js';
 import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';
@@ -42,8 +43,9 @@ const readInHandler = (dataSource: DataSource, sql: string) => LocalTransactions
 const onInit = (onModuleInit: () => unknown) => [{ provide: 'hook', useValue: { onModuleInit } }];
 const outbox = () => OutboxModule.forRoot({ publish: async () => undefined });
 
-describeOnEachServerOfParticipants('a service with its own connections', (open, type) => {
-  const sql = dialects[type === 'postgres' ? type : 'mysql'];
+describeOn(allServers, 'a service with its own connections', (dbms) => {
+  const open = openOn(dbms);
+  const sql = dialects[dbms.type === 'postgres' ? dbms.type : 'mysql'];
   const { connect, start, stop } = useApplications(open);
   const poolOf = ({ driver }: DataSource) => Reflect.get(driver, sql.pool) as EventEmitter;
   const listenForZone = (dataSource: DataSource) =>
@@ -78,7 +80,7 @@ describeOnEachServerOfParticipants('a service with its own connections', (open, 
 
   it.each(['openDataSource', 'createTables', 'runMigrations'])('leaves no altered session behind after %s', async (way) => {
     const empty = await open({ migrationsRun: false, poolSize: 1, migrations: allMigrations });
-    const options = { ...empty.options, ...(type !== 'postgres' && { charset: 'latin1' }) };
+    const options = { ...empty.options, ...(dbms.type !== 'postgres' && { charset: 'latin1' }) };
     const plain = await connect(options);
     const dataSource = await connect(options, way === 'openDataSource' ? openDataSource : undefined);
     if (way === 'runMigrations') {
@@ -132,7 +134,7 @@ describeOnEachServerOfParticipants('a service with its own connections', (open, 
     await expect(sleeping).rejects.toThrow();
     expect(id).toBeDefined();
     await until('the statement has ended', async () => (await read(held.manager, sql.sessions, [id])) !== sql.sleep);
-    if (type !== 'postgres') expect(queries).toContain(`KILL QUERY ${String(id)}`);
+    if (dbms.type !== 'postgres') expect(queries).toContain(`KILL QUERY ${String(id)}`);
     await LocalTransactions.of(dataSource).dialect.outside.query(sql.id);
     await held.release();
   });

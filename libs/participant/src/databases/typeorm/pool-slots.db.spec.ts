@@ -1,5 +1,7 @@
 /** Applications recognize an exhausted pool by their driver's error, although local transactions wait in the library's queue. */
-import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
+
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { useApplications } from '../../../test/support/own-pool.js';
 import { LocalTransactions } from '../../index.js';
 
@@ -10,10 +12,10 @@ const LIMITS = {
 
 const traitsOf = ({ name, message, code }: Error & { readonly code?: string }) => ({ name, message, code });
 
-describeOnEachServerDialect('a local transaction on an exhausted pool', (open, type) => {
-  const { connect } = useApplications(open);
+describeOn(mainServers, 'a local transaction on an exhausted pool', (dbms) => {
+  const { connect } = useApplications(openOn(dbms));
 
-  it.each<object>(LIMITS[type === 'postgres' ? type : 'mysql'])("throws the driver's error with %j", async (limit) => {
+  it.each<object>(LIMITS[dbms.type === 'postgres' ? dbms.type : 'mysql'])("throws the driver's error with %j", async (limit) => {
     const dataSource = await connect(limit);
     const transactions = LocalTransactions.of(dataSource);
     const calls = [() => transactions.run(async () => undefined), () => dataSource.query<unknown>('SELECT 1')];

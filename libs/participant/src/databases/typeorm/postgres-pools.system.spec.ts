@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Pool, PoolClient } from 'pg';
 import { DataSource } from 'typeorm';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
-import { describeOnPostgres, type TestDatabase } from '../../../../../test/support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { freePort } from '../../../../../test/support/ports.js';
 import { startPostgres } from '../../../../../test/support/postgres.js';
 import { startTcpProxy } from '../../../../../test/support/tcp-proxy.js';
@@ -17,7 +17,7 @@ import { PostgresPools } from '../servers/index.js';
 import { openSecondPool } from './pools.js';
 import { postgresPoolsOf } from './postgres-pools.js';
 
-describeOnPostgres('the pool of a service', (server) => {
+describeOn(postgres, 'the pool of a service', (server) => {
   let database: TestDatabase;
   const opened: DataSource[] = [];
 

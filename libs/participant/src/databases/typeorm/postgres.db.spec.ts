@@ -1,9 +1,9 @@
-/** What is special about local transactions on PostgreSQL. The suites of `describeOnEachDatabase` run on it, too. */
+/** What is special about local transactions on PostgreSQL. The suites for all databases run on it, too. */
 import type { EventEmitter } from 'node:events';
 import type { Pool, PoolClient } from 'pg';
 import { DataSource, type DataSourceOptions, type EntityManager } from 'typeorm';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
-import { describeOnPostgres, type TestDatabase } from '../../../../../test/support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, answer, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
@@ -23,7 +23,7 @@ import { openSecondPool } from './pools.js';
 
 const POOL_SIZE = 4;
 
-describeOnPostgres('a local transaction', (server) => {
+describeOn(postgres, 'a local transaction', (server) => {
   let database: TestDatabase;
   let proxy: TcpProxy;
   let options: DataSourceOptions;

@@ -4,14 +4,10 @@ import type { Pool } from 'pg';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { BetterSqlite3QueryRunner } from 'typeorm/driver/better-sqlite3/BetterSqlite3QueryRunner.js';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
 import { captureConsole } from '../../../../../test/support/warnings.js';
 import { effectsOf } from '../../../test/support/barriers.js';
-import {
-  describeOnEachDatabase,
-  describeOnEachServerOfParticipants,
-  openDataSource,
-  openSqlite,
-} from '../../../test/support/data-sources.js';
+import { openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { LocalTransactions, OutsideTransactionError, StatementForbiddenError } from '../../index.js';
@@ -29,7 +25,8 @@ function addHook(owner: Pick<DataSource['driver'], 'createQueryRunner'>, hook: H
   };
 }
 
-describeOnEachDatabase('a hook in createQueryRunner', (open) => {
+describeOn([sqlites, allServers], 'a hook in createQueryRunner', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   beforeEach(async () => {
@@ -73,9 +70,10 @@ describeOnEachDatabase('a hook in createQueryRunner', (open) => {
   });
 });
 
-describeOnEachServerOfParticipants('the tenant of a session', (open, database) => {
+describeOn(allServers, 'the tenant of a session', (dbms) => {
+  const open = openOn(dbms);
   const [choose, reset, read] =
-    database === 'postgres'
+    dbms.type === 'postgres'
       ? ["SET app.tenant = 'acme'", 'RESET app.tenant', "SELECT current_setting('app.tenant', true) AS tenant"]
       : ["SET @tenant = 'acme'", 'SET @tenant = NULL', 'SELECT CAST(@tenant AS CHAR) AS tenant'];
   const everywhere = Array(3).fill([{ tenant: 'acme' }]);
@@ -125,7 +123,7 @@ describeOnEachServerOfParticipants('the tenant of a session', (open, database) =
     expect(await tenants()).toEqual(everywhere);
   });
 
-  (database === 'postgres' ? it : it.skip).each(['driver', 'data source'])(
+  (dbms.type === 'postgres' ? it : it.skip).each(['driver', 'data source'])(
     'is chosen by a query of a hook of the %s, which leaves the isolation level to the library',
     async (owner) => {
       addHook(owner === 'driver' ? dataSource.driver : dataSource, (runner) => {

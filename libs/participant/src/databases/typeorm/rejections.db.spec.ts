@@ -3,9 +3,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { BusinessRejection, outsideHandler } from '@assent/context';
 import { type DataSource, type EntityManager, EntitySchema } from 'typeorm';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
-import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Oversight, oversee } from '../../core/local/index.js';
 import { LocalTransactions } from './local-transactions.js';
 
@@ -13,7 +14,8 @@ const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name:
 
 const reject = () => Promise.reject(new BusinessRejection('NO', 'no'));
 
-describeOnEachDatabase('a handler with TypeORM', (open, database) => {
+describeOn([sqlites, allServers], 'a handler with TypeORM', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   beforeAll(async () => {
@@ -55,9 +57,9 @@ describeOnEachDatabase('a handler with TypeORM', (open, database) => {
     expect(await call('try', reject).finally(() => dataSource.subscribers.pop())).toBe('rejected');
   });
 
-  if (database === 'sqlite') return;
+  if (dbms.type === 'sqlite') return;
 
-  const SLOW = database === 'postgres' ? 'SELECT pg_sleep(60)' : 'SELECT n FROM (SELECT 1 AS n UNION SELECT 2) t WHERE SLEEP(60) = 0';
+  const SLOW = dbms.type === 'postgres' ? 'SELECT pg_sleep(60)' : 'SELECT n FROM (SELECT 1 AS n UNION SELECT 2) t WHERE SLEEP(60) = 0';
 
   it.each(['try', 'confirm'] as const)('cannot reject a %s because its connection has ended between two statements', async (op) => {
     let runs = 0;
@@ -65,26 +67,26 @@ describeOnEachDatabase('a handler with TypeORM', (open, database) => {
       runs += 1;
       if (runs > 1) return;
       const [{ id }] = await manager.query<[{ id: number }]>(
-        `SELECT ${database === 'postgres' ? 'pg_backend_pid' : 'CONNECTION_ID'}() AS id`,
+        `SELECT ${dbms.type === 'postgres' ? 'pg_backend_pid' : 'CONNECTION_ID'}() AS id`,
       );
-      await outsideHandler(() => dataSource.query(database === 'postgres' ? `SELECT pg_terminate_backend(${id})` : `KILL ${id}`));
-      if (database === 'postgres') await until('TypeORM has noticed', () => manager.queryRunner?.isReleased === true);
+      await outsideHandler(() => dataSource.query(dbms.type === 'postgres' ? `SELECT pg_terminate_backend(${id})` : `KILL ${id}`));
+      if (dbms.type === 'postgres') await until('TypeORM has noticed', () => manager.queryRunner?.isReleased === true);
       await manager.query('SELECT 1').then(reject, reject);
     });
-    expect(response).toBe(database === 'postgres' ? 'succeeded' : 'QueryFailedError');
+    expect(response).toBe(dbms.type === 'postgres' ? 'succeeded' : 'QueryFailedError');
   });
 
   it('may reject a call after a timeout that it has set itself', async () => {
     const response = await call('try', async (manager) => {
-      if (database === 'postgres') await manager.query('SET LOCAL statement_timeout = 20');
-      const limited = { postgres: SLOW, mariadb: `SET STATEMENT max_statement_time = 0.02 FOR ${SLOW}` }[database as string];
+      if (dbms.type === 'postgres') await manager.query('SET LOCAL statement_timeout = 20');
+      const limited = { postgres: SLOW, mariadb: `SET STATEMENT max_statement_time = 0.02 FOR ${SLOW}` }[dbms.type as string];
       await manager.query(limited ?? SLOW.replace('SELECT', 'SELECT /*+ MAX_EXECUTION_TIME(20) */')).catch(reject);
     });
     expect(response).toBe('rejected');
   });
 
   it.each(['manager', 'data source'])('may do without a cancelled read through the %s, but may not reject the call for it', async (way) => {
-    const running = `SELECT ${database === 'postgres' ? 'pid AS id FROM pg_stat_activity WHERE query' : 'id FROM information_schema.processlist WHERE info'}`;
+    const running = `SELECT ${dbms.type === 'postgres' ? 'pid AS id FROM pg_stat_activity WHERE query' : 'id FROM information_schema.processlist WHERE info'}`;
     const cancelled = async (then: () => Promise<unknown>) => {
       const sql = `${SLOW} /* ${randomUUID()} */`;
       const response = call('try', (manager) =>
@@ -95,7 +97,7 @@ describeOnEachDatabase('a handler with TypeORM', (open, database) => {
         sessions = await dataSource.query(`${running} = ?`, [sql]);
         return sessions.length > 0;
       });
-      await dataSource.query(database === 'postgres' ? `SELECT pg_cancel_backend(${sessions[0]?.id})` : `KILL QUERY ${sessions[0]?.id}`);
+      await dataSource.query(dbms.type === 'postgres' ? `SELECT pg_cancel_backend(${sessions[0]?.id})` : `KILL QUERY ${sessions[0]?.id}`);
       return response;
     };
     expect([await cancelled(() => Promise.resolve()), await cancelled(reject)]).toEqual(['succeeded', 'QueryFailedError']);

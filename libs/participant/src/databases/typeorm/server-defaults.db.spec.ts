@@ -3,7 +3,7 @@
 import { noFailpoints } from '@assent/protocol';
 import mysql from 'mysql2/promise';
 import type { DataSource } from 'typeorm';
-import { describeOnFurtherServersInMatrix } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { startMariadb } from '../../../../../test/support/mariadb.js';
 import { startMysql } from '../../../../../test/support/mysql.js';
 import type { SqlServer } from '../../../../../test/support/sql-server.js';
@@ -20,7 +20,8 @@ import { storageOf } from './storage.js';
 const HARMLESS = 'ANSI_QUOTES,PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES,HIGH_NOT_PRECEDENCE,PAD_CHAR_TO_FULL_LENGTH,NO_AUTO_VALUE_ON_ZERO';
 
 /** A server of its own, because its defaults are for all suites. */
-describeOnFurtherServersInMatrix(
+describeOn(
+  [mariadb, inMatrix(mysqlServer)],
   'a service whose sessions are read-only, without autocommit and in another SQL mode by default',
   ({ type }) => {
     let server: SqlServer;

@@ -1,10 +1,13 @@
 /** Handlers that fill the pool, and each await a write on another connection. */
 import { outsideHandler } from '@assent/context';
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
 
-describeOnEachServerDialect('steps that await outsideHandler', (open) => {
+describeOn(mainServers, 'steps that await outsideHandler', (dbms) => {
+  const open = openOn(dbms);
+
   describe.each([TRANSACTIONAL, { ownConnections: 3 }, { ...TRANSACTIONAL, ownConnections: 3 }])('with %j', (options) => {
     const service = useScriptedService(open, options, { source: { poolSize: 3 } });
 

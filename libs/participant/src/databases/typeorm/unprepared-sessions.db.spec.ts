@@ -1,6 +1,6 @@
 /** With `ownConnections`, the library also writes in the application's own transactions, on sessions that it has not prepared. */
 import { Column, Entity, PrimaryColumn } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { participant, useApplications } from '../../../test/support/own-pool.js';
@@ -25,7 +25,7 @@ class Shelf {
 
 const { available, sold } = placesOf(Shelf, { refuse: 'SOLD_OUT' });
 
-describeOnEachServer('a transaction of the application', (server) => {
+describeOn([mariadb, mysqlServer], 'a transaction of the application', (server) => {
   const { connect, start } = useApplications(openOn(server));
   const oddModes = server.type === 'mariadb' ? 'ORACLE,EMPTY_STRING_IS_NULL' : 'ANSI';
 

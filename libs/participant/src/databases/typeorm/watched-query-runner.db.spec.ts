@@ -1,10 +1,10 @@
 import type { DataSource, EntitySubscriberInterface } from 'typeorm';
-import { describeOnEachServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { LocalTransactions } from '../../index.js';
 
-describeOnEachServer('a statement', (server) => {
+describeOn([mariadb, mysqlServer], 'a statement', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

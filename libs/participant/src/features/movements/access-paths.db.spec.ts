@@ -1,7 +1,8 @@
 /** The statements of groups find their rows by the primary key, whatever its type and however many rows a table has. */
 
 import { Column, type DataSource, Entity, type EntityManager, PrimaryColumn } from 'typeorm';
-import { describeOnEachServerOfParticipants, openDataSource } from '../../../test/support/data-sources.js';
+import { allServers, describeOn } from '../../../../../test/support/databases.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { readTransactions } from '../../core/sql/index.js';
 import { modelOfEntity } from '../../databases/typeorm/entities.js';
 import { LocalTransactions } from '../../databases/typeorm/local-transactions.js';
@@ -46,7 +47,8 @@ const kinds: [string, new () => object, (key: never) => Place, (n: number) => ob
   ['two columns', ByNight, placesOf(ByNight, { refuse }).units, (n) => ({ room: n % 7, night: date(n) })],
 ];
 
-describeOnEachServerOfParticipants('a group', (open, database) => {
+describeOn(allServers, 'a group', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
 
@@ -55,7 +57,7 @@ describeOnEachServerOfParticipants('a group', (open, database) => {
     // From now on PostgreSQL accepts question marks.
     LocalTransactions.of(dataSource);
   });
-  const explain = database === 'mysql' ? 'EXPLAIN FORMAT=TRADITIONAL' : 'EXPLAIN';
+  const explain = dbms.type === 'mysql' ? 'EXPLAIN FORMAT=TRADITIONAL' : 'EXPLAIN';
   afterAll(() => close());
 
   /** The statements that change and read twelve of the rows, with their parameters. */
@@ -70,7 +72,7 @@ describeOnEachServerOfParticipants('a group', (open, database) => {
       return [];
     };
     const manager = statementsOn({ query, queryRunner: { query } } as unknown as EntityManager);
-    const statements = new TableStatements(database === 'mariadb' ? database : databaseOf(dataSource));
+    const statements = new TableStatements(dbms.type === 'mariadb' ? dbms.type : databaseOf(dataSource));
     await statements.changeAll(manager, table, totals, 'locked');
     await statements.readAll(manager, table, totals, 'wait');
     await statements.readAll(manager, table, totals, 'ignore');
@@ -80,7 +82,7 @@ describeOnEachServerOfParticipants('a group', (open, database) => {
   /** How the server finds the rows of `t`. */
   async function accessOf(sql: string, parameters: unknown[]): Promise<string> {
     const rows = await dataSource.query<Record<string, unknown>[]>(`${explain} ${sql}`, parameters);
-    if (database === 'postgres') return /(\w+ Scan)[^\n]* t\b/.exec(rows.map((row) => row['QUERY PLAN']).join('\n'))?.[1] ?? 'no scan';
+    if (dbms.type === 'postgres') return /(\w+ Scan)[^\n]* t\b/.exec(rows.map((row) => row['QUERY PLAN']).join('\n'))?.[1] ?? 'no scan';
     const { type, key } = rows.find(({ table }) => table === 't') ?? {};
     return `${String(type)} ${String(key)}`;
   }
@@ -91,15 +93,15 @@ describeOnEachServerOfParticipants('a group', (open, database) => {
       const rows = Array.from({ length: size - stored }, (_, n) => ({ ...keyOf(stored + n), units: 9 }));
       for (let from = 0; from < rows.length; from += 1_000) await dataSource.manager.insert(entity, rows.slice(from, from + 1_000));
       stored = size;
-      await dataSource.query(`ANALYZE ${database === 'postgres' ? '' : 'TABLE '}${dataSource.getMetadata(entity).tableName}`);
+      await dataSource.query(`ANALYZE ${dbms.type === 'postgres' ? '' : 'TABLE '}${dataSource.getMetadata(entity).tableName}`);
       // PostgreSQL reads small tables as a whole, which locks nothing.
-      if (database === 'postgres' && size < 5_000) continue;
+      if (dbms.type === 'postgres' && size < 5_000) continue;
       const accesses = await Promise.all((await statementsFor(place, keyOf)).map((statement) => accessOf(...statement)));
-      expect([size, ...new Set(accesses)]).toEqual([size, database === 'postgres' ? 'Index Scan' : 'eq_ref PRIMARY']);
+      expect([size, ...new Set(accesses)]).toEqual([size, dbms.type === 'postgres' ? 'Index Scan' : 'eq_ref PRIMARY']);
     }
   });
 
-  const itOnMysql = database === 'postgres' ? it.skip : it;
+  const itOnMysql = dbms.type === 'postgres' ? it.skip : it;
   itOnMysql('finds rows by text of another character set', async () => {
     const [, , place, keyOf] = kinds[0] as (typeof kinds)[number];
     for (const set of ['ascii COLLATE ascii_bin', 'latin1', 'utf16']) {

@@ -1,6 +1,7 @@
 import { Injectable, type Provider, Scope } from '@nestjs/common';
 import { Column, Entity, PrimaryColumn } from 'typeorm';
-import { describeOnEachDialect, type OpenDatabase, openSqlite } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { type OpenDatabase, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { type Movement, move, OnMovement, placesOf, TccBranch, Try } from '../../index.js';
 import { type Countable, countables } from './places.js';
@@ -38,7 +39,8 @@ async function start(
   }
 }
 
-describeOnEachDialect('the boot refuses', (open, database) => {
+describeOn([sqlites, mainServers], 'the boot refuses', (dbms) => {
+  const open = openOn(dbms);
   const refusal = (entity: new () => object, declare: () => void) =>
     start(open, [entity], declare).then(
       () => 'started',
@@ -47,7 +49,7 @@ describeOnEachDialect('the boot refuses', (open, database) => {
   const refuse = 'SHORT';
 
   it('a place that is no number', async () => {
-    const type = database === 'postgres' ? 'double precision' : 'float';
+    const type = dbms.type === 'postgres' ? 'double precision' : 'float';
     expect(await refusal(Tea, () => placesOf(Tea, { refuse }).weight)).toBe(
       `placesOf(Tea): weight has the type ${type}, but must be a whole number or DECIMAL`,
     );

@@ -1,11 +1,12 @@
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
+import { describeOn } from '../../../../../test/support/databases.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { runSecondTeaShop, runTeaShop, StockItem, type TeaShop } from '../../../test/support/tea-shop.js';
 
 const ORDERS = 60;
 
-describeOnGalera('declared movements of two instances, each on its own node of a Galera cluster,', () => {
+describeOn(galera, 'declared movements of two instances at different nodes', () => {
   let database: ClusterDatabase;
   let shops: [TeaShop, TeaShop];
 

@@ -1,13 +1,7 @@
 /** Each type and attribute of a column either works exactly, or is refused at the start or in the first operation. */
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
-import {
-  describeOnStoreServers,
-  postgres,
-  type TestDatabase,
-  type TestServer,
-  testServers,
-} from '../../../../../test/support/databases.js';
+import { allServers, describeOn, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
 import { callAt, keptLog, type Sql } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';
 import { createParticipant, guardPool, type Move, move, placesOf, poolDatabase } from '../../bindings/standalone/index.js';
@@ -120,20 +114,16 @@ function refused({ type }: TestServer): void {
   });
 }
 
-describeOnStoreServers(
-  'declared movements',
-  (server) => {
-    beforeAll(async () => {
-      database = await server.createDatabase();
-      pool = poolOn(database.url);
-      for (const statement of await schemaStatements({ database: server.type === 'postgres' ? 'postgres' : 'mysql' })) await sql(statement);
-    });
-    afterEach(async () => {
-      for (const close of closers.splice(0)) await close();
-    });
-    afterAll(() => pool.end().then(() => database.drop()));
-    refused(server);
-    working(server);
-  },
-  [...testServers, postgres],
-);
+describeOn(allServers, 'declared movements', (server) => {
+  beforeAll(async () => {
+    database = await server.createDatabase();
+    pool = poolOn(database.url);
+    for (const statement of await schemaStatements({ database: server.type === 'postgres' ? 'postgres' : 'mysql' })) await sql(statement);
+  });
+  afterEach(async () => {
+    for (const close of closers.splice(0)) await close();
+  });
+  afterAll(() => pool.end().then(() => database.drop()));
+  refused(server);
+  working(server);
+});

@@ -1,15 +1,17 @@
 import { Registry } from 'prom-client';
 import { DataSource, type EntityManager } from 'typeorm';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect, describeOnEachServerDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { inOneGroup, runSecondTeaShop, runTeaShop, StockItem, type TeaShop } from '../../../test/support/tea-shop.js';
 import { BusinessRejection, type Movement, MovementMetrics, type ParticipantOptions } from '../../index.js';
 
 type Line = readonly [sku: string, quantity: number];
 
-describeOnEachDialect('calls that share a local transaction', (open) => {
+describeOn([sqlites, mainServers], 'calls that share a local transaction', (dbms) => {
+  const open = openOn(dbms);
   let shop: TeaShop;
   let data: DataSource;
   let registry: Registry;
@@ -165,7 +167,8 @@ describeOnEachDialect('calls that share a local transaction', (open) => {
   });
 });
 
-describeOnEachServerDialect('a group', (open, database) => {
+describeOn(mainServers, 'a group', (dbms) => {
+  const open = openOn(dbms);
   let shop: TeaShop;
   /** Also after a failed expectation. */
   const closing: (() => Promise<void>)[] = [];
@@ -210,7 +213,7 @@ describeOnEachServerDialect('a group', (open, database) => {
     const raise = {
       mysql: "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213",
       postgres: "DO $$ BEGIN RAISE EXCEPTION 'in the way' USING ERRCODE = '40001'; END $$",
-    }[database === 'postgres' ? 'postgres' : 'mysql'];
+    }[dbms.type === 'postgres' ? 'postgres' : 'mysql'];
     let runs = 0;
     shop.log.before = async (movements, manager) => {
       if (movements.length === 1) return;

@@ -1,7 +1,8 @@
 /** Rows are found by keys of every kind, one at a time and several at once. */
 import type { DiscoveryService } from '@nestjs/core';
 import { Column, type DataSource, Entity, PrimaryColumn } from 'typeorm';
-import { describeOnEachDialect, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { LocalTransactions, Movements, move, type Place, placesOf } from '../../index.js';
 
 @Entity('key_text')
@@ -46,9 +47,10 @@ const kinds: [string, new () => object, (key: never) => Place, (n: number) => ob
   ['two columns', ByNight, placesOf(ByNight, { refuse }).units, (n) => ({ room: 7, night: `2027-01-0${n}` })],
 ];
 
-describeOnEachDialect('moves between rows with a key of', (open, database) => {
+describeOn([sqlites, mainServers], 'moves between rows with a key of', (dbms) => {
+  const open = openOn(dbms);
   // TypeORM has no CHAR on SQLite.
-  const present = kinds.filter(([, entity]) => database !== 'sqlite' || entity !== ByCode);
+  const present = kinds.filter(([, entity]) => dbms.type !== 'sqlite' || entity !== ByCode);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let movements: Movements;
@@ -90,7 +92,7 @@ describeOnEachDialect('moves between rows with a key of', (open, database) => {
     await dataSource.manager.insert(entity, { id: 'rich', units: null });
     await add('9000000000000000000');
     await expect(add('9223372036854775808')).rejects.toThrow('must be at most 9223372036854775807');
-    if (database !== 'sqlite')
+    if (dbms.type !== 'sqlite')
       await expect(add('9000000000000000000')).rejects.toThrow('units of ByText rich would exceed the range of the column');
     const [{ units }] = await dataSource.query<[{ units: string }]>('SELECT CAST(units AS CHAR(20)) AS units FROM key_text');
     expect(units.trim()).toBe('9000000000000000000');

@@ -1,8 +1,9 @@
 /** A recorder that waits for a row of its own, which another program keeps locked. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Registry } from 'prom-client';
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { callers, type OrderLines, runTeaShop, StockItem, TeaAccount, type TeaShop, whileWritten } from '../../../test/support/tea-shop.js';
 import { type Movement, MovementMetrics } from '../../index.js';
@@ -15,7 +16,8 @@ const totals: [string, (movement: Recorded) => readonly string[]][] = [
   ['the payload', ({ payload }) => payload.lines.map(({ quantity }) => (quantity === 2 ? 'cup' : 'tea'))],
 ];
 
-describeOnEachServerDialect('a locked row that a recorder writes', (open) => {
+describeOn(mainServers, 'a locked row that a recorder writes', (dbms) => {
+  const open = openOn(dbms);
   let shop: TeaShop;
 
   beforeAll(async () => {

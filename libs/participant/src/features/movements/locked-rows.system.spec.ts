@@ -1,12 +1,14 @@
 /** Rows that another program keeps locked, and popular ones, which other instances of the service lock again and again. */
 
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachServerDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { available, callers, runSecondTeaShop, runTeaShop, StockItem, type TeaShop, whileWritten } from '../../../test/support/tea-shop.js';
 import { move } from '../../index.js';
 
-describeOnEachServerDialect('a locked row', (open) => {
+describeOn(mainServers, 'a locked row', (dbms) => {
+  const open = openOn(dbms);
   let shop: TeaShop;
   let second: TeaShop;
 

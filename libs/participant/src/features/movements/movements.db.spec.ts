@@ -1,10 +1,12 @@
 import type { DataSource } from 'typeorm';
-import { describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { available, RoomNight, reserved, runTeaShop, StockItem, TeaAccount, type TeaShop } from '../../../test/support/tea-shop.js';
 import { move } from '../../index.js';
 
-describeOnEachDialect('declared movements', (open) => {
+describeOn([sqlites, mainServers], 'declared movements', (dbms) => {
+  const open = openOn(dbms);
   let shop: TeaShop;
   let data: DataSource;
   let gid: string;

@@ -4,10 +4,11 @@
  * `ASSENT_TEST_BRANCHES=100000 npm test -- random-branches` runs more of them, and `ASSENT_TEST_SEED` other ones.
  */
 import type { DataSourceOptions } from 'typeorm';
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { seededRandom } from '../../../../../test/support/random.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
-import { describeOnEachDialect, migrations, type OpenDatabase } from '../../../test/support/data-sources.js';
+import { migrations, type OpenDatabase, openOn } from '../../../test/support/data-sources.js';
 import { type Branch, runBranch, SKUS, violationsOf } from '../../../test/support/random-branches.js';
 import { journal, runSecondTeaShop, runTeaShop, StockItem, StockMovement, type TeaShop } from '../../../test/support/tea-shop.js';
 
@@ -100,9 +101,9 @@ function endRight(open: OpenDatabase, urlOfSecond: ((first: string) => string) |
   it('end in one way, and move exactly what that end says', test, 300_000 + BRANCHES * MAX_DURATION_MS);
 }
 
-describeOnEachDialect('random branches', (open, database) => endRight(open, database === 'sqlite' ? null : (url) => url));
+describeOn([sqlites, mainServers], 'random branches', (dbms) => endRight(openOn(dbms), dbms.type === 'sqlite' ? null : (url) => url));
 
-describeOnGalera('random branches at two nodes of a database cluster', () => {
+describeOn(galera, 'random branches at two nodes of a database cluster', () => {
   let urls: ClusterDatabase['urls'];
   const open: OpenDatabase = async (more = {}) => {
     const database = await createClusterDatabase();

@@ -12,7 +12,8 @@ import {
   TableInheritance,
   VirtualColumn,
 } from 'typeorm';
-import { describeOnEachDatabase, openDataSource } from '../../../test/support/data-sources.js';
+import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { LocalTransactions, type Move, type Movement, Movements, move, OnMovement, placesOf, TccBranch } from '../../index.js';
 
@@ -95,9 +96,10 @@ class Log {
   }
 }
 
-describeOnEachDatabase('movements on other schemas', (open, database) => {
-  const isMysql = database === 'mysql' || database === 'mariadb';
-  const itOnPostgres = database === 'postgres' ? it : it.skip;
+describeOn([sqlites, allServers], 'movements on other schemas', (dbms) => {
+  const open = openOn(dbms);
+  const isMysql = dbms.type === 'mysql' || dbms.type === 'mariadb';
+  const itOnPostgres = dbms.type === 'postgres' ? it : it.skip;
   let shop: RunningService;
   const sql = (text: string) => shop.dataSource.query<Record<string, unknown>[]>(text);
   const numbers = async (text: string) => (await sql(text)).flatMap((row) => Object.values(row).map(Number));
@@ -106,7 +108,7 @@ describeOnEachDatabase('movements on other schemas', (open, database) => {
     // Without FOUND_ROWS, and with this trigger, the databases do not count a row that stays the same.
     const options = { entities, synchronize: true, ...(isMysql && { flags: ['-FOUND_ROWS'] }) } as Partial<DataSourceOptions>;
     shop = await runService(await open(options), { name: 'shop' }, [MoveAsPlanned, Log]);
-    if (database === 'postgres')
+    if (dbms.type === 'postgres')
       await sql('CREATE TRIGGER same BEFORE UPDATE ON odd_item FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()');
     // TypeORM creates no CHECK there.
     if (isMysql) await sql('ALTER TABLE odd_item ADD CHECK (credit >= lowest)');
@@ -189,7 +191,7 @@ describeOnEachDatabase('movements on other schemas', (open, database) => {
     expect(await numbers('SELECT parts FROM odd_bin')).toEqual([3]);
   });
 
-  (database === 'sqlite' ? it : it.skip)('fail, instead of appearing busy, if a trigger skips the update', async () => {
+  (dbms.type === 'sqlite' ? it : it.skip)('fail, instead of appearing busy, if a trigger skips the update', async () => {
     await sql('CREATE TRIGGER frozen BEFORE UPDATE ON odd_item BEGIN SELECT RAISE(IGNORE); END');
     const answered = await tryOf(move(1, null, sold('tea')));
     await sql('DROP TRIGGER frozen');
@@ -211,7 +213,7 @@ describeOnEachDatabase('movements on other schemas', (open, database) => {
     expect(await numbers('SELECT sold FROM odd_item ORDER BY sku')).toEqual([1, 0]);
   });
 
-  (database === 'sqlite' ? it.skip : it)('name the row and the place that cannot hold a confirm', async () => {
+  (dbms.type === 'sqlite' ? it.skip : it)('name the row and the place that cannot hold a confirm', async () => {
     await sql('UPDATE odd_item SET sold = 2147483646');
     expect(await confirmOf(move(2, credit('tea'), sold('tea')))).toBe(
       '500 quantity_out_of_range: sold of Item tea would exceed the range of the column',

@@ -1,6 +1,7 @@
 /** An `@OnMovement` method gets the movements of many calls, so what it swallows for one call must not cost the others their rows. */
 import { z } from 'zod';
-import { describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { ignore, Note, Shelf, useScriptedService } from '../../../test/support/scripted-service.js';
 import { type GroupContext, type Movement, move, OnMovement, placesOf, SagaStep } from '../../index.js';
@@ -22,8 +23,8 @@ class Sell {
   }
 }
 
-describeOnEachDialect('an @OnMovement method', (open) => {
-  const service = useScriptedService(open, {}, { providers: [...groupedShelves, Sell] });
+describeOn([sqlites, mainServers], 'an @OnMovement method', (dbms) => {
+  const service = useScriptedService(openOn(dbms), {}, { providers: [...groupedShelves, Sell] });
   const { together } = useGroupedShelves(service);
 
   it.each<[string, typeof store]>([

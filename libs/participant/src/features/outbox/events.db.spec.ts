@@ -3,8 +3,9 @@
 import { runInContext } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, QueryRunner } from 'typeorm';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { savepointsOf } from '../../databases/typeorm/runner-session.js';
 import { LocalTransactions, outboxMigrations } from '../../index.js';
@@ -18,7 +19,8 @@ import { SqlAppender } from './sql-store.js';
 
 const event = (id: string, key?: string): NewEvent => ({ topic: 'order.placed', id, payload: { id }, ...(key !== undefined && { key }) });
 
-describeOnEachDialect('events in an outbox', (open) => {
+describeOn([sqlites, mainServers], 'events in an outbox', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let transactions: LocalTransactions;

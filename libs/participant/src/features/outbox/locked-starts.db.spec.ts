@@ -4,8 +4,9 @@
 
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import type { CoordinatorAnswer, CoordinatorLink } from '../../core/coordinator/link.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { LocalTransactions, outboxMigrations } from '../../index.js';
@@ -43,7 +44,8 @@ const start = (gid: string, lock: unknown = 'account/7') => ({
   transaction: { request: () => ({ gid, key: KEY, lock, code: { contract: `shop.${gid}` } }) },
 });
 
-describeOnEachDialect('starts with a lock', (open) => {
+describeOn([sqlites, mainServers], 'starts with a lock', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let transactions: LocalTransactions;

@@ -3,8 +3,9 @@
 import { newId } from '@assent/context';
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource, EntityManager } from 'typeorm';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import type { CoordinatorLink } from '../../core/coordinator/link.js';
 import { CommitListener } from '../../databases/typeorm/commit-listener.js';
 import { LocalTransactions, outboxMigrations } from '../../index.js';
@@ -17,7 +18,8 @@ import { beginTransaction, defaultTransactionRelayOptions, TransactionRelay, Tra
 
 const built = (gid: string) => ({ request: () => ({ gid, pattern: 'saga', branches: [] }) });
 
-describeOnEachDialect('transactions in an outbox', (open) => {
+describeOn([sqlites, mainServers], 'transactions in an outbox', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let transactions: LocalTransactions;

@@ -1,6 +1,7 @@
 import type { TransactionEvent } from '@assent/protocol';
 import { DataSource } from 'typeorm';
-import { type ClusterDatabase, createClusterDatabase, describeOnGalera } from '../../../../../test/support/clusters.js';
+import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
+import { describeOn } from '../../../../../test/support/databases.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
@@ -12,7 +13,7 @@ import { DeadLetters } from './letter-rows.js';
 const EVENTS = 40;
 const consumer = 'books';
 
-describeOnGalera('a consumer with two instances, each on its own node of a Galera cluster,', () => {
+describeOn(galera, 'a consumer with two instances at different nodes', () => {
   let database: ClusterDatabase;
   let dataSources: DataSource[];
 

@@ -1,9 +1,11 @@
 /** The order of events on the database servers. Only the full matrix repeats every rule there. */
-import { describeInMatrix } from '../../../../../test/support/databases.js';
+import { allServers, describeInMatrix, describeOn } from '../../../../../test/support/databases.js';
 import { describeFaults, describeRules } from '../../../test/event-order/index.js';
-import { describeOnEachServerOfParticipants } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 
-describeOnEachServerOfParticipants('the order of events', (open) => {
+describeOn(allServers, 'the order of events', (dbms) => {
+  const open = openOn(dbms);
+
   describeFaults(open, 'server');
   describeInMatrix('rule by rule', () => describeRules(open));
 });

@@ -3,7 +3,8 @@
 import type { TransactionEvent } from '@assent/protocol';
 import { Registry } from 'prom-client';
 import type { DataSource, EntityManager } from 'typeorm';
-import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { consumerOf } from '../../bindings/nest/on-event.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { withPromClient } from '../../core/metrics.js';
@@ -30,7 +31,8 @@ const deliveryOf = (event: TransactionEvent, attempt = 1): EventDelivery => ({
   streamPosition: 'ASSENT_TX:7',
 });
 
-describeOnEachDialect('a consumer of events', (open, database) => {
+describeOn([sqlites, mainServers], 'a consumer of events', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let processor: OutcomeProcessor;
@@ -104,7 +106,7 @@ describeOnEachDialect('a consumer of events', (open, database) => {
     expect(await effects()).toEqual(['a v1']);
   });
 
-  if (database === 'postgres')
+  if (dbms.type === 'postgres')
     it('gives a handler the original event when it runs again after a conflict', async () => {
       const seen: string[] = [];
       const handle = async (event: TransactionEvent, { manager }: OutcomeContext) => {
@@ -163,7 +165,7 @@ describeOnEachDialect('a consumer of events', (open, database) => {
   });
 
   // SQLite has no procedures.
-  (['sqlite', 'postgres'].includes(database) ? it.skip : it)(
+  (['sqlite', 'postgres'].includes(dbms.type) ? it.skip : it)(
     'keeps an event as a dead letter at once if its handler has committed half-way',
     async () => {
       await dataSource.query('CREATE PROCEDURE close_day() BEGIN COMMIT; START TRANSACTION; END');

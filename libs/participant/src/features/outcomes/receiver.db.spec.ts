@@ -5,8 +5,9 @@ import { Test } from '@nestjs/testing';
 import { getDataSourceToken } from '@nestjs/typeorm';
 import { Registry } from 'prom-client';
 import { of } from 'rxjs';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { DeadLetterService, OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
 import {
   EventRejectedError,
@@ -46,7 +47,8 @@ const failOn =
   ({ id }: ServiceEvent) =>
     id === bad ? Promise.reject(new Error('closed')) : undefined;
 
-describeOnEachDialect('events on any broker', (open) => {
+describeOn([sqlites, mainServers], 'events on any broker', (dbms) => {
+  const open = openOn(dbms);
   let database: Awaited<ReturnType<typeof openDataSource>>;
   let app: INestApplication;
   let inbox: Inbox;

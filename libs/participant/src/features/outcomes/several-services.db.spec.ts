@@ -1,7 +1,8 @@
 /** Events of several services at one consumer, whose ids, keys and numbers have nothing to do with each other. */
 
 import type { DataSource } from 'typeorm';
-import { describeOnEachDatabaseInMatrix, migrations, openDataSource } from '../../../test/support/data-sources.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
+import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { consumerOf } from '../../bindings/nest/on-event.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import { LocalTransactions } from '../../index.js';
@@ -23,7 +24,8 @@ const messageOf = (event: ServiceEvent, publishedAtMs = event.atMs, attempt = 1)
   ...{ subject: `assent-events.${event.topic}`, body: JSON.stringify(event), streamPosition: 'ASSENT_EVENTS:7', attempt, publishedAtMs },
 });
 
-describeOnEachDatabaseInMatrix('a consumer of events of several services', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'a consumer of events of several services', (dbms) => {
+  const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let processor: OutcomeProcessor;

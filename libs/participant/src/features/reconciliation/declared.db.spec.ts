@@ -1,5 +1,6 @@
 import { Injectable, Logger, Scope } from '@nestjs/common';
-import { describeOnEachDatabaseInMatrix, openSqlite } from '../../../test/support/data-sources.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
+import { openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { buildService, newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { HoldSeat } from '../../../test/support/test-service.js';
 import { Invariant, type InvariantContext, SharedTotal, type TotalContext } from '../../index.js';
@@ -29,7 +30,8 @@ class Books {
   }
 }
 
-describeOnEachDatabaseInMatrix('what a participant declares', (open) => {
+describeOn([sqlites, inMatrix(allServers)], 'what a participant declares', (dbms) => {
+  const open = openOn(dbms);
   let service: RunningService;
 
   beforeAll(async () => {

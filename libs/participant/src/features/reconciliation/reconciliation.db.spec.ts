@@ -1,12 +1,14 @@
 import { createHash } from 'node:crypto';
 import { type ComparedBranch, type Digest, digestOf, type ListAnswer, type ListPosition, MAX_CHECKED } from '@assent/protocol';
-import { describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { type Answered, newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { LocalTransactions } from '../../index.js';
 
 const digest = (branches: readonly ComparedBranch[]): Digest => digestOf(branches, (text) => createHash('sha256').update(text).digest());
 
-describeOnEachDialect('the reconciliation of a participant', (open) => {
+describeOn([sqlites, mainServers], 'the reconciliation of a participant', (dbms) => {
+  const open = openOn(dbms);
   let service: RunningService;
   /** Each test has a range of time for its own transactions. */
   let fromMs = Date.now() - 1_000_000;

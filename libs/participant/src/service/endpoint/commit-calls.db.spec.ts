@@ -1,12 +1,14 @@
 /** What a service answers the coordinator about the local transaction of a `commitWith`. */
+
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { COMMITTED, store, UNDONE, useCheckout } from '../../../test/support/checkout.js';
-import { describeOnEachDatabaseInMatrix } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { type CallWords, newGid } from '../../../test/support/running-service.js';
 import { fail } from '../../../test/support/scripted-service.js';
 
-describeOnEachDatabaseInMatrix('the question about a local transaction', (open) => {
-  const { order, ends, service } = useCheckout(open, { lockWaitMs: 200, formerly: ['opera'] });
+describeOn([sqlites, inMatrix(allServers)], 'the question about a local transaction', (dbms) => {
+  const { order, ends, service } = useCheckout(openOn(dbms), { lockWaitMs: 200, formerly: ['opera'] });
   let gid: string;
 
   beforeEach(() => {

@@ -1,7 +1,7 @@
 /** Code that runs again after a conflict receives its payload or event as it was sent. */
 import type { EntityManager } from 'typeorm';
 import { z } from 'zod';
-import { describeOnPostgres } from '../../../../../test/support/databases.js';
+import { describeOn, postgres } from '../../../../../test/support/databases.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { newGid } from '../../../test/support/running-service.js';
@@ -31,7 +31,7 @@ class Sell {
   }
 }
 
-describeOnPostgres('after a conflict', (server) => {
+describeOn(postgres, 'after a conflict', (server) => {
   const service = useScriptedService(openOn(server), {}, { providers: [...groupedShelves, Sell] });
   const { call, shelves } = useGroupedShelves(service);
   const payload = { line: { quantity: 2 } };

@@ -1,7 +1,8 @@
 /** Handlers that take their concurrent calls as a list. `grouped-calls.system.spec.ts` has locks, generated traffic and the test kit. */
 import { currentContext, type HandlePayload } from '@assent/context';
+import { allServers, describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDatabase, describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, type HoldUnits, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { useScriptedService } from '../../../test/support/scripted-service.js';
@@ -12,8 +13,8 @@ const taking = (units: number) => ({ gid: newGid(), payload: { sku: 'tea', units
 // @ts-expect-error The class as a handle has the payload type of one call.
 ({ sku: 7, units: 1 }) satisfies HandlePayload<typeof HoldUnits>;
 
-describeOnEachDatabase('a grouped handler', (open, database) => {
-  const service = useScriptedService(open, {}, { providers: groupedShelves });
+describeOn([sqlites, allServers], 'a grouped handler', (dbms) => {
+  const service = useScriptedService(openOn(dbms), {}, { providers: groupedShelves });
   const { shelves, call, together } = useGroupedShelves(service);
 
   it('receives concurrent calls as one list, in the context of no transaction', async () => {
@@ -87,7 +88,7 @@ describeOnEachDatabase('a grouped handler', (open, database) => {
     expect(await service.names()).toEqual([]);
   });
 
-  if (database === 'mysql' || database === 'mariadb')
+  if (dbms.type === 'mysql' || dbms.type === 'mariadb')
     it('reports no success for calls whose work a procedure has committed halfway', async () => {
       await service.dataSource.query('CREATE PROCEDURE commit_early() COMMIT');
       shelves().after = async (_calls, { manager }) => void (await manager.query('CALL commit_early()'));
@@ -96,12 +97,12 @@ describeOnEachDatabase('a grouped handler', (open, database) => {
     });
 });
 
-describeOnEachDialect('a grouped handler with other features', (open, database) => {
+describeOn([sqlites, mainServers], 'a grouped handler with other features', (dbms) => {
   const published: string[] = [];
   const imports = [OutboxModule.forRoot({ publish: async ({ body }) => void published.push((JSON.parse(body) as { id: string }).id) })];
   const toRejection = (error: unknown) => (error instanceof RangeError ? new BusinessRejection('TOO_MANY', error.message) : undefined);
   const options = { defaults: '0.7', repositories: 'transactional', isolationLevel: 'SERIALIZABLE', createTables: true } as const;
-  const service = useScriptedService(open, { ...options, toRejection }, { imports, providers: groupedShelves });
+  const service = useScriptedService(openOn(dbms), { ...options, toRejection }, { imports, providers: groupedShelves });
   const { shelves, together } = useGroupedShelves(service);
 
   it('keeps the events and the writes of repositories only for the calls that toRejection spares', async () => {
@@ -118,7 +119,7 @@ describeOnEachDialect('a grouped handler with other features', (open, database) 
     expect(published.toSorted()).toEqual(kept);
   });
 
-  if (database === 'postgres')
+  if (dbms.type === 'postgres')
     it('runs at the isolation level of the service', async () => {
       const levels: unknown[] = [];
       shelves().after = async (_calls, { manager }) => void levels.push(await manager.query('SHOW transaction_isolation'));

@@ -2,17 +2,18 @@
 import { AssentClient } from '@assent/client';
 import { BranchCaller, conformance, TestCoordinator, unreliable } from '@assent/testing';
 import { DataSource } from 'typeorm';
+import { allServers, describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { SeededRandom } from '../../../../../test/support/random.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
-import { describeOnEachDatabase, describeOnEachServerDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, HoldUnits, Shelves, TakeUnits, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { Latch } from '../../../test/support/latch.js';
 import { KEY, newGid, readersOf } from '../../../test/support/running-service.js';
 import { useScriptedService } from '../../../test/support/scripted-service.js';
 
-describeOnEachDatabase('grouped handlers', (open) => {
-  const service = useScriptedService(open, { defaults: '0.7' }, { providers: groupedShelves });
+describeOn([sqlites, allServers], 'grouped handlers', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { defaults: '0.7' }, { providers: groupedShelves });
   const { shelves, call } = useGroupedShelves(service);
   let caller: BranchCaller;
   beforeEach(async () => {
@@ -54,9 +55,9 @@ describeOnEachDatabase('grouped handlers', (open) => {
   });
 });
 
-describeOnEachDatabase('grouped handlers in the test kit', (open) => {
+describeOn([sqlites, allServers], 'grouped handlers in the test kit', (dbms) => {
   const coordinator = new TestCoordinator();
-  const service = useScriptedService(open, { defaults: '0.7', coordinator }, { providers: groupedShelves });
+  const service = useScriptedService(openOn(dbms), { defaults: '0.7', coordinator }, { providers: groupedShelves });
   const line = { sku: 'tea', units: 1 };
   const assent = () => service.app.get(AssentClient);
   const orders = {
@@ -90,8 +91,8 @@ describeOnEachDatabase('grouped handlers in the test kit', (open) => {
   });
 });
 
-describeOnEachServerDialect('a grouped handler that has to wait', (open) => {
-  const service = useScriptedService(open, {}, { providers: groupedShelves });
+describeOn(mainServers, 'a grouped handler that has to wait', (dbms) => {
+  const service = useScriptedService(openOn(dbms), {}, { providers: groupedShelves });
   const { shelves, call, callOnce, together } = useGroupedShelves(service);
   const cup = () => ({ gid: newGid(), payload: { sku: 'cup' } });
   beforeEach(() => service.shelves.insert({ sku: 'cup', units: 10 }));

@@ -3,8 +3,9 @@ import { inspect } from 'node:util';
 import { pino } from 'pino';
 import { DataSource } from 'typeorm';
 import { z } from 'zod';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { fail, ignore, Note, reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../../test/support/scripted-service.js';
@@ -46,7 +47,9 @@ class BookLines {
 const namesUpTo = (count: number) => Array.from({ length: count }, (_, index) => `order-${index}`);
 const rowsOf = (calls: Calls) => calls.map(({ payload }) => ({ name: payload.name }));
 
-describeOnEachDialect('a grouped handler', (open, database) => {
+describeOn([sqlites, mainServers], 'a grouped handler', (dbms) => {
+  const open = openOn(dbms);
+
   describe.each([
     ['its manager', {}],
     ['transactional repositories', { ...TRANSACTIONAL, defaults: '0.7' }],
@@ -56,7 +59,7 @@ describeOnEachDialect('a grouped handler', (open, database) => {
     const booking = (name: string) => ({ gid: newGid(), contract: 'theatre.book', op: 'action', payload: { name } });
     const book = (names: readonly string[]) => together(names.map(booking));
     const isTransactional = 'repositories' in options;
-    const hasRowLocks = ['mariadb', 'mysql', 'postgres'].includes(database);
+    const hasRowLocks = ['mariadb', 'mysql', 'postgres'].includes(dbms.type);
 
     async function reserve(manager: Manager): Promise<void> {
       const lock = hasRowLocks ? ({ mode: 'pessimistic_write' } as const) : undefined;
@@ -208,7 +211,7 @@ describeOnEachDialect('a grouped handler', (open, database) => {
     });
 
     it('answers at the first attempt once it is known that a statement takes longer than a list may', async () => {
-      handle = (_calls, manager) => manager.query(database === 'postgres' ? 'SELECT pg_sleep(0.6)' : 'SELECT SLEEP(0.6)');
+      handle = (_calls, manager) => manager.query(dbms.type === 'postgres' ? 'SELECT pg_sleep(0.6)' : 'SELECT SLEEP(0.6)');
       let ends: string[] = [];
       await until('no call is taken for a blocked one', async () => {
         ends = await firstAttempts(5);

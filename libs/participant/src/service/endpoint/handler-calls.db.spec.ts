@@ -1,8 +1,9 @@
 /** Handlers that are ordinary Nest code: they return Observables, throw 4xx exceptions, and wrap the errors that they catch. */
 import { BadRequestException, Logger, NotFoundException } from '@nestjs/common';
 import { defer, map, throwError } from 'rxjs';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { describeOnEachDialect } from '../../../test/support/data-sources.js';
+import { openOn } from '../../../test/support/data-sources.js';
 import { writeEffect } from '../../../test/support/plain-pools.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import {
@@ -59,7 +60,8 @@ const LATER_OPS = [
   ['compensate', 'action'],
 ];
 
-describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
+describeOn([sqlites, mainServers], "a handler under defaults: '0.6'", (dbms) => {
+  const open = openOn(dbms);
   let service: RunningService;
   let gid: string;
   const call = (op: string, of = gid) => service.call({ gid: of, op, contract: TCC_OPS.includes(op) ? 'theatre.hold' : 'theatre.take' });
@@ -168,7 +170,7 @@ describeOnEachDialect("a handler under defaults: '0.6'", (open, database) => {
     expect((await call('action')).status).toBe(500);
   });
 
-  (database === 'sqlite' ? it.skip : it)('runs again after a deadlock that it has wrapped in a 400', async () => {
+  (dbms.type === 'sqlite' ? it.skip : it)('runs again after a deadlock that it has wrapped in a 400', async () => {
     await service.dataSource.query("INSERT INTO seat VALUES ('a'), ('b')");
     let holders = 0;
     handler.mockImplementation(async (branch) => {

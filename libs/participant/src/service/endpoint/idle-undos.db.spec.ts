@@ -1,7 +1,8 @@
 /** The warning about an undo that updates a row although its try or action returned a value and changed none. */
 import { TestCoordinator } from '@assent/testing';
 import type { EntityManager } from 'typeorm';
-import { describeOnEachDialect, migrations, type OpenDatabase, openSqlite } from '../../../test/support/data-sources.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { migrations, type OpenDatabase, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { Note, Shelf, useScriptedService } from '../../../test/support/scripted-service.js';
 import {
@@ -82,8 +83,8 @@ function useBranches(open: OpenDatabase, options: Partial<ParticipantSetup>) {
   return { service, call, warningsAfter };
 }
 
-describeOnEachDialect('an undo', (open) => {
-  const { service, call, warningsAfter } = useBranches(open, {});
+describeOn([sqlites, mainServers], 'an undo', (dbms) => {
+  const { service, call, warningsAfter } = useBranches(openOn(dbms), {});
   const publish = (manager: EntityManager) => service.app.get(Outbox).publish(manager, 'hold.released', {}, { key: 'tea' });
 
   it.each<[string, Work, Work]>([

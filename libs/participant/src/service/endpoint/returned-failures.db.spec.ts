@@ -1,6 +1,6 @@
 /** A handler that returns a failure commits none of its work, and a rejection always rolls back. */
 import type { IsFailure } from '@assent/context';
-import { describeOnMariadb, describeOnMysql, mariadb, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer, type TestServer } from '../../../../../test/support/databases.js';
 import { type OpenedDatabase, openOn } from '../../../test/support/data-sources.js';
 import { type Handlers, type Shop, startShop } from '../../../test/support/open-handlers.js';
 import { writeEffect } from '../../../test/support/plain-pools.js';
@@ -45,12 +45,12 @@ function itRejects(op: 'try' | 'action' | 'prepare'): void {
   });
 }
 
-describeOnMysql('the result of an XA handler', (server) => {
+describeOn(mysqlServer, 'the result of an XA handler', (server) => {
   useDatabaseOn(server);
   itRejects('prepare');
 });
 
-describeOnMariadb('the result of a handler', () => {
+describeOn(mariadb, 'the result of a handler', () => {
   useDatabaseOn(mariadb);
   describe.each(['try', 'action'] as const)('for %s', itRejects);
 

@@ -2,7 +2,7 @@
 import mysql from 'mysql2/promise';
 import type { DataSource } from 'typeorm';
 import { aBegin, anAttempt, anAttention, anAudit, anImage, anUpdate, bits63 } from '../../../../../test/contract/support/rows.js';
-import { createTestDatabase, describeOnMariadb, type TestDatabase } from '../../../../../test/support/databases.js';
+import { createTestDatabase, describeOn, mariadb, type TestDatabase } from '../../../../../test/support/databases.js';
 import { inChunks } from '../../rows.js';
 import { ServerOutbox } from '../../server/server-outbox.js';
 import { ServerReads } from '../../server/server-reads.js';
@@ -149,11 +149,7 @@ function filledBy(fill: (connection: mysql.Connection) => Promise<void>): () => 
   return () => connection;
 }
 
-describeOnMariadb.each([
-  ['empty tables', 0],
-  ['30 transactions', 30],
-  ['20,000 transactions', 20_000],
-])('the indexes on %s', (_size, rows) => {
+function indexesWith(rows: number): void {
   const connection = filledBy((empty) => fill(empty, rows));
 
   it.each(statements)('serve %s', async (_name, sql, expected) => {
@@ -176,9 +172,13 @@ describeOnMariadb.each([
     const plan = await explain(connection(), `SELECT ${entered(me)}`);
     expect(plan.filter((step) => step.table === 'coordinator_node' && step.key !== 'PRIMARY')).toEqual([]);
   });
-});
+}
 
-describeOnMariadb('the indexes of the outbox, with 5,000 events of two nodes', () => {
+describeOn(mariadb, 'the indexes of empty tables', () => indexesWith(0));
+describeOn(mariadb, 'the indexes of 30 transactions', () => indexesWith(30));
+describeOn(mariadb, 'the indexes of 20,000 transactions', () => indexesWith(20_000));
+
+describeOn(mariadb, 'the indexes of the outbox, with 5,000 events of two nodes', () => {
   const connection = filledBy((empty) => fillOutbox(empty, 5_000));
 
   it.each(outboxStatements)('serve %s', async (_name, sql, expected) => {

@@ -3,8 +3,9 @@
  * HANDLERS and HANDLER_SEED choose a larger or different sample.
  */
 import fc from 'fast-check';
+import { allServers, describeOn, sqlites } from '../../../../../../test/support/databases.js';
 import { heldRows } from '../../../../test/support/barriers.js';
-import { describeOnEachDatabase } from '../../../../test/support/data-sources.js';
+import { openOn } from '../../../../test/support/data-sources.js';
 import { type Program, programs, ServiceRun } from '../../../../test/support/generated-services.js';
 import { newGid } from '../../../../test/support/running-service.js';
 import { type ScriptedService, TRANSACTIONAL, useScriptedService } from '../../../../test/support/scripted-service.js';
@@ -48,8 +49,8 @@ async function check(service: ScriptedService, program: Program): Promise<string
   return outcome;
 }
 
-describeOnEachDatabase('generated services with transactional repositories', (open) => {
-  const service = useScriptedService(open, { ...TRANSACTIONAL, lockWaitMs: 100 });
+describeOn([sqlites, allServers], 'generated services with transactional repositories', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, lockWaitMs: 100 });
 
   it('commit exactly what they believe to have written, or nothing', async () => {
     const outcomes: string[] = [];

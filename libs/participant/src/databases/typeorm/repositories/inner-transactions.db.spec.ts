@@ -1,13 +1,14 @@
 /** The transactions that existing services open inside a handler under `repositories: 'transactional'`. */
 import type { EntityManager } from 'typeorm';
-import { describeOnEachDatabase } from '../../../../test/support/data-sources.js';
+import { allServers, describeOn, sqlites } from '../../../../../../test/support/databases.js';
+import { openOn } from '../../../../test/support/data-sources.js';
 import { type Block, inRunner } from '../../../../test/support/generated-services.js';
 import { Latch } from '../../../../test/support/latch.js';
 import { fail, ignore, Note, reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../../../test/support/scripted-service.js';
 
-describeOnEachDatabase('inner transactions', (open, database) => {
-  const service = useScriptedService(open, { ...TRANSACTIONAL, lockWaitMs: 30_000 });
-  const lock = database === 'sqlite' ? undefined : ({ mode: 'pessimistic_write' } as const);
+describeOn([sqlites, allServers], 'inner transactions', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, lockWaitMs: 30_000 });
+  const lock = dbms.type === 'sqlite' ? undefined : ({ mode: 'pessimistic_write' } as const);
   const lockShelf = (manager: EntityManager, sku = 'tea') => manager.findOneOrFail(Shelf, { where: { sku }, lock });
   const takeOne = async (manager: EntityManager) => {
     const { sku, units } = await lockShelf(manager);
@@ -102,7 +103,7 @@ describeOnEachDatabase('inner transactions', (open, database) => {
     expect(await service.names()).toEqual([]);
   });
 
-  (database === 'sqlite' ? it.skip : it)('repeat the whole handler after a deadlock that the service has caught', async () => {
+  (dbms.type === 'sqlite' ? it.skip : it)('repeat the whole handler after a deadlock that the service has caught', async () => {
     await service.shelves.insert({ sku: 'mug', units: 1 });
     const locked = { tea: new Latch(), mug: new Latch() };
     const lockBoth = (first: 'tea' | 'mug', second: 'tea' | 'mug') => async (manager: EntityManager) => {
@@ -119,8 +120,8 @@ describeOnEachDatabase('inner transactions', (open, database) => {
   });
 });
 
-describeOnEachDatabase('an idle inner transaction', (open) => {
-  const service = useScriptedService(open, { ...TRANSACTIONAL, lockWaitMs: 100 });
+describeOn([sqlites, allServers], 'an idle inner transaction', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, lockWaitMs: 100 });
 
   it.each<[string, () => Promise<unknown>]>([
     ['the commit', () => service.dataSource.createQueryRunner().startTransaction()],

@@ -1,9 +1,9 @@
 /** Transactional repositories together with the outbox, event handlers, movements, XA and the application's hooks. */
 import { Injectable, NotFoundException } from '@nestjs/common';
 import { DataSource, type EntityManager, type QueryRunner } from 'typeorm';
-import { describeOnMysql } from '../../../../../../test/support/databases.js';
+import { describeOn, mainServers, mysqlServer, sqlites } from '../../../../../../test/support/databases.js';
 import { until } from '../../../../../../test/support/until.js';
-import { describeOnEachDialect, openOn } from '../../../../test/support/data-sources.js';
+import { openOn } from '../../../../test/support/data-sources.js';
 import { newGid } from '../../../../test/support/running-service.js';
 import {
   fail,
@@ -41,13 +41,17 @@ class Sales {
   }
 }
 
-describeOnEachDialect('transactional repositories with the recommended defaults', (open) => {
+describeOn([sqlites, mainServers], 'transactional repositories with the recommended defaults', (dbms) => {
   const published: string[] = [];
   const imports = [
     OutboxModule.forRoot({ publish: async ({ body }) => void published.push((JSON.parse(body) as ServiceEvent).id) }),
     OutcomesModule.forRoot({ name: 'theatre', nats: null }),
   ];
-  const service = useScriptedService(open, { ...TRANSACTIONAL, defaults: '0.6', createTables: true }, { imports, providers: [Sales] });
+  const service = useScriptedService(
+    openOn(dbms),
+    { ...TRANSACTIONAL, defaults: '0.6', createTables: true },
+    { imports, providers: [Sales] },
+  );
   const publish = (id: string) => (manager: EntityManager) => service.app.get(Outbox).publish(manager, 'tea.sold', {}, { id, key: 'tea' });
 
   it("publish an inner transaction's event only if both transactions commit", async () => {
@@ -119,7 +123,7 @@ class ScriptedBranch {
   }
 }
 
-describeOnMysql('transactional repositories in an XA branch', (server) => {
+describeOn(mysqlServer, 'transactional repositories in an XA branch', (server) => {
   describe.each([false, 2])('with ownConnections: %s', (ownConnections) => {
     const options = { ...TRANSACTIONAL, ownConnections, toRejection: rejectionFrom4xx };
     const service = useScriptedService(openOn(server), options, { providers: [ScriptedBranch] });

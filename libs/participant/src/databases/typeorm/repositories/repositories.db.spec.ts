@@ -3,7 +3,8 @@ import { outsideHandler } from '@assent/context';
 import { sqliteOptions } from '@assent/database/sqlite';
 import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import type { DataSource, EntitySubscriberInterface } from 'typeorm';
-import { describeOnEachDatabase, openSqlite } from '../../../../test/support/data-sources.js';
+import { allServers, describeOn, sqlites } from '../../../../../../test/support/databases.js';
+import { openOn, openSqlite } from '../../../../test/support/data-sources.js';
 import { Latch } from '../../../../test/support/latch.js';
 import { newGid } from '../../../../test/support/running-service.js';
 import {
@@ -19,11 +20,11 @@ import {
 
 const imports = [TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), name: 'archive', entities: [Shelf, Note], synchronize: true })];
 
-describeOnEachDatabase('transactional repositories', (open, database) => {
-  const service = useScriptedService(open, { ...TRANSACTIONAL, defaults: '0.6', lockWaitMs: 30_000 }, { imports });
+describeOn([sqlites, allServers], 'transactional repositories', (dbms) => {
+  const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, defaults: '0.6', lockWaitMs: 30_000 }, { imports });
   const archive = () => service.app.get<DataSource>(getDataSourceToken('archive')).getRepository(Note);
   const takeOne = () => service.shelves.decrement({ sku: 'tea' }, 'units', 1);
-  const itOnServer = database === 'sqlite' ? it.skip : it;
+  const itOnServer = dbms.type === 'sqlite' ? it.skip : it;
 
   it('write once despite retries, and not after a rejection', async () => {
     const gid = newGid();
@@ -124,7 +125,7 @@ describeOnEachDatabase('transactional repositories', (open, database) => {
     await service.step(async () => {
       const runner = service.dataSource.createQueryRunner();
       audit = outsideHandler(() => runner.manager.save(Note, { name: 'audit' })).finally(() => runner.release());
-      if (database !== 'sqlite') await audit;
+      if (dbms.type !== 'sqlite') await audit;
       await reject();
     });
     await audit;

@@ -1,5 +1,5 @@
 /** XA branches while the database's answers are lost, calls are repeated by two processes, and rollbacks overtake their prepare. */
-import { describeOnMysql } from '../../../../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../../../../test/support/databases.js';
 import { aCall, effectOf, effectsOf } from '../../../../test/support/barriers.js';
 import { newGid } from '../../../../test/support/running-service.js';
 import { openProxiedXa, type ProxiedXa } from '../../../../test/support/xa.js';
@@ -9,7 +9,7 @@ const TRANSACTIONS = 60;
 const IN_FLIGHT = 6;
 const ANSWERED_WITHIN_MS = 60_000;
 
-describeOnMysql('XA branches with lost answers', (server) => {
+describeOn(mysqlServer, 'XA branches with lost answers', (server) => {
   let site: ProxiedXa;
   let calls = 0;
 

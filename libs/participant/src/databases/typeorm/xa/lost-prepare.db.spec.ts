@@ -1,10 +1,10 @@
-import { describeOnMysql } from '../../../../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../../../../test/support/databases.js';
 import { aCall, effectOf, effectsOf } from '../../../../test/support/barriers.js';
 import { newGid } from '../../../../test/support/running-service.js';
 import { openProxiedXa, type ProxiedXa } from '../../../../test/support/xa.js';
 import { CommitFailedError } from '../../../index.js';
 
-describeOnMysql('the prepare of an XA branch', (server) => {
+describeOn(mysqlServer, 'the prepare of an XA branch', (server) => {
   let site: ProxiedXa;
 
   beforeAll(async () => {

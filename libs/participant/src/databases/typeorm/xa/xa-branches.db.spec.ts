@@ -1,6 +1,6 @@
 /** The table of docs/internals/participants.md#xa, on a real server. */
 import { DataSource, type EntityManager } from 'typeorm';
-import { describeOnMysql } from '../../../../../../test/support/databases.js';
+import { describeOn, mysqlServer } from '../../../../../../test/support/databases.js';
 import { aCall, effectOf, effectsOf, heldRows } from '../../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../../test/support/data-sources.js';
 import { Latch } from '../../../../test/support/latch.js';
@@ -12,7 +12,7 @@ import type { XaBranches } from './xa-branches.js';
 
 const done: BarrierAnswer = { kind: 'succeeded', result: null };
 
-describeOnMysql('an XA branch', (server) => {
+describeOn(mysqlServer, 'an XA branch', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
   let here: XaBranches;

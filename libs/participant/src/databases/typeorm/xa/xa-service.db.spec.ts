@@ -1,5 +1,5 @@
 /** XA branches of a Nest application, called over HTTP. */
-import { describeOnEachServer, describeOnMysql, describeOnPostgres } from '../../../../../../test/support/databases.js';
+import { describeOn, mariadb, mysqlServer, postgres } from '../../../../../../test/support/databases.js';
 import { openOn } from '../../../../test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../../../test/support/running-service.js';
 import { Order, Stage } from '../../../../test/support/test-service.js';
@@ -16,7 +16,7 @@ class TakeBox {
   }
 }
 
-describeOnMysql('a service with an XA branch', (server) => {
+describeOn(mysqlServer, 'a service with an XA branch', (server) => {
   let service: RunningService;
   let gid: string;
 
@@ -91,7 +91,7 @@ describeOnMysql('a service with an XA branch', (server) => {
   });
 });
 
-describeOnEachServer('the boot of a service with an XA branch', (server) => {
+describeOn([mariadb, mysqlServer], 'the boot of a service with an XA branch', (server) => {
   const itOnMariadb = server.type === 'mariadb' ? it : it.skip;
   itOnMariadb('is refused, with the reason', async () => {
     await expect(runService(await openOn(server)(), {}, [TakeBox])).rejects.toThrow(
@@ -100,7 +100,7 @@ describeOnEachServer('the boot of a service with an XA branch', (server) => {
   });
 });
 
-describeOnPostgres('the boot of a service with an XA branch', (server) => {
+describeOn(postgres, 'the boot of a service with an XA branch', (server) => {
   it('is refused, and names what to use instead', async () => {
     await expect(runService(await openOn(server)(), {}, [TakeBox])).rejects.toThrow(
       /^@XaBranch requires MySQL 8.0.30 or later, not PostgreSQL. Use @TccBranch or @SagaStep there.$/,
