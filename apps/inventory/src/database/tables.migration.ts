@@ -44,7 +44,7 @@ const changes = {
 /**
  * Each unit of a SKU is in one place: available, reserved or sold. This migration adds the places `inspection` and `written_off`, and
  * movements record the change of each place instead of one quantity. Each existing SKU gets an opening movement with what its old movements
- * do not explain, so that the stock equals the sum of its movements.
+ * do not explain, so that the stock equals the sum of its movements. That includes the units of old movements that show a quantity of 0.
  */
 export class AddPlaces1767000000201 implements MigrationInterface {
   readonly name = 'AddPlaces1767000000201';
