@@ -181,7 +181,7 @@ export const serviceErrors = {
     status: 503,
     title: 'Not available while an older coordinator is running',
     help:
-      'Retry after `Retry-After` seconds. XA transactions, reliable messages and sagas as code are accepted once every coordinator ' +
-      'node has been upgraded.',
+      'The request uses a feature that one of the running nodes does not have yet. Upgrade or stop the older nodes, and then repeat ' +
+      'the request.',
   },
 } as const satisfies Record<string, ErrorEntry>;
