@@ -1,5 +1,7 @@
 /**
- * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them.
+ * The reasons for which a rerun might repeat or overwrite an effect, and how an operator accepts them. There is no doubt for a later saga
+ * with the same lock that has aborted after a step without a compensation, so a rerun can overwrite that step's effect unless its job runs
+ * both.
  */
 import { abortKindOf, type TransactionView } from '@assent/protocol';
 import type { AuditRow } from '../transaction-store.js';

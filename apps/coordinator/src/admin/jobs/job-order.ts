@@ -1,5 +1,7 @@
 /**
- * The order in which a job takes its transactions, and which of them must not be changed at the same time (docs/internals/operators.md#jobs).
+ * The order in which a job takes its transactions, and which of them must not be changed at the same time
+ * (docs/internals/operators.md#jobs). A job on parents takes one family at a time, so it does not keep the order of a lock that their
+ * children share. A job on `lock` does.
  */
 import { setImmediate } from 'node:timers/promises';
 import { type Arrival, ancestorsOf, byArrival, type JobMembers, outlineOf, readOutline, type SearchRequest } from '@assent/engine';

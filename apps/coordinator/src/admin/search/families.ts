@@ -10,7 +10,10 @@ import {
 } from '@assent/engine';
 import { type Attention, recoveryOf } from '@assent/protocol';
 
-/** How many descendants are examined for one saga's own page or key, and for all rows of a list together. */
+/**
+ * How many descendants are examined for one saga's own page or key, and for all rows of a list together. The nearest come first. Successors
+ * are read one after the other, so a search reaches only about 50 of them, or 10 for a list.
+ */
 export const MAX_FAMILY_ROWS = 25_000;
 const MAX_LISTED_ROWS = 5_000;
 

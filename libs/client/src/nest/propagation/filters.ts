@@ -68,7 +68,10 @@ function warnOf(filter: object): void {
   );
 }
 
-/** A hybrid application's microservice can have global filters of its own, which are out of reach. Their errors must stay errors. */
+/**
+ * A hybrid application's microservice can have global filters of its own, which are out of reach. Their errors must stay errors. With
+ * `deferInitialization` before Nest 12.6, the plain value of such a filter fails the message, and that of any other filter is a success.
+ */
 function flattenReplies(server: RpcServer): void {
   const apply = async (handler: (...parameters: unknown[]) => Promise<unknown>, _this: unknown, parameters: unknown[]) => {
     const replies = await handler(...parameters);

@@ -28,6 +28,7 @@ import { effectOfStatement, isProgram, nameOfStatement, readsDiagnostics, readsR
 
 const PARTIAL_ROLLBACK = /^\s*ROLLBACK\s+(?:(?:WORK|TRANSACTION)\s+)?TO\b/i;
 
+/** `SHOW WARNINGS` can be empty for the same reason, but is not refused. The result has `warningStatus`. */
 const ROW_COUNT_LOST =
   'ROW_COUNT() would describe a statement of the library, which checks the transaction around a CALL or a string of several statements. Use affectedRows of the result, or read ROW_COUNT() inside the same procedure or string.';
 

@@ -62,7 +62,10 @@ function withExactTexts(statements: Statements): Statements {
   };
 }
 
-/** A hexadecimal literal needs no escapes, and names its own character set. Ids and numbers stay readable in logs. */
+/**
+ * A hexadecimal literal needs no escapes, and names its own character set. Ids and numbers stay readable in logs. A text counts twice
+ * towards `max_allowed_packet` in this form.
+ */
 function exactly(value: unknown): unknown {
   if (typeof value !== 'string' || /^[\w.-]+$/.test(value)) return value;
   return { toSqlString: () => `_utf8mb4 X'${Buffer.from(value).toString('hex')}'`, toJSON: () => value };

@@ -1,4 +1,7 @@
-/** Names the effects at participants that the coordinator's transactions do not explain, because its own database has lost commits. */
+/**
+ * Names the effects at participants that the coordinator's transactions do not explain, because its own database has lost commits. A lost
+ * prepared XA branch is named only once its service has asked for the decision, and keeps its locks until then.
+ */
 import { type Difference, Recheck } from '@assent/engine';
 import { expectedBranches, isFinal, type ListedBranch, patternAt, type TimeRange, type Transaction } from '@assent/protocol';
 import { inChunks } from '@assent/store';
