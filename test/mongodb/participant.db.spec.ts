@@ -3,12 +3,14 @@ import { describeInMatrix } from '../support/databases.js';
 import { describeCheckout } from './cases/checkout.js';
 import { describeEvents } from './cases/events.js';
 import { describeExactlyOnce } from './cases/exactly-once.js';
+import { describeExternal } from './cases/external.js';
 import { describeJoining } from './cases/joining.js';
 import { describeStart } from './cases/start.js';
 import { describeOnMongo, type Ground, useGround } from './support/shop.js';
 
 function describeAll(ground: Ground): void {
-  for (const cases of [describeStart, describeExactlyOnce, describeJoining, describeCheckout, describeEvents]) cases(ground);
+  for (const cases of [describeStart, describeExactlyOnce, describeJoining, describeCheckout, describeEvents, describeExternal])
+    cases(ground);
 }
 
 describeOnMongo('a participant on MongoDB', () => {

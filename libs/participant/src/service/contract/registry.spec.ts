@@ -48,3 +48,15 @@ it('a contract without a dot belongs to the participant that serves it', () => {
     expect(registry.get('take')).toBeUndefined();
   }
 });
+
+it.each([
+  [{ idempotent: true }, 'as idempotent, which needs "external: true"'],
+  [{ external: true, grouped: true }, 'as both external and grouped'],
+  [{ external: true, action: () => [] }, 'its movements need a local transaction'],
+  [{ external: 'yes' }, 'external is "yes", but must be true or false'],
+])('a step with the options %j fails the start', (options, reason) => {
+  @SagaStep('shop.pay', { compensate: 'none', ...(options as object) })
+  class Pay extends ReconcileBoxes {}
+  const adding = () => new ContractRegistry('shop').add(...contractsOf(Pay, new Pay()));
+  expect(adding).toThrow(reason);
+});

@@ -1,0 +1,46 @@
+/** External branches without Nest, in a saga function. The marked lines must not compile. */
+import { TestCoordinator } from '@assent/testing';
+import { z } from 'zod';
+import { describeOn, postgres } from '../../../../../test/support/databases.js';
+import { keptLog, openPlainPool, writeEffect } from '../../../test/support/plain-pools.js';
+import { BusinessRejection, createParticipant } from './index.js';
+
+describeOn([postgres], 'a standalone participant with external branches', () => {
+  it('gives later handlers the typed result, and lets them write through the guarded pool', async () => {
+    const plain = await openPlainPool(postgres);
+    const logger = keptLog();
+    const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
+    const shop = createParticipant({ name: 'shop', defaults: '0.9', strict: true, coordinator, database: plain.database, logger });
+    const record = (gid: string, op: string) => writeEffect(plain.pool, { gid, op });
+    const hold = shop.tcc('hold', {
+      external: true,
+      payload: z.object({ cents: z.int() }),
+      try: async ({ cents }) => ({ id: `hold ${cents}`, at: new Date(0) }),
+      confirm: (_, { gid, forwardResult }) => record(gid, forwardResult.at satisfies string),
+      cancel: (_, { gid, forwardResult }) => record(gid, `void ${forwardResult.id}`),
+    });
+    const charge = shop.step('charge', {
+      external: true,
+      idempotent: true,
+      action: async ({ cents }: { cents: number }, { idempotencyKey }) => ({ cents, idempotencyKey }),
+      compensate: (_, { gid, forwardResult }) => record(gid, `refund ${forwardResult.cents}`),
+    });
+    // @ts-expect-error The handlers have no local transaction.
+    shop.step('mail', { external: true, pivot: true, action: (_, { tx }) => tx });
+    const checkout = shop.saga('checkout', async (order: { cents: number }, saga) => {
+      await saga.try(hold, order);
+      const { cents } = await saga.step(charge, order);
+      throw new BusinessRejection('SOLD_OUT', `${cents satisfies number} cents go back`);
+    });
+    try {
+      await shop.start();
+      await checkout.run({ cents: 5 }, { gid: 'order-1' }).catch(() => undefined);
+      await coordinator.settle();
+      expect(await plain.effects('order-1')).toEqual(['refund 5', 'void hold 5']);
+      expect(logger.lines).not.toContainEqual(expect.stringMatching(/shop\.(hold|charge)/));
+    } finally {
+      await shop.stop();
+      await plain.close();
+    }
+  });
+});
