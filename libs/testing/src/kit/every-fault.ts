@@ -4,7 +4,7 @@ import { isRunOfKey } from '@assent/context';
 import { checkOptions, commitBranch, listOf, required, textLike } from '@assent/protocol';
 import { Aborts } from './aborts.js';
 import { neverRanIn } from './call-log.js';
-import { describe, describeAll } from './failed-runs.js';
+import { codeOf, describe, describeAll } from './failed-runs.js';
 import { aFunction, type Fault, type FaultKind, faultKind, kindsFor, OUTAGE_MS } from './faults.js';
 import { Overlaps } from './overlaps.js';
 import { type Run, Runs, refuseOutsideRequests, type Stage, targetsIn } from './runs.js';
@@ -15,6 +15,7 @@ const LASTING: ReadonlySet<FaultKind> = new Set(['request_lost', 'response_lost'
 /** How many handlers or values a warning names. */
 const MAX_NAMED = 8;
 const MISSED = 'Some faults were not tested, usually because "before" does not reset all the data. Later runs did not reach these calls';
+const PARKED = 'These runs end with an order that waits for an operator, because the outcome of an external branch is unknown';
 const DELAYED = 'These calls follow a sleep or a delay, so they never ran inside a gap. Test them as a "meanwhile" that does not wait';
 const IDLE = 'This request never changed "state", so the overlaps may have tested nothing. Check its input and its response';
 const RETURNED_FALSE = '"check" has returned false, which does not fail the test. Make it throw if the data is wrong.';
@@ -43,10 +44,12 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
   const logs = all.map(({ calls }) => calls);
   const neverRan = neverRanIn(logs, stage.services.handlers);
   const ignored = overlaps?.ignored;
+  const parked = runs.all.filter((run) => run.waitsForOperator).map(({ faults }) => codeOf(faults) || 'the run without faults');
   const notes = [
     ...naming('These handlers never ran in the scenario', neverRan),
     ...naming('These generated values were not compared', ignored ?? []),
     ...naming(MISSED, runs.missed),
+    ...(parked.length === 0 ? [] : [[`${PARKED}:`, ...parked.slice(0, MAX_NAMED)].join('\n  ')]),
     ...naming(CUT_SHORT, overlaps?.cutShort ?? []),
     ...naming(DELAYED, overlaps?.delayed ?? []),
     ...naming(IDLE, overlaps?.idle ?? []),
@@ -54,7 +57,13 @@ export async function runUnderEveryFault(stage: Stage, scenario: Scenario<unknow
     ...(isPartial ? ['Only one overlap was tested. Remove "only" to test the faults and the other overlaps.'] : []),
   ];
   for (const warning of [...warnings, ...notes]) process.emitWarning(warning, 'AssentTestWarning');
-  return { runs: logs.length, warnings, neverRan, ...(ignored !== undefined && { ignored }) };
+  return {
+    runs: logs.length,
+    warnings,
+    neverRan,
+    ...(ignored !== undefined && { ignored }),
+    ...(parked.length > 0 && { waitingForOperator: parked }),
+  };
 }
 
 function hasMeanwhile(scenario: Partial<OverlapScenario<unknown>>): scenario is OverlapScenario<unknown> {

@@ -74,7 +74,7 @@ function revealedBy({ faults, calls }: Run): string {
   return hasSteps ? `${REVEALS.abort}, or ${ofCancel}` : ofCancel;
 }
 
-function codeOf(faults: Run['faults']): string {
+export function codeOf(faults: Run['faults']): string {
   const texts = faults.map((fault) => inspect(fault, { breakLength: Number.POSITIVE_INFINITY }).replace(/: \[Function.*\]/, ''));
   return texts.map((text) => `coordinator.inject(${text});`).join(' ');
 }

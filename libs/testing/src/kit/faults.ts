@@ -9,7 +9,8 @@ import { CALLER_REVEALS } from './caller-faults.js';
  * The kinds of fault that a test can inject into a call from the coordinator to a participant:
  * - `request_lost`: the handler does not run, and the call times out.
  * - `response_lost`: the handler commits, and the call times out.
- * - `rolled_back`: the handler runs, its local transaction is rolled back, and the call fails with the status 500.
+ * - `rolled_back`: the handler runs, its local transaction is rolled back, and the call fails with the status 500. An external handler
+ *   loses its end instead, as in a crash.
  * - `duplicate`: the call is delivered twice at once.
  * - `late`: the call times out, and is delivered after all transactions have finished (in `TestCoordinator.settle`).
  * - `crash`: the handler commits, and the coordinator crashes before it receives the response.

@@ -1,5 +1,5 @@
 /** Describes transactions for tests: finished ones for a scenario's `check`, and unfinished ones for the error that `settle` throws. */
-import { type OpView, type TransactionView } from '@assent/protocol';
+import { EXTERNAL_OUTCOME_UNKNOWN, type OpView, type TransactionView } from '@assent/protocol';
 
 /** The outcome of a global transaction that a test scenario started, either directly or through an outbox or a parent saga. */
 export interface EndedTransaction {
@@ -45,6 +45,13 @@ export function rootOf(gid: string, views: readonly TransactionView[]): string {
     branches.some(({ childGid, kind, detached }) => kind === 'child' && childGid === gid && !detached),
   );
   return parent === undefined ? gid : rootOf(parent.gid, views);
+}
+
+/** True if something is parked, and only because the outcome of an external branch is unknown. Correct applications get there too. */
+export function waitForOperator(views: readonly TransactionView[]): boolean {
+  const parked = views.flatMap(({ branches }) => branches.filter(({ attention }) => attention === 'parked'));
+  const asks = (op: OpView | null | undefined) => op?.problem?.code === EXTERNAL_OUTCOME_UNKNOWN;
+  return parked.length > 0 && parked.every(({ forward, end }) => asks(end?.problem === undefined ? forward : end));
 }
 
 /** Explains in one line why a transaction has not finished. */

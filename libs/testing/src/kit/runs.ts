@@ -10,7 +10,7 @@ import type { Occasion } from './callers.js';
 import { type Fault, type FaultKind, matches } from './faults.js';
 import type { Mistakes } from './mistakes.js';
 import { Replays } from './replays.js';
-import { endedTransactionsOf } from './reports.js';
+import { endedTransactionsOf, waitForOperator } from './reports.js';
 import type { OverlapScenario, Scenario } from './scenario.js';
 import type { Services } from './services.js';
 import { counterpartOf, idsIn } from './step-ids.js';
@@ -39,6 +39,8 @@ export interface Run {
   failure?: Error;
   /** True if the failure comes from the scenario's `check`. */
   isFromCheck?: true;
+  /** True if an external branch has parked a transaction, whose data `check` therefore has not seen. */
+  waitsForOperator?: true;
   /** Set if the failure is only a warning. It says why a correct application can cause it too. */
   doubt?: string;
   /** True if a fault was aimed at a step with a generated id. Older versions skipped such runs, so their warnings fail no scenario. */
@@ -155,9 +157,10 @@ export class Runs<Result = unknown> {
     await (isAborted(run) && !this.all.some(isAborted) ? this.unlessHanging(running) : running);
     this.firstRunMs ??= performance.now() - startedAtMs;
     const threw = error === undefined ? '' : `\n"run" threw ${String(errorOf(error))}`;
-    await stage.settle(scenario.withinMs).catch((cause: Error) => {
+    await this.settle(run, from).catch((cause: Error) => {
       throw threw === '' || cause instanceof StuckError ? cause : new Error(cause.message + threw, { cause });
     });
+    if (run.waitsForOperator) return;
     const calls = stage.services.log.slice(from);
     run.views = await stage.views();
     const [first, ...others] = endedTransactionsOf(run.views);
@@ -179,6 +182,18 @@ export class Runs<Result = unknown> {
     if (lasting === undefined || run.faults.length === 0 || this.all[0]?.calls.some((call) => call.error !== undefined)) return;
     run.doubt = 'The data is consistent, but a call fails until the coordinator gives up.';
     throw new Error(lasting);
+  }
+
+  private async settle(run: Run, from: number): Promise<void> {
+    const { stage, scenario } = this;
+    try {
+      await stage.settle(scenario.withinMs);
+    } catch (error) {
+      if (error instanceof StuckError || !waitForOperator(await stage.views())) throw error;
+      if (run.faults.length === 0) this.warn(run, stage.mistakes.reviewFirst(stage.services.log.slice(from), []));
+      run.views = await stage.views();
+      run.waitsForOperator = true;
+    }
   }
 
   /** A scenario may wait for an effect that an abort prevents. Pauses are counted, because a stalled process must not look like that. */

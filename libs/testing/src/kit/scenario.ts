@@ -70,6 +70,11 @@ export interface ScenarioReport {
   readonly warnings: readonly string[];
   /** The applications' handlers that no run has reached, such as `shop.charge compensate`. */
   readonly neverRan: readonly string[];
+  /**
+   * The faults after which an external branch has left its order to an operator, each as the call that injects it. Such a run is no
+   * failure, and `check` does not see it. Absent if there are none.
+   */
+  readonly waitingForOperator?: readonly string[];
   /** For a scenario with `state`, the generated values that were not compared, such as `state.orders[].id`. */
   readonly ignored?: readonly string[];
 }
