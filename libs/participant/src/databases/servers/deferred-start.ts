@@ -23,6 +23,8 @@ interface Encoded {
 
 export class DeferredStart {
   private readonly preambles: Partial<Record<'plain' | 'asking', Encoded>> = {};
+  /** The last result of `with`. Timeouts are rounded, so most orders can use the same encoded statements as the one before. */
+  private tuned: DeferredStart | undefined;
 
   /** `sql` has the statements that begin a transaction, separated by "; ". They must return no rows. */
   constructor(
@@ -35,7 +37,9 @@ export class DeferredStart {
    * counts as failed, and the transaction is repeated with a separate START.
    */
   with(settings: PostgresSettings): DeferredStart {
-    return new DeferredStart(`START ${postgresSettings(settings)}`, this.limits);
+    const sql = `START ${postgresSettings(settings)}`;
+    if (this.tuned?.sql !== sql) this.tuned = new DeferredStart(sql, this.limits);
+    return this.tuned;
   }
 
   /** Makes a `pg` client begin the transaction with its next statement. Returns false, and does nothing, if that would not be safe. */
