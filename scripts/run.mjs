@@ -7,7 +7,7 @@ import { giveUp } from './say.mjs';
 
 /** Options of the commands. Without `--` before them, npm keeps them, and the command would run as if they had not been given. */
 const OPTIONS =
-  'attention branch cluster code dry-run from json limit list nats nodes once outcome part participant payload policy port publish quick reason sample scenario seed server status times url workers';
+  'attention branch ci-passed cluster code dry-run from json limit list nats nodes once outcome part participant payload policy port publish quick reason sample scenario seed server status times url workers';
 
 requireNode();
 // Commands and the programs that they import read their arguments from `process.argv`.

@@ -1,4 +1,4 @@
-/** The release script, in a temporary repository and with stand-ins for npm and the container tools that record their calls. */
+/** The release script, in a temporary repository and with stand-ins for npm, `.ci/run` and the container tools that record their calls. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,8 @@ const FILES = {
   'deploy/helm/Chart.yaml': 'version: 1.2.3\nappVersion: 1.2.3\n',
   '.gitignore': 'calls\n',
   '.gitconfig': '[user]\nname = test\nemail = test@example.com\n',
-  'programs/npm': '#!/bin/sh\necho "$*" >> calls\n[ "$*" != "$FAILS" ] || exit 1\nif [ "$2" = test:matrix ]; then eval "$TESTS"; fi\n',
+  'programs/npm': '#!/bin/sh\necho "$*" >> calls\n[ "$*" != "$FAILS" ] || exit 1\nif [ "$2" = test:marked ]; then eval "$TESTS"; fi\n',
+  '.ci/run': 'echo ".ci/run$ASSENT_TEST_DATABASES$ASSENT_TEST_STORE" >> calls\n[ "$FAILS" != .ci/run ]\n',
   'programs/docker': CONTAINER_TOOL,
   'programs/podman': CONTAINER_TOOL,
   'programs/buildah': CONTAINER_TOOL,
@@ -26,7 +27,8 @@ const FILES = {
 };
 const RELEASE = `"${process.execPath}" scripts/run.mjs release`;
 const BUILD = ['run docs -- build', 'run pack'];
-const CHECKS = ['run typecheck', 'run lint', 'run sim:mutants', 'run test:matrix', 'run pack'];
+const AFTER_CI = ['run test:marked', 'run test:postgres', 'run sim:mutants', 'run pack'];
+const CHECKS = ['.ci/run', ...AFTER_CI];
 const PUBLISH = ['', '-participant', '-client', '-testing'].map((name) => `publish ./dist/packages/assent${name}-1.2.3.tgz`);
 let folder: string;
 
@@ -60,6 +62,34 @@ describe('a release', () => {
     expect(shell(`${RELEASE} ${option}`).status).toBe(0);
   });
 
+  it('skips .ci/run if it has passed on this commit', () => {
+    expect(shell(`${RELEASE} --ci-passed $(git rev-parse --short HEAD)`).status).toBe(0);
+    expect([calls(), tags()]).toEqual([[...BUILD, ...AFTER_CI], 'v1.2.3']);
+  });
+
+  it.each([
+    ['--ci-passed $(git rev-parse HEAD~)', 'but the current commit is'],
+    ['--ci-passed HEAD', 'but the current commit is'],
+    ['--ci-passed=', 'but the current commit is'],
+    ['--ci-passed', 'Usage'],
+    ['--publish --dry-run', 'Usage'],
+  ])('refuses the options %s before it starts', (options, message) => {
+    shell('git commit --allow-empty -m next');
+    expect(shell(`${RELEASE} ${options}`)).toMatchObject({ status: 1, stderr: expect.stringContaining(message) });
+    expect(calls()).toEqual([]);
+  });
+
+  it("does not let the caller's variables narrow the tests", () => {
+    shell(`ASSENT_TEST_DATABASES=main ASSENT_TEST_STORE=postgres ${RELEASE}`);
+    expect(calls()).toEqual([...BUILD, ...CHECKS]);
+  });
+
+  it('prints the time of each stage that has passed, also after a failure', () => {
+    const { stderr } = shell(`FAILS="run test:postgres" ${RELEASE}`);
+    const stages = stderr.match(/(?<=\d\.\d min {2}).+/g);
+    expect(stages).toEqual(['npm run docs -- build', 'npm run pack', 'the images', '.ci/run', 'npm run test:marked', 'in total']);
+  });
+
   it('names the remaining commands if the registry refuses a package', () => {
     const { status, stderr } = shell(`FAILS="${PUBLISH[2]}" ${RELEASE} --publish`);
     expect(status).toBe(1);
@@ -83,7 +113,8 @@ describe('a release', () => {
     ['a file is not committed', 'touch notes;', '?? notes'],
     ['the changelog lacks the version', 'echo "## Unreleased" > CHANGELOG.md;', 'CHANGELOG.md has the version Unreleased'],
     ['the version is already released', 'git tag v1.2.3; git commit --allow-empty -m next;', 'already names another commit'],
-    ['a test fails', 'TESTS=false', '"npm run test:matrix" failed'],
+    ['.ci/run fails', 'FAILS=.ci/run', '".ci/run" failed'],
+    ['a test fails', 'TESTS=false', '"npm run test:marked" failed'],
     ['a commit is made during the tests', 'TESTS="git commit --allow-empty -m next"', 'changed during the checks'],
   ])('is neither tagged nor published if %s', (_case, before, message) => {
     expect(shell(`${before} ${RELEASE} --publish`)).toMatchObject({ status: 1, stderr: expect.stringContaining(message) });
