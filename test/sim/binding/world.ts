@@ -4,8 +4,8 @@
  * programs and what took effect at the participants.
  */
 import type { BranchCall, Engine } from '@assent/engine';
-import { childGidOf, isFinal, type TransactionView } from '@assent/protocol';
-import { codeSaga, under, withDeadline } from '../../../libs/engine/test/requests.js';
+import { childGidOf, isFinal, type Policy, shippedPolicies, type TransactionView } from '@assent/protocol';
+import { codeSaga, withDeadline } from '../../../libs/engine/test/requests.js';
 import { byHand, type History } from '../../../libs/engine/test/sagas.js';
 import type { Answer } from '../../../libs/engine/test/scripted-branches.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../../libs/engine/test/troubled-world.js';
@@ -35,6 +35,13 @@ const SIGNAL_WAIT = 'waiting for the signal';
 const REJECTION: Answer = { kind: 'refuses', code: 'NO' };
 const FAILURES = ['refuses_connection', 'lost', 'answer_lost', 'fails', 'fails'] as const;
 
+const shipped = (name: string) => shippedPolicies.find((policy) => policy.name === name)!;
+/** Every other saga runs under an edit of `standard`. Only the second edit chooses a deadline. */
+const EDITED: Readonly<Record<'default' | 'other policy', Policy>> = {
+  default: { ...shipped('standard'), version: 2, maxPendingMs: 3_600_000 },
+  'other policy': { ...shipped('flash-sale'), name: 'standard', version: 3 },
+};
+
 interface Saga {
   readonly gid: string;
   readonly program: Program;
@@ -55,6 +62,7 @@ interface Trouble {
 export async function runBindingWorld(seed: number): Promise<readonly string[]> {
   const random = new SimRandom(seed);
   const world = aTroubledWorld();
+  world.database.policies.push(...Object.values(EDITED));
   const limits = () => random.pick(['default', 'default', 'default', 'default', 'own deadline', 'other policy'] as const);
   const sagas = many(SAGAS, 's').map((gid) => ({ gid, program: generate(random, gid), limits: limits() }));
   const troubles = new Map(sagas.map(({ program }) => [random.pick(entriesOf(program)).id, troubleOf(random)]));
@@ -64,7 +72,7 @@ export async function runBindingWorld(seed: number): Promise<readonly string[]> 
   }
   serve(world, troubles);
   const nodes = [await world.start('first')];
-  await world.clock.settled(Promise.all(sagas.map((saga) => nodes[0]!.engine.begin(requestOf(saga)))));
+  await world.clock.settled(Promise.all(sagas.map((saga, at) => nodes[0]!.engine.begin(requestOf(saga, at)))));
   if (seed % 2 === 0) {
     await world.clock.advance(random.pick([random.int(5, 60), random.int(1_000, 20_000)]));
     nodes[0]!.crash();
@@ -81,10 +89,11 @@ export async function runBindingWorld(seed: number): Promise<readonly string[]> 
   });
 }
 
-function requestOf({ gid, program, limits }: Saga) {
+function requestOf({ gid, program, limits }: Saga, place: number) {
   const request = codeSaga(gid, JSON.stringify({ program }));
-  if (limits === 'default') return request;
-  return limits === 'own deadline' ? withDeadline(DEADLINE_MS, request) : under('flash-sale', request);
+  if (limits === 'own deadline') return withDeadline(DEADLINE_MS, request);
+  const { name, version } = place % 2 === 1 ? EDITED[limits] : shipped(limits === 'default' ? 'standard' : 'flash-sale');
+  return { ...request, definition: { ...request.definition, policy: { name, version } } };
 }
 
 function troubleOf(random: SimRandom): Trouble {

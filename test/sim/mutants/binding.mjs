@@ -101,6 +101,18 @@ export const bindingMutants = [
     mutated: '',
   },
   {
+    name: 'takes any edit of the standard policy for a chosen deadline',
+    file: binding,
+    original: 'policy.deadlineMs === SHIPPED_DEADLINE_MS;',
+    mutated: 'policy.version === 1;',
+  },
+  {
+    name: 'lets a bound saga outlast an edited deadline of the standard policy',
+    file: binding,
+    original: ' && policy.deadlineMs === SHIPPED_DEADLINE_MS;',
+    mutated: ';',
+  },
+  {
     name: 'does not count a bound saga as mixed after a chosen deadline',
     file: `${protocol}/step/decide.ts`,
     original: 'return decideAbort(marked, reason, atMs);',

@@ -137,11 +137,43 @@ describe('a saga that has outlasted its default deadline', () => {
   });
 });
 
+describe('under an edited policy standard', () => {
+  const edited: Policy = { ...standard, version: 2, maxIntervalMs: 5_000 };
+  const lengthened: Policy = { ...standard, version: 2, deadlineMs: 2 * DEADLINE_MS };
+
+  it.each<[string, () => Driven]>([
+    ['a credit', () => crediting(binding(edited))],
+    ['a child', () => debited(binding(edited)).request({ part: CHILD }).send('part')],
+  ])('a saga that is bound by %s outlasts the deadline, if that is unchanged', (_, arrange) => {
+    const driven = arrange().wait(DEADLINE_MS).reload();
+
+    expect(viewOf(driven)).toMatchObject({ status: 'active', deadlineAtMs: null });
+  });
+
+  it('a saga that is not bound still aborts', () => {
+    const driven = debited(binding(edited)).request({ other: STEP }).send('other').wait(DEADLINE_MS);
+
+    expect(viewOf(driven)).toMatchObject({ decision: { kind: 'abort', reason: { code: 'deadline' } }, mixed: false });
+  });
+
+  it('a longer deadline aborts a bound saga too', () => {
+    const driven = crediting(binding(lengthened)).wait(2 * DEADLINE_MS);
+
+    expect(viewOf(driven)).toMatchObject({ status: 'aborting', mixed: true });
+  });
+
+  it('a bound saga waits again in a version that restores the deadline', () => {
+    const driven = crediting(binding({ ...lengthened, version: 3, deadlineMs: DEADLINE_MS })).wait(2 * DEADLINE_MS);
+
+    expect(viewOf(driven)).toMatchObject({ status: 'active', deadlineAtMs: null });
+  });
+});
+
 describe('a chosen deadline', () => {
   it.each<[string, () => Driven]>([
     ['its own', withOwnDeadline],
     ['that of another policy', () => binding({ ...standard, name: 'brief' })],
-    ['that of an edited policy', () => binding({ ...standard, version: 2 })],
+    ['an edited one of the policy standard', () => binding({ ...standard, version: 2, deadlineMs: DEADLINE_MS - 1 })],
   ])('aborts a bound saga as mixed if it is %s', (_, start) => {
     const driven = credited(start()).wait(DEADLINE_MS).reload().call('debit');
 
