@@ -18,7 +18,7 @@ const WARNINGS = {
   longLived:
     'code that it started has kept writing since the rollback, so it counts as independent and is no longer refused. Start it in outsideHandler().',
   overlappingRead:
-    'it has sent a read while another statement was unanswered, as with Promise.all, and had sent the same read before. Row locks do not separate the calls of one list, so such lists are rolled back and their calls run separately. Await each statement before the next one.',
+    'it has sent a read while another statement was unanswered, as with Promise.all, and had sent the same read before, or another locking read of the same table. Row locks do not separate the calls of one list, so such lists are rolled back and their calls run separately. Await each statement before the next one.',
   ranAgain:
     "its work runs again after a conflict or a lock timeout, so it changes outer variables, and entities that were loaded before it, twice. Load them inside the work and pass { retry: true }. To run it once, pass { retry: false } or set defaults: '0.9'.",
   swallowedRollback:

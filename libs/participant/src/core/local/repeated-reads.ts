@@ -11,14 +11,14 @@ export class RepeatedReads {
   private readonly queued = new Set<string>();
   private queuedQueries = 0;
 
-  /** Notes a statement that goes to the connection. `read` identifies it whatever its values, and is `undefined` for a write. */
-  noteSent(read: string | undefined, unanswered: number): void {
-    this.note(this.sent, read, unanswered);
+  /** Notes a statement that goes to the connection. A read is repeated if an earlier one has one of its `identities`. A write has none. */
+  noteSent(identities: readonly string[], unanswered: number): void {
+    this.note(this.sent, identities, unanswered);
   }
 
   /** Follows a query of a client that has a queue of its own, behind which the connection sees no overlap. */
-  followQueued<Result>(answer: Promise<Result>, read: string | undefined): Promise<Result> {
-    this.note(this.queued, read, this.queuedQueries);
+  followQueued<Result>(answer: Promise<Result>, identities: readonly string[]): Promise<Result> {
+    this.note(this.queued, identities, this.queuedQueries);
     this.queuedQueries += 1;
     return answer.finally(() => {
       this.queuedQueries -= 1;
@@ -26,9 +26,8 @@ export class RepeatedReads {
   }
 
   /** Answered reads count too, because their call may be waiting for another statement before it writes. */
-  private note(earlier: Set<string>, read: string | undefined, unanswered: number): void {
-    if (read === undefined) return;
-    if (unanswered > 0 && earlier.has(read)) this.hasOverlap = true;
-    earlier.add(read);
+  private note(earlier: Set<string>, identities: readonly string[], unanswered: number): void {
+    if (unanswered > 0 && identities.some((identity) => earlier.has(identity))) this.hasOverlap = true;
+    for (const identity of identities) earlier.add(identity);
   }
 }

@@ -20,7 +20,7 @@ import { LongWait, OWN_TIMEOUT_WITHIN_MS } from './long-wait.js';
 import { NestedRollbacks } from './nested-rollbacks.js';
 import { followNesting } from './nesting.js';
 import type { OwnTables, Statements } from './own-statements.js';
-import { identityOfRead } from './read-identity.js';
+import { identitiesOfRead } from './read-identity.js';
 import { Savepoints } from './savepoints.js';
 import { statementsFor } from './session-limits.js';
 import { Confirmation } from './standby.js';
@@ -224,7 +224,7 @@ export class LocalTransaction<Tx = unknown> extends OpenTransaction<Tx> implemen
   private queueOfWork(sql: string, parameters: unknown, send: () => Promise<unknown>, form?: 'batch'): Promise<unknown> {
     const isPartialRollback = PARTIAL_ROLLBACK.test(sql);
     if (isPartialRollback) this.partialRollbacks += 1;
-    this.conduct.sharedReads?.noteSent(identityOfRead(sql), this.unfinished);
+    this.conduct.sharedReads?.noteSent(identitiesOfRead(sql), this.unfinished);
     const resumes = isPartialRollback && this.dialect.name === 'postgres';
     return this.queue(this.isWorking, () => this.sendOfWork(sql, parameters, send, form), resumes);
   }

@@ -1,11 +1,36 @@
-/** Tells whether two reads are the same query, which one piece of code has sent for different calls. */
-import { isRead } from './statement-filter.js';
+/** Tells whether two reads may decide about the same row for different calls: they are the same query, or they lock the same table. */
+import { isRead, LOCKING } from './statement-filter.js';
 
 /** The comments, strings, numbers and placeholders of any database. TypeORM writes numbers into the text. */
 const VALUES = /--[^\n]*|\/\*[\s\S]*?\*\/|'[^'\\]*(?:\\[\s\S][^'\\]*)*'|(?<![\w$])\$?\d+\b/g;
 const END_OF_SELECTION = /\s(?:WHERE|GROUP\s+BY|ORDER\s+BY|LIMIT|FOR)\b/i;
 const WORDS = /[\p{L}\p{N}_*]+/gu;
 const TABLES = /(?<=\b(?:FROM|JOIN)\s)\s*[^\s,()]+/gi;
+/** Like `TABLES`, with all members of a list such as `account a, customer c`. */
+const TABLE_LISTS = /(?<=\b(?:FROM|JOIN)\b)[\s(]+(?:[^\s,()]+(?:\s+(?:AS\s+)?[^\s,()]+)?\s*,\s*)*(?!SELECT\b)[^\s,()]+/gi;
+
+/**
+ * Two reads count as repeated if they share one of these texts. A locking read also has one for each of its tables, because a purchase and
+ * a withdrawal select different columns of the same account. Plain reads do not, or lookups in one table could no longer overlap.
+ */
+export function identitiesOfRead(sql: string): readonly string[] {
+  const identity = identityOfRead(sql);
+  if (identity === undefined) return [];
+  const code = sql.replace(VALUES, ' ');
+  return LOCKING.test(code) ? [identity, ...bareTablesOf(code).map((table) => `lock:${table}`)] : [identity];
+}
+
+/** The names lack their schema, quotes and capitals, in which a query builder and handwritten SQL differ. */
+function bareTablesOf(code: string): readonly string[] {
+  const members = (code.match(TABLE_LISTS) ?? []).flatMap((list) => list.split(','));
+  return members.map((member) => {
+    const [name = ''] = member.match(/[^\s(]+/) ?? [];
+    return name
+      .slice(name.lastIndexOf('.') + 1)
+      .replace(/["`]/g, '')
+      .toLowerCase();
+  });
+}
 
 /**
  * Returns the words that a read selects and its tables, or `undefined` for any other statement. Conditions are left out, because two calls

@@ -58,7 +58,7 @@ export function isRead(sql: string): boolean {
 }
 
 /** On a separate connection, a locking read could deadlock with the local transaction whose code is awaiting it. */
-const LOCKING = /\b(?:FOR\s+(?:NO\s+KEY\s+|KEY\s+)?(?:UPDATE|SHARE)|LOCK\s+IN\s+SHARE\s+MODE)\b/i;
+export const LOCKING = /\b(?:FOR\s+(?:NO\s+KEY\s+|KEY\s+)?(?:UPDATE|SHARE)|LOCK\s+IN\s+SHARE\s+MODE)\b/i;
 
 /** True for a single statement that looks like a read without locks. Only the server can tell whether it writes through a function or CTE. */
 export function isPlainRead(sql: string, database: DatabaseKind): boolean {

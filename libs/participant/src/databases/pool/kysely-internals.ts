@@ -1,7 +1,7 @@
 /** The private members of Kysely that Assent uses. `test/clients/grouped.system.spec.ts` notices if a new version drops them. */
 import { currentAttempt } from '@assent/context';
 import { conductOf } from '../../core/local/index.js';
-import { identityOfRead } from '../../core/sql/index.js';
+import { identitiesOfRead } from '../../core/sql/index.js';
 
 interface Executor {
   executeQuery?: (query: { readonly sql: string }, ...rest: unknown[]) => Promise<unknown>;
@@ -17,7 +17,7 @@ export function followKyselyQueries<Tx>(tx: Tx): Tx {
   if (executor === undefined || execute === undefined || Object.hasOwn(executor, 'executeQuery')) return tx;
   const followed: typeof execute = (query, ...rest) => {
     const answer = execute.call(executor, query, ...rest);
-    return conductOf(currentAttempt())?.sharedReads?.followQueued(answer, identityOfRead(query.sql)) ?? answer;
+    return conductOf(currentAttempt())?.sharedReads?.followQueued(answer, identitiesOfRead(query.sql)) ?? answer;
   };
   Reflect.set(executor, 'executeQuery', followed);
   return tx;

@@ -26,7 +26,7 @@ function followInList(request: object, answer: Promise<unknown>): Promise<unknow
   const reads = conductOf(currentAttempt())?.sharedReads;
   if (reads === undefined) return answer;
   const query = queryInTransaction(request);
-  return query === undefined ? answer : reads.followQueued(answer, query.read);
+  return query === undefined ? answer : reads.followQueued(answer, query.identities);
 }
 
 /** `$disconnect` rolls back all open transactions. If a handler calls it, that must not count as the handler's own ROLLBACK statement. */

@@ -3,7 +3,7 @@
  * `test/clients/prisma-internals.system.spec.ts` notices that. The handles of other clients, including Prisma 8, have none of them.
  */
 import { shared } from '@assent/context';
-import { identityOfRead } from '../../core/sql/index.js';
+import { identitiesOfRead } from '../../core/sql/index.js';
 
 interface Loaders {
   batchBy: (request: object) => string | undefined;
@@ -73,15 +73,18 @@ export function hookBatches(tx: unknown, hooks: BatchHooks): boolean {
 }
 
 /**
- * Returns `undefined` for a query outside an interactive transaction. `read` identifies a read whatever its condition. Without the members,
- * the list of a grouped handler is not split for its repeated reads, which `test/clients/grouped.system.spec.ts` notices.
+ * Returns `undefined` for a query outside an interactive transaction. `identities` are those of a read, whatever its condition. Without the
+ * members, the list of a grouped handler is not split for its repeated reads, which `test/clients/grouped.system.spec.ts` notices.
  */
-export function queryInTransaction({ transaction, protocolQuery }: RequestInternals): { readonly read: string | undefined } | undefined {
+export function queryInTransaction({
+  transaction,
+  protocolQuery,
+}: RequestInternals): { readonly identities: readonly string[] } | undefined {
   if (transaction?.kind !== 'itx') return undefined;
   const { modelName, action = '', query } = protocolQuery ?? {};
-  if (action === 'queryRaw') return { read: identityOfRead(query?.arguments?.query ?? '') };
+  if (action === 'queryRaw') return { identities: identitiesOfRead(query?.arguments?.query ?? '') };
   const isRead = /^(?:find|aggregate|groupBy)/.test(action);
-  return { read: isRead ? [modelName, ...Object.keys(query?.selection ?? {})].join(' ') : undefined };
+  return { identities: isRead ? [[modelName, ...Object.keys(query?.selection ?? {})].join(' ')] : [] };
 }
 
 function hookLoaders(loaders: Loaders, hooks: BatchHooks): void {

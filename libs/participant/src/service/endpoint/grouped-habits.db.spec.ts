@@ -90,6 +90,19 @@ describeOn([sqlites, mainServers], 'a grouped handler', (dbms) => {
       expect(ends.filter((end) => end === 'succeeded')).toHaveLength(10);
     });
 
+    if (hasRowLocks)
+      it('sells only what there is if two calls lock one row with different queries', async () => {
+        const withdraw = async (manager: Manager) => {
+          const [{ units }] = await manager.query<[Shelf]>("SELECT units FROM shelf WHERE sku = 'tea' FOR UPDATE");
+          await (units === 0 ? reject() : manager.decrement(Shelf, { sku: 'tea' }, 'units', 1));
+        };
+        handle = (calls, manager) => Promise.all(calls.map(({ payload }) => (payload.name === 'buy' ? reserve : withdraw)(manager)));
+        await service.shelves.update({ sku: 'tea' }, { units: 1 });
+        const ends = await book(['buy', 'withdraw']);
+        expect(ends.filter((end) => end === 'succeeded')).toHaveLength(1);
+        expect(await service.units()).toBe(0);
+      });
+
     // Elsewhere, a slow machine can also split a list.
     if (!hasRowLocks)
       it('keeps its list if it looks up two tables at once', async () => {
@@ -98,6 +111,7 @@ describeOn([sqlites, mainServers], 'a grouped handler', (dbms) => {
           lengths.push(calls.length);
           await Promise.all([manager.findBy(Shelf, { sku: 'tea' }), manager.findBy(Note, { name: 'a' })]);
           await Promise.all([manager.existsBy(Shelf, { sku: 'tea' }), manager.existsBy(Note, { name: 'a' })]);
+          await Promise.all([manager.query('SELECT MIN(units) FROM shelf'), manager.query('SELECT MAX(units) FROM shelf')]);
         };
         await book(namesUpTo(3));
         expect(lengths).toEqual([3]);
