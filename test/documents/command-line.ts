@@ -87,7 +87,7 @@ In a clone of this repository, use \`npm run assent --\` instead, for example \`
   Stop the coordinator first if it uses SQLite.
 - Results go to standard output, and errors and hints go to standard error.
   \`--json\` prints the unchanged response of the REST API.
-- If you repeat an option that takes a list, its values add up. For any other option, the last value counts, with a warning.
+- If you repeat an option that takes a list, its values add up. For any other option, the last value counts, with a warning, but \`erase\` and \`jobs begin\` refuse a second, different \`--tag\`.
 - The exit code is 0 on success, 1 if the command failed or was rejected, and 2 for a usage error.
 
 This page is generated from \`apps/coordinator/src/cli\`. To update it, run \`UPDATE_DOCS=1 npx jest test/documents\`.
