@@ -63,15 +63,29 @@ type Properties = Readonly<Record<string, SchemaObject>>;
 /**
  * Removes the optional fields of a request that are `null`, because Java and C# JSON libraries write `null` for unset fields. Returns the
  * same object if there are none. `null` is kept in fields whose schema allows it, and in content without a schema, such as payloads.
+ * The value is not validated yet and can have half a million items, so only what changes is copied.
  */
 export function withoutNulls(schema: SchemaObject, value: unknown): unknown {
-  if (Array.isArray(value)) return reuse(value, Object.fromEntries(value.map((item, at) => [at, withoutNulls(itemsOf(schema), item)])));
+  if (Array.isArray(value)) return itemsWithoutNulls(itemsOf(schema), value);
   if (typeof value !== 'object' || value === null || schema.properties === undefined) return value;
   const properties = schema.properties as Properties;
-  const fields = Object.entries(value)
-    .filter(([name, field]) => field !== null || !isOptional(schema, name) || takesNull(properties[name]))
-    .map(([name, field]) => [name, Object.hasOwn(properties, name) ? withoutNulls(properties[name] ?? {}, field) : field] as const);
-  return reuse(value, Object.fromEntries(fields));
+  const given = value as Readonly<Record<string, unknown>>;
+  let copy: Record<string, unknown> | undefined;
+  for (const name of Object.keys(given).filter((key) => Object.hasOwn(properties, key))) {
+    const isUnset = given[name] === null && isOptional(schema, name) && !takesNull(properties[name]);
+    const field = isUnset ? undefined : withoutNulls(properties[name] ?? {}, given[name]);
+    if (field === given[name]) continue;
+    copy ??= { ...given };
+    if (isUnset) delete copy[name];
+    else copy[name] = field;
+  }
+  return copy ?? value;
+}
+
+function itemsWithoutNulls(schema: SchemaObject, items: readonly unknown[]): readonly unknown[] {
+  if (schema.properties === undefined && schema.items === undefined) return items;
+  const bare = items.map((item) => withoutNulls(schema, item));
+  return bare.every((item, at) => item === items[at]) ? items : bare;
 }
 
 /** Returns a copy of the schema in which every optional field is nullable, for the API documentation. */
@@ -93,14 +107,6 @@ export function withNullableFields(schema: SchemaObject): SchemaObject {
     ...(schema.properties === undefined ? {} : { properties: Object.fromEntries(fields) as Properties }),
     ...(schema.items === undefined ? {} : { items: withNullableFields(itemsOf(schema)) }),
   };
-}
-
-/** Returns `before` itself if nothing was removed, otherwise `after`. */
-function reuse(before: object, after: Readonly<Record<string, unknown>>): unknown {
-  const names = Object.keys(before);
-  const isSame = names.length === Object.keys(after).length && names.every((name) => (before as typeof after)[name] === after[name]);
-  if (isSame) return before;
-  return Array.isArray(before) ? Object.values(after) : after;
 }
 
 function itemsOf(schema: SchemaObject): SchemaObject {
