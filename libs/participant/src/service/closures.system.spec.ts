@@ -1,6 +1,6 @@
 /** The application's own work with TypeORM in Nest, beside real conflicts and locks. */
 import { DataSource, type EntityManager } from 'typeorm';
-import { allServers, describeOn } from '../../../../test/support/databases.js';
+import { allServers, describeOn, mainServers } from '../../../../test/support/databases.js';
 import { until } from '../../../../test/support/until.js';
 import { COMMITTED, store, UNDONE, useCheckout } from '../../test/support/checkout.js';
 import { conflictFunction, LOSE_CONFLICT, lockRow, ONCE, SELL, testClosures } from '../../test/support/closure-suite.js';
@@ -170,6 +170,29 @@ describeOn(allServers, 'work with a short workMs on a pool of one', (dbms) => {
     await unlock();
     expect(ran).toMatchObject({ reason: timeout });
     expect(ordered).toMatchObject({ reason: { code: 'local_busy', cause: timeout } });
+  });
+});
+
+describeOn(mainServers, 'orders on a pool of three', (dbms) => {
+  const { order, service } = useCheckout(openOn(dbms), { defaults: '0.9' }, { source: { poolSize: 3 } });
+  const observer = useObserver(service);
+
+  it("commit beside one that waits for its customer's row, and two that wait leave a connection for steps", async () => {
+    const unlock = await lockRow(observer(), 'tea');
+    let waiting = 0;
+    const sellLocked = (manager: EntityManager) => {
+      waiting += 1;
+      return sell(manager);
+    };
+    const first = order(sellLocked);
+    await until('the first order waits', () => waiting === 1);
+    await order();
+    const second = order(sellLocked);
+    await until('the second order waits', () => waiting === 2);
+    const step = await service.step(async () => undefined);
+    await unlock();
+    await Promise.all([first, second]);
+    expect([step, await service.names(), await service.units()]).toEqual(['succeeded', ['order'], 8]);
   });
 });
 

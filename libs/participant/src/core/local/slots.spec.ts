@@ -37,6 +37,13 @@ describe('the queue for connections', () => {
     expect(started.at(-1)).toBe('patient 3');
   });
 
+  it('runs two patient transactions with three slots, and keeps the third for tries and questions', async () => {
+    const { started, arrive, leave } = slotsOf(3);
+    await arrive('patient 1', 'patient 2', 'patient 3', 'behind 4', 'behind 5', 'ahead 6');
+    await leave('behind 4', 'ahead 6', 'behind 5');
+    expect(started).toEqual(['patient 1', 'patient 2', 'behind 4', 'ahead 6', 'behind 5']);
+  });
+
   it.each([1, 2])('runs patient transactions one at a time with %i slots', async (size) => {
     const { started, arrive, leave } = slotsOf(size);
     await arrive('patient 1', 'patient 2');
