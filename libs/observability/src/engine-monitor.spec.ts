@@ -44,6 +44,7 @@ describe('the log of a coordinator', () => {
     const { monitor, lines } = monitorAt('info');
     monitor.overdue(aView());
     expect(lines).toMatchObject([{ level: 'warn', code: 'saga_overdue', gid: 'g-1', transaction: 'checkout' }]);
+    expect(lines[0]).toMatchObject({ detail: expect.stringContaining('throw a BusinessRejection after the last') });
   });
 
   it('reports mixed outcomes', () => {

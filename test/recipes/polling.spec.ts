@@ -1,0 +1,65 @@
+/** The recipe "Poll an external system until it is ready" of docs/guides/recipes.md. */
+import { BusinessRejection, type SagaContext } from 'assent/client';
+import { type FakeCall, type PlayOptions, playSaga } from 'assent/testing';
+import { causeInWords } from '../../libs/protocol/src/index.js';
+
+const MINUTE = 60_000;
+const MAX_ROUNDS = 60;
+
+type Order = { id: string; lines: object[] };
+
+const bank = { statusOf: jest.fn<Promise<string>, [string]>() };
+
+async function awaitPayment({ id, lines }: Order, saga: SagaContext) {
+  await saga.try('inventory.reserve', { lines });
+  for (let round = 1; round <= MAX_ROUNDS; round++) {
+    const status = await saga.run(`status-${round}`, () => bank.statusOf(id), { undo: 'none' });
+    if (status === 'paid') return; // confirms the reservation
+    if (round < MAX_ROUNDS) await saga.sleep(MINUTE);
+  }
+  throw new BusinessRejection('NOT_PAID', 'The order was not paid'); // releases the goods
+}
+
+const warnings = jest.spyOn(process, 'emitWarning').mockImplementation();
+beforeEach(() => bank.statusOf.mockReset().mockResolvedValue('open'));
+afterEach(() => expect(warnings.mock.calls.splice(0)).toEqual([]));
+
+async function play(options: PlayOptions, code = awaitPayment) {
+  const ops: string[] = [];
+  const note = (_payload: object, { op }: FakeCall) => void ops.push(op);
+  const services = { 'inventory.reserve': { try: note, confirm: note, cancel: note } };
+  const played = await playSaga(code, { id: '7', lines: [] }, services, { defaults: '0.9', ...options });
+  return { ...played, ops };
+}
+
+describe.each(['patient', 'standard'])('an order that polls under the policy %s', (policy) => {
+  it('is sold in the round in which it is paid', async () => {
+    bank.statusOf.mockResolvedValueOnce('open').mockResolvedValueOnce('open').mockResolvedValue('paid');
+    expect(await play({ policy })).toMatchObject({ status: 'committed', ops: ['try', 'confirm'], sleptMs: 2 * MINUTE });
+  });
+
+  it('is sold although the bank answers only after the default deadline', async () => {
+    bank.statusOf.mockResolvedValue('paid');
+    expect(await play({ policy, takesMs: { 'status-1': MINUTE } })).toMatchObject({ status: 'committed', ops: ['try', 'confirm'] });
+  });
+});
+
+it('releases the goods of an unpaid order after the last round', async () => {
+  const played = await play({ policy: 'standard' });
+  expect(played).toMatchObject({ status: 'aborted', rejection: { code: 'NOT_PAID' }, ops: ['try', 'cancel'] });
+  expect(bank.statusOf).toHaveBeenCalledTimes(MAX_ROUNDS);
+});
+
+it('would lose a paid order in an outage if its read had an empty undo', async () => {
+  bank.statusOf.mockResolvedValue('paid');
+  const played = await play({ policy: 'standard', takesMs: { status: MINUTE } }, async ({ id, lines }, saga) => {
+    await saga.try('inventory.reserve', { lines });
+    await saga.run('status', () => bank.statusOf(id), { undo: () => undefined });
+  });
+  expect(played).toMatchObject({ status: 'aborted', rejection: { code: 'deadline' } });
+});
+
+it('is what the advice recommends after a deadline has ended such an order', () => {
+  const { advice } = causeInWords({ kind: 'mixed', participant: 'shop', code: 'not_compensated' });
+  expect(advice).toContain('throw a BusinessRejection after the last');
+});
