@@ -131,8 +131,15 @@ describe('the log of an initiator', () => {
   const lines = () => logged.mock.calls.map(([line]) => String(line)).filter((line) => line.startsWith('In the global transaction'));
 
   it('has a withheld error on one line with its gid', async () => {
-    await reasonAfter(failing(new TypeError('no\ncard')), { defaults: '0.8' }, byError);
+    await reasonAfter(failing(new TypeError('no\ncard')), { defaults: '0.9' }, byError);
     expect(lines()).toEqual([expect.stringMatching(new RegExp(`${String(aborting.body.gid)} .*'freeze'.*TypeError: no card at `))]);
+  });
+
+  it.each([undefined, '0.7', '0.8'] as const)('has only its gid, class and frames under the defaults %s', async (defaults) => {
+    const error = new TypeError('Zoë has no card\n    at Zoë Street', { cause: new Error('Zoë is unknown') });
+    await reasonAfter(failing(error), { defaults }, byError);
+    expect(lines()).toEqual([expect.stringMatching(new RegExp(`${String(aborting.body.gid)} .*: TypeError at .*abort-cause.spec`))]);
+    expect(lines()[0]).not.toContain('Zoë');
   });
 
   it.each([
