@@ -125,6 +125,27 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'tags', (dbms) => {
     expect(await erase('customer:ada')).toMatchObject({ code: 1, lines: [], complaint: expect.stringContaining('Nothing has the tag') });
   });
 
+  it('says that case and spaces count, also when it has found something', async () => {
+    for (const [place, id] of ['eve', 'EVE', 'eve '].entries()) await order(`spelled-${place}`, [`customer:${id}`]);
+    const answers = [
+      await cli('list', '--tag', 'customer:eve'),
+      await cli('list', '--find', 'eve'),
+      await cli('jobs', 'begin', 'retry', '--tag', 'customer:eve', '--reason', 'r', '--dry-run'),
+      await erase('customer:eve', '--json'),
+    ];
+    for (const answer of answers)
+      expect(answer).toMatchObject({ code: 0, complaint: expect.stringMatching(/^Note: case and spaces count/) });
+    expect([await listed('tag=customer:EVE'), await listed('tag=customer:eve%20')]).toEqual([['spelled-1'], ['spelled-2']]);
+    expect(await erase('customer:eve')).toMatchObject({ code: 1, complaint: expect.stringContaining('case and spaces count') });
+  });
+
+  it('warns of a tag that lacks its value, and still finds and erases it', async () => {
+    await order('blank', ['customer:']);
+    const answers = [await cli('list', '--tag', 'customer:'), await cli('list', '--find', 'customer:'), await erase('customer:')];
+    for (const answer of answers) expect(answer).toMatchObject({ code: 0, complaint: expect.stringContaining('"customer:" has no value') });
+    expect(await get('root', 'transactions/blank')).not.toHaveProperty('tags');
+  });
+
   it('erases by either a gid or a tag', async () => {
     expect((await erase('customer:kim', 'kim-1')).code).toBe(2);
     expect((await cli('erase', '--reason', 'r')).code).toBe(2);

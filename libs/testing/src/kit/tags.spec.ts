@@ -56,6 +56,42 @@ it.each([
   expect(warnings).toEqual([expect.stringContaining(words)]);
 });
 
+it.each([
+  ['customer:', 'no value'],
+  ['tenant:7:customer:', 'no value'],
+  [`customer:${{ id: 7 }}`, '"[object"'],
+  [`day:${new Date(Number.NaN)}`, '"Invalid Date"'],
+  ['customer:undefined-ada', '"undefined"'],
+  ['tenant:7:customer:null', '"null"'],
+  ['customer:ada ', 'a space'],
+  ['customer: ada', 'a space'],
+])('keeps the doubtful tag %j as it is, and warns without the id', async (tag, words) => {
+  const ended = await saga(`doubt-${Buffer.from(tag).toString('hex')}`, { tags: [tag] }).run();
+  expect(ended.tags).toEqual([tag]);
+  expect(warnings).toEqual([expect.stringContaining(words)]);
+  expect(warnings[0]).not.toContain('ada');
+});
+
+it('neither folds nor doubts ordinary tags', () => {
+  const ordinary = ['customer:Ada', 'customer:ada', 'city:New York', 'status:annulled', 'name:Nan', 'vip', 'at:12:30'];
+  expect(saga('ordinary', { tags: ordinary }).request().tags).toEqual(ordinary);
+  expect(warnings).toEqual([]);
+});
+
+it('drops a huge run of accents without normalizing it, which would block the process', () => {
+  const normalize = jest.spyOn(String.prototype, 'normalize');
+  const request = saga('accents', { tags: [`a${'\u0301\u0323'.repeat(24_000)}`] }).request();
+  expect(request).not.toHaveProperty('tags');
+  expect(normalize).not.toHaveBeenCalled();
+  expect(warnings).toEqual([expect.stringContaining('more than 128')]);
+});
+
+it('keeps a long text that fits once it is composed or cleaned', () => {
+  const composed = 'ᾂ'.repeat(128);
+  const request = saga('shrinking', { tags: [composed.normalize('NFD'), `customer:${'\0'.repeat(2_000)}ada`] }).request();
+  expect(request.tags).toEqual([composed, 'customer: ada']);
+});
+
 it('is left out of a request if it is empty, because older coordinators refuse the field', () => {
   expect(saga('empty', { tags: [] }).request()).not.toHaveProperty('tags');
 });

@@ -36,7 +36,7 @@ export const erasureSchema = {
 } as const;
 
 const eraseTagSchema = requestOf(['tag', 'reason'], {
-  tag: { ...nameSchema, maxLength: 256, description: 'One whole tag, such as "customer:42". Case matters.' },
+  tag: { ...nameSchema, maxLength: 256, description: 'One whole tag, such as "customer:42". Case and spaces count.' },
   ...eraseSchema.properties,
   cursor: { type: 'string', pattern: '^[A-Za-z0-9_-]+$', maxLength: 1_024, description: 'Value of `next` from the previous response.' },
 });

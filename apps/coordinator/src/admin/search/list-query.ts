@@ -1,6 +1,6 @@
 /** Reads the query of `GET /v1/transactions`. Jobs use the same filters to select transactions. */
 import { everyTransaction, type SearchFilter, type SearchPosition, type SearchRequest, type SearchTerm } from '@assent/engine';
-import { abortKinds, isLegalId, isLine, isStorableLine, normalTag, type Status } from '@assent/protocol';
+import { abortKinds, exceedsAnyTag, isLegalId, isLine, isStorableLine, normalTag, type Status } from '@assent/protocol';
 import type { Cipher } from '../../rest/access/index.js';
 import { type QueryText, readChoice, readLimit, readMoment, spellingsOf } from '../../rest/api/requests.js';
 import { LEGAL_ID, LINE } from '../../rest/api/schemas.js';
@@ -21,7 +21,7 @@ const text = (description: string) => ({ type: 'string', maxLength: MAX_TEXT_LEN
 /** The query parameters, for the API documentation. */
 export const listQuery = {
   find: text(
-    'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), a tag or its value after the first colon (case-sensitive), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces, and then for the business key that equals its first 64 characters.',
+    'Search text: a gid or at least its first 8 characters, a business key or a prefix of one (case-insensitive), a tag or its value after the first colon (case and spaces count), or a trace id. The whole key of a saga also finds its child sagas at any depth, which are listed after it. If the text matches nothing, the search is repeated without any surrounding quotes and spaces, and then for the business key that equals its first 64 characters.',
   ),
   status: text('Comma-separated list of `active`, `committing`, `committed`, `aborting`, `aborted`.'),
   attention: {
@@ -54,7 +54,7 @@ export const listQuery = {
   pattern: { type: 'string', enum: PATTERNS, description: 'Transaction pattern.' },
   name: text('Only transactions with exactly this name.'),
   key: text('Only transactions with exactly this business key.'),
-  tag: text('Only transactions with exactly this tag, such as `customer:42`.'),
+  tag: text('Only transactions with exactly this tag, such as `customer:42`. Case and spaces count.'),
   parent: text('Only the child sagas of the saga with this gid.'),
   saga: text('Only sagas as code that run this function, such as `shop.order`.'),
   signal: text('Only sagas as code that are waiting for a signal with this name.'),
@@ -151,7 +151,7 @@ function shortText(name: string, value: string | undefined): string | null {
 
 /** Unlike other filters, a tag may contain U+FFFD, because whatever a start accepts must be erasable. Throws `invalid_query`. */
 function readTag(value: string): string {
-  const tag = normalTag(value);
+  const tag = exceedsAnyTag(value) ? value : normalTag(value);
   if (tag.length > MAX_TEXT_LENGTH || !isStorableLine(tag)) throw refused(`"tag" must be ${LINE}, of at most ${MAX_TEXT_LENGTH}.`);
   return tag;
 }

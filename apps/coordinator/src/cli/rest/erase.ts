@@ -4,6 +4,7 @@ import type { ResponseOf } from '../../rest/api/schemas.js';
 import type { Terminal } from '../command.js';
 import { safeJson } from '../table.js';
 import { CoordinatorApi, type RestOptions } from './api.js';
+import { noteExactTags, warnOfDoubtfulTag } from './exact-tags.js';
 import { pathOf } from './transactions.js';
 
 export interface EraseOptions extends RestOptions {
@@ -32,14 +33,18 @@ export async function erase(terminal: Terminal, gid: string, options: EraseOptio
 
 /** Throws after its summary if a transaction keeps its data, or if nothing has the tag. */
 export async function eraseTag(terminal: Terminal, tag: string, options: EraseOptions): Promise<void> {
+  warnOfDoubtfulTag(terminal, tag);
   const total = await erasePages(await CoordinatorApi.of(terminal, options), { tag, reason: options.reason, dryRun: options.dryRun });
   const { outcome, transactions, skipped, jobs } = total;
   if (options.json) terminal.print(safeJson(JSON.stringify(total)));
   if (transactions + skipped.length + jobs === 0)
-    throw new Error(`Nothing has the tag ${safeJson(JSON.stringify(tag))}, so nothing was erased. Give the whole tag in its exact case.`);
+    throw new Error(
+      `Nothing has the tag ${safeJson(JSON.stringify(tag))}, so nothing was erased. Give the whole tag; case and spaces count.`,
+    );
   const inJobs = jobs === 0 ? '' : `, and the tag in ${counted(jobs, 'job')}`;
   if (!options.json)
     terminal.print(effect(outcome, `the payloads, results, signals, keys and tags of ${counted(transactions, 'transaction')}${inJobs}`));
+  noteExactTags(terminal);
   if (skipped.length === 0) return;
   const reasons = skipped.slice(0, MAX_NAMED).map(({ gid, detail }) => `\n  ${gid}: ${detail}`);
   throw new Error(
