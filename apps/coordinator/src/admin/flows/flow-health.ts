@@ -24,6 +24,11 @@ const TOLERATED_PAYLOADS = 9;
 /** Fewer outcomes page nobody, so that one failed order at night can wait until the morning. */
 const MIN_OUTCOMES_TO_PAGE = 10;
 
+/** A flow that has committed for this long since its latest fault has recovered. Shorter gaps occur while a part of it keeps failing. */
+const RECOVERED_AFTER_MS = 30_000;
+/** An earlier recovery shows only at the end of a minute, so a shorter stretch must suffice there. */
+const RELAPSE_AFTER_MS = 10_000;
+
 export interface Flow {
   readonly total: FlowCounts;
   /** Its counts in each interval of the period. */
@@ -83,11 +88,26 @@ function stateOf(flow: Flow): FlowState {
 }
 
 /** The share in the whole period does not suffice, because earlier healthy traffic would hide a new failure for minutes. */
-function isFailing({ total, series }: Flow): boolean {
+function isFailing(flow: Flow): boolean {
+  const { total, series } = flow;
+  if (commitsAgain(total) && !flaps(flow)) return false;
   const inARow = faultsSinceCommit(total);
   if (inARow >= SEVERAL_FAULTS || (inARow > 0 && hasTooManyFaults(total))) return true;
   const lately = sumOf(null, series.slice(-2));
   return faultsOf(lately) >= SEVERAL_FAULTS && hasTooManyFaults(lately);
+}
+
+/** True if several faults were followed by a stretch of commits, and by no further fault. */
+export function commitsAgain({ faults, committedAtMs }: FlowCounts, forMs = RECOVERED_AFTER_MS): boolean {
+  return faults.length >= SEVERAL_FAULTS && committedAtMs - faults[0]!.atMs >= forMs;
+}
+
+/** True if the flow has failed again after a recovery, so that the next recovery must not end its alert. */
+function flaps({ series }: Flow): boolean {
+  return series.some((_, end) => {
+    const [earlier, later] = [sumOf(null, series.slice(0, end)), sumOf(null, series.slice(end))];
+    return commitsAgain(earlier, RELAPSE_AFTER_MS) && faultsOf(later) >= SEVERAL_FAULTS;
+  });
 }
 
 /** True if errors and deadlines are more than half of the outcomes, either lately or, for a flow with little traffic, in the whole period. */

@@ -2,8 +2,9 @@
 import { count, textOrNull } from '../../rest/api/schemas.js';
 import { flowName, flowState, queryForAborts, unknownCount } from '../flows/flow-body.js';
 import { faultKinds, faultsOf, outcomesOf, SEVERAL_FAULTS } from '../flows/flow-counts.js';
-import { exampleOf, faultsSinceCommit, type JudgedFlow, judge, mostlyFails } from '../flows/flow-health.js';
+import { commitsAgain, exampleOf, faultsSinceCommit, type JudgedFlow, judge, mostlyFails } from '../flows/flow-health.js';
 import { type Period, RECENT_MINUTES, unknownIn } from '../flows/flow-history.js';
+import { transactionsOf } from './problems.js';
 import type { Problem } from './situation.js';
 
 /** Keeps flows from crowding out other problems. */
@@ -55,7 +56,7 @@ export function flowProblemsOf(recent: Period): readonly Problem[] {
  * waits for such a participant, so it has no problem of its own. One that has is not repeated, as it may be unrelated.
  */
 export function withUnreachable(problems: readonly Problem[], participants: readonly string[]): readonly Problem[] {
-  const named = problems.filter(({ kind, severity }) => severity === 'critical' && (kind === 'breaker_open' || kind === 'unserved'));
+  const named = problems.filter(isOutage);
   const unreachable = participants.filter((name) => !named.some(({ participant }) => participant === name));
   const shown = problems.filter(({ kind }) => kind === 'flow_failing').slice(0, MAX_PROBLEMS);
   const others = problems.filter(({ kind }) => kind !== 'flow_failing');
@@ -66,9 +67,29 @@ export function withUnreachable(problems: readonly Problem[], participants: read
   return [...others, ...shown.map((problem) => ({ ...problem, title: `${problem.title}, and ${clause}` }))];
 }
 
+/** Adds what failing flows lose to the problem of a participant that is down, because an aborted transaction does not count as waiting. */
+export function withLosses(problems: readonly Problem[], recent: Period): readonly Problem[] {
+  const failing = judge(recent).filter(({ state, total }) => state === 'failing' && !commitsAgain(total));
+  if (failing.length === 0) return problems;
+  const lost = failing.reduce((sum, { total }) => sum + faultsOf(total), 0);
+  const whose = failing.length === 1 ? (failing[0]!.total.name ?? 'another flow') : `${failing.length} flows`;
+  // The counts do not say which participant has caused an abort, so the sentence does not either.
+  const losses = `Errors or deadlines have aborted ${transactionsOf(lost)} of ${whose} in the last ${RECENT_MINUTES} minutes.`;
+  const outlook = `New transactions of ${whose} are likely to abort too.`;
+  return problems.map((problem) => {
+    const { message, withoutAction } = problem;
+    return isOutage(problem) ? { ...problem, message: `${losses} ${message}`, withoutAction: `${outlook} ${withoutAction}` } : problem;
+  });
+}
+
+function isOutage({ kind, severity }: Problem): boolean {
+  return severity === 'critical' && (kind === 'breaker_open' || kind === 'unserved');
+}
+
 function problemOf(flow: JudgedFlow, { fromMs }: Period): Problem {
   const { total, state } = flow;
   const isFailing = state === 'failing';
+  const { trend, withoutAction } = outlookOf(flow);
   const share = `${faultsOf(total).toLocaleString('en')} of ${outcomesOf(total).toLocaleString('en')}`;
   const streak = faultsSinceCommit(total) >= SEVERAL_FAULTS ? 'Its transactions no longer commit. ' : '';
   const noun = outcomesOf(total) === 1 ? 'transaction' : 'transactions';
@@ -79,13 +100,25 @@ function problemOf(flow: JudgedFlow, { fromMs }: Period): Problem {
     participant: null,
     sinceMs: null,
     count: faultsOf(total),
-    title: `${total.name ?? 'Another flow'} ${isFailing ? 'is failing' : 'has failed recently'}`,
+    title: `${total.name ?? 'Another flow'} ${trend}`,
     message: `${streak}Errors or deadlines have aborted ${share} ${noun} in the last ${RECENT_MINUTES} minutes.`,
-    withoutAction: isFailing
-      ? 'New transactions are likely to abort too.'
-      : 'Transactions commit again, but the aborted ones stay aborted.',
+    withoutAction,
     firstDeadlineMs: null,
     query: queryForAborts(total, faultKinds, fromMs),
     gid: total.faults[0]?.gid,
+  };
+}
+
+function outlookOf({ total, state }: JudgedFlow): { readonly trend: string; readonly withoutAction: string } {
+  const isBack = commitsAgain(total);
+  if (state !== 'failing')
+    return {
+      trend: isBack ? 'commits again' : 'has failed recently',
+      withoutAction: 'Transactions commit again, but the aborted ones stay aborted.',
+    };
+  if (!isBack) return { trend: 'is failing', withoutAction: 'New transactions are likely to abort too.' };
+  return {
+    trend: 'commits again, but has failed repeatedly',
+    withoutAction: 'It has failed after an earlier recovery, and may do so again.',
   };
 }

@@ -42,8 +42,14 @@ export function worstOf(problems: readonly Problem[]): readonly Problem[] {
 
 /** Critical ones first, then by kind and count. */
 function bySeverity(problems: readonly Problem[]): readonly Problem[] {
-  const weight = ({ severity, kind }: Problem) => (severity === 'critical' ? 0 : problemKinds.length) + problemKinds.indexOf(kind);
-  return problems.toSorted((a, b) => weight(a) - weight(b) || b.count - a.count);
+  return problems.toSorted((a, b) => rankOf(a) - rankOf(b) || b.count - a.count);
+}
+
+/** A call that keeps failing leads the warnings, because it holds up transactions until someone acts, which a slow database does not. */
+function rankOf({ severity, kind }: Problem): number {
+  const place = problemKinds.indexOf(kind);
+  if (severity === 'critical') return place;
+  return problemKinds.length + (kind === 'retrying' ? 0 : 1 + place);
 }
 
 function goneNodes({ nodes }: Situation): readonly Problem[] {

@@ -32,7 +32,7 @@ export interface HourOfCalls {
   readonly p99Ms: readonly (number | null)[];
 }
 
-/** Problems of the same severity are listed in this order. */
+/** Problems of the same severity are listed in this order, except that `retrying` leads the warnings. */
 export const problemKinds = [
   'node_gone',
   'lost_commits',
