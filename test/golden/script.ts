@@ -11,6 +11,7 @@ import {
   type Policy,
   shippedPolicies,
 } from '@assent/protocol';
+import { ASKS_TO_UNDO, ASKS_WHETHER } from '../../libs/protocol/test/driven.js';
 
 export interface Opening {
   readonly definition: Definition;
@@ -106,6 +107,7 @@ export function parseDuration(text: string): number {
  * `succeeded`, `succeeded with {"id":7}`, `rejected CODE`, `pending, again after 5s`, `timed out`, `failed http_500`, `failed http_503,
  * again after 5s`, `names inventory, payment pivot`. `races` is like `names`, but the function is called when anything has ended.
  * `responds` is followed by the JSON of a 202, `outdated` is the refusal of code that is too old, and `doubts` that of strict code.
+ * With `asks for an operator` and `asks to undo it`, an external branch says that its outcome is unknown.
  */
 export function parseOutcome(text: string): Outcome {
   const [what = '', again] = text.split(', again after ');
@@ -131,6 +133,8 @@ export function parseOutcome(text: string): Outcome {
       return { kind: 'unknown', code: 'http_500', message: `${OUTDATED_CODE} version 1`, error: { code: 'saga_changed' } };
     case 'doubts':
       return { kind: 'unknown', code: 'http_500', message: `${OUTDATED_CODE} strict: ${tail}`, error: { code: 'saga_changed' } };
+    case 'asks':
+      return tail === 'to undo it' ? ASKS_TO_UNDO : ASKS_WHETHER;
     case 'timed':
       return { kind: 'unknown', code: 'timeout', message: 'no answer in time' };
     case 'failed':

@@ -6,6 +6,7 @@ import {
   type Code,
   checkedAnswer,
   type Definition,
+  EXTERNAL_OUTCOME_UNKNOWN,
   historyOf,
   type Invoke,
   imageOf,
@@ -36,6 +37,18 @@ export const SUCCESS: Outcome = { kind: 'succeeded' };
 export const PENDING: Outcome = { kind: 'pending' };
 export const FAILURE: Outcome = { kind: 'unknown', code: 'http_500', message: 'broken' };
 export const REJECTION: Outcome = { kind: 'rejected', refusal: { code: 'NO', message: 'refused' } };
+
+/** What an external branch responds to a try or action whose outcome is unknown, and to its rollback. */
+export const ASKS_WHETHER: Outcome = {
+  kind: 'unknown',
+  code: 'http_422',
+  message: `answered 422: ${EXTERNAL_OUTCOME_UNKNOWN} Find the key K at the provider. Resolve the branch as succeeded if the payment exists.`,
+  error: { code: EXTERNAL_OUTCOME_UNKNOWN },
+};
+export const ASKS_TO_UNDO: Outcome = {
+  kind: 'rejected',
+  refusal: { code: EXTERNAL_OUTCOME_UNKNOWN, message: 'Find the key K at the provider, and undo it there if it exists.' },
+};
 
 /** The entries that the function of a saga requests most often. */
 export const STEP = { contract: 'shop.step' };

@@ -1,5 +1,5 @@
 /** Describes a call that has failed or was rejected as a row of the table `attempt_log`. */
-import { type Outcome, type ParticipantError, withOwnCause } from '@assent/protocol';
+import { type Outcome, type ParticipantError, questionIn, type Refusal, withOwnCause, withoutInstruction } from '@assent/protocol';
 import type { BranchCall } from '../ports.js';
 import type { AttemptRow } from '../transaction-store.js';
 
@@ -15,7 +15,7 @@ export function attemptRowOf(
   startedAtMs: number,
   durationMs: number,
 ): AttemptRow {
-  const { code, message, error } = outcome.kind === 'rejected' ? outcome.refusal : withOwnCause(outcome);
+  const { code, message, error } = problemOf(outcome);
   return {
     gid,
     branch,
@@ -28,6 +28,13 @@ export function attemptRowOf(
     message: message.slice(0, MAX_MESSAGE_LENGTH),
     ...(error !== undefined && { error: withStack(error) }),
   };
+}
+
+function problemOf(outcome: Failure): Refusal {
+  if (outcome.kind === 'rejected') return outcome.refusal;
+  const question = questionIn(outcome);
+  // The log is still read when the try is being rolled back.
+  return question === null ? withOwnCause(outcome) : withoutInstruction(question);
 }
 
 /** Makes the stack frames enumerable, so that they are stored with a failed call. */

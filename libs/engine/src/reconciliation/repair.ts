@@ -10,8 +10,10 @@ import {
   type Op,
   type Outcome,
   participantOfContract,
+  questionIn,
   repairOps,
   type Transaction,
+  withoutInstruction,
 } from '@assent/protocol';
 import type { BranchCall, BranchInvoker } from '../ports.js';
 import type { StoredTransaction } from '../transaction-store.js';
@@ -96,6 +98,8 @@ function servedBy(participant: string, endpoint: Endpoint): Endpoint {
 }
 
 function problemIn(outcome: Outcome): RepairEnd | null {
+  const question = questionIn(outcome);
+  if (question !== null) return failed(question.code, withoutInstruction(question).message, 'final');
   switch (outcome.kind) {
     case 'succeeded':
       return null;

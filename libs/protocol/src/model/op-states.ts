@@ -1,9 +1,10 @@
 /** Reads and updates the state of a single op as its calls are sent, finish or are retried. `step/` applies the consequences. */
 import type { Op } from '../patterns.js';
 import type { BranchId, EpochMs } from './definition.js';
+import { asksOperator, withoutInstruction } from './external-outcome.js';
 import { askOf, askStateOf, coordinatorRuns, endOpOf, forwardOpOf, hasBarrier, initiatorBranch, isCode, presentEndOpOf } from './facts.js';
 import { lacksLock } from './lock.js';
-import { RESOLVED_BY_HAND } from './outcome.js';
+import { EXTERNAL_OUTCOME_UNKNOWN, RESOLVED_BY_HAND } from './outcome.js';
 import type { Policy } from './policy.js';
 import {
   type BranchState,
@@ -46,14 +47,29 @@ export function rollbackStateOf(tx: Transaction, index: number): OpState {
   if (end.state.kind === 'failed') return end;
   const { state, sent } = forward;
   const leftNothing = state.kind === 'rejected' && state.refusal.code !== RESOLVED_BY_HAND && !hasBarrier(tx.definition.branches[index]!);
-  return sent === 'no' || leftNothing || endOpOf(tx, index, 'abort') === null ? skippedOpState : freshOpState();
+  if (sent === 'no' || leftNothing || isMissingAtProvider(state)) return skippedOpState;
+  return endOpOf(tx, index, 'abort') === null ? stateWithoutRollback(state) : freshOpState();
+}
+
+/** The participant is not told which outcome an operator has chosen, so its rollback would ask the same question again. */
+function isMissingAtProvider(forward: OpStatus): boolean {
+  return forward.kind === 'rejected' && forward.refusal.error?.code === EXTERNAL_OUTCOME_UNKNOWN;
+}
+
+/** A step without a compensation that is given up with an open question makes the outcome mixed, so that it still reaches an operator. */
+function stateWithoutRollback(forward: OpStatus): OpState {
+  if (!asksOperator(forward)) return skippedOpState;
+  return { ...freshOpState(), state: { kind: 'failed', refusal: withoutInstruction(forward.problem), sinceMs: forward.sinceMs } };
 }
 
 /** Changes a parked forward op back to `retrying`. It is used when the branch is rolled back, because no operator is needed then. */
 export function unparked(opState: OpState): OpState {
   if (opState.state.kind !== 'parked') return opState;
   const { problem, sinceMs } = opState.state;
-  return { ...opState, state: { kind: 'retrying', problem, sinceMs, failedAtMs: sinceMs, notBeforeMs: sinceMs } };
+  return {
+    ...opState,
+    state: { kind: 'retrying', problem: withoutInstruction(problem), sinceMs, failedAtMs: sinceMs, notBeforeMs: sinceMs },
+  };
 }
 
 /** Looks up an op by branch id and op name. Returns `null` if there is no such op now, for example a commit op before the decision. */

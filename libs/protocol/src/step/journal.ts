@@ -3,6 +3,7 @@
  * order, so every replay takes the same path. This file also marks the steps that are compensated while the saga continues.
  */
 import type { CodeNote, EpochMs } from '../model/definition.js';
+import { asksOperator } from '../model/external-outcome.js';
 import { endOpOf } from '../model/facts.js';
 import { hasStepEnded, hasUndoEnded, isPivotOpen, isRecording, openOf, signalsNotIn } from '../model/journal.js';
 import { rollbackStateOf, unparked } from '../model/op-states.js';
@@ -59,6 +60,8 @@ function stepEnd(tx: Transaction, index: number, atMs: EpochMs): End | null {
   const { state } = forward;
   if (state.kind === 'parked' && state.problem.code === 'result_invalid' && endOpOf(tx, index, 'abort') !== null)
     return failure(tx, index, state.problem, atMs);
+  if (asksOperator(state) && failsAlone(tx, index))
+    return failure(tx, index, { code: 'attempts_exhausted', message: `the outcome of "${id}" is unknown` }, atMs);
   const isExhausted = state.kind === 'parked' && state.problem.code === 'attempts_exhausted' && failsAlone(tx, index);
   return isExhausted ? failure(tx, index, { ...state.problem, message: `"${id}" ${state.problem.message}` }, atMs) : null;
 }

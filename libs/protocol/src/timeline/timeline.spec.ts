@@ -2,8 +2,8 @@ import { shippedPolicies } from '../index.js';
 import { missedDeadline } from '../model/outcome.js';
 import type { BranchView, OpView } from '../view/branch.js';
 import type { TransactionView } from '../view/transaction.js';
+import { headlineOf } from './headline.js';
 import { momentInWords, momentsOf, type TimelineCall } from './history.js';
-import { headlineOf } from './present.js';
 import { durationInWords, timeInWords } from './times.js';
 
 /** 2026-11-22 02:13:33 UTC. */

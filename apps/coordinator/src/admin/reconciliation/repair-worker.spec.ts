@@ -2,6 +2,7 @@
 import type { BranchCall, CallEnd } from '@assent/engine';
 import type { Definition } from '@assent/protocol';
 import { type OpenedStore } from '@assent/store';
+import { ASKS_WHETHER } from '../../../../../libs/protocol/test/driven.js';
 import { aBegin, anAudit, Node } from '../../../../../test/contract/support/rows.js';
 import { emptyStore } from '../../../../../test/support/empty-store.js';
 import { type Configuration, readConfiguration } from '../../configuration/index.js';
@@ -20,6 +21,8 @@ let store: StoreHandle;
 let calls: string[];
 /** Gids whose repeats the participant refuses. */
 let refused: readonly string[];
+/** Gids whose branch is external, so that the participant repeats nothing. */
+let external: readonly string[];
 let warnings: object[];
 /** Hashes of revoked API keys. */
 let revoked: Set<string>;
@@ -40,7 +43,7 @@ const run: Run = {
 beforeEach(async () => {
   opened = await emptyStore();
   store = new StoreHandle().open(opened);
-  [calls, refused, warnings, revoked] = [[], [], [], new Set()];
+  [calls, refused, external, warnings, revoked] = [[], [], [], [], new Set()];
   rules = new ApprovalRules(store);
   await store.table(Runs).create(run, anAudit(''));
 });
@@ -82,6 +85,7 @@ async function work(meanwhile: () => unknown = () => undefined, mayContinue = ()
   const invoke = async ({ gid, op, payload }: BranchCall): Promise<CallEnd> => {
     calls.push(`${gid} ${op} ${payload}`);
     await meanwhile();
+    if (external.includes(gid)) return { kind: 'ended', outcome: ASKS_WHETHER, durationMs: 1 };
     const refusal = { code: 'SOLD_OUT', message: 'no tea left' };
     const outcome = refused.includes(gid) ? ({ kind: 'rejected', refusal } as const) : ({ kind: 'succeeded' } as const);
     return { kind: 'ended', outcome, durationMs: 1 };
@@ -112,6 +116,16 @@ it('stops at a refusal among the first five, and says why', async () => {
     ['b', 'SOLD_OUT: no tea left'],
     ['c', ''],
   ]);
+});
+
+it('lists an external branch with its key after one call, and goes on with the others', async () => {
+  await lose(['a', 'b']);
+  external = ['a'];
+  await reconciliations().repair(run, 'missing', 'restored', byAda);
+  expect(await work()).toMatchObject([{ state: 'finished', repaired: 1, failed: 1 }]);
+  expect(calls.filter((call) => call.startsWith('a '))).toEqual(['a repeat-try {"n":1}']);
+  const left = await store.table(Findings).list({ state: 'open' }, '', 9);
+  expect(left).toMatchObject([{ gid: 'a', detail: 'external_outcome_unknown: Find the key K at the provider.' }]);
 });
 
 it('continues after later refusals', async () => {

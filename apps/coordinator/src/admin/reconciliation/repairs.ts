@@ -3,7 +3,7 @@
  * participants again.
  */
 import { type BranchInvoker, planRepair, type RepairEnd, repairBranch } from '@assent/engine';
-import { type DifferenceClass, readLeniently } from '@assent/protocol';
+import { type DifferenceClass, EXTERNAL_OUTCOME_UNKNOWN, readLeniently } from '@assent/protocol';
 import { Injectable } from '@nestjs/common';
 import { AccessControl } from '../../rest/access/index.js';
 import { auditEntry } from '../../rest/audit-log.js';
@@ -158,7 +158,8 @@ const RETRY_AFTER_MS = 1_000;
 
 /**
  * Repairs branches one at a time by resending their operations to the participant, in the order in which their transactions started. The
- * first five are a canary: if one of them fails, the repair stops.
+ * first five are a canary: if one of them fails, the repair stops. An external branch is never repeated, so it says nothing about the others,
+ * and would stop every further repair too.
  */
 export class RepairWorker {
   constructor(
@@ -170,6 +171,7 @@ export class RepairWorker {
   /** Carries out a repair. Returns false if this node must stop, in which case another node continues. */
   async work(repair: Repair): Promise<boolean> {
     let { repaired, failed } = repair;
+    let tried = repaired + failed;
     const repairs = this.parts.store.table(Repairs);
     const findings = this.parts.store.table(Findings);
     for (;;) {
@@ -188,13 +190,14 @@ export class RepairWorker {
           await repairs.update(repair, { state: 'stopped', cause: objection, finishedAtMs: this.parts.store.clock.nowMs() });
           return true;
         }
-        const isTriedFirst = repaired + failed < TRIED_FIRST;
         const end = await this.repeat(finding, repair.kind);
         failed += await this.storeResult(repair, finding, end);
         if (end.kind === 'repaired') repaired += 1;
         else unrepaired.add(finding.gid);
         await repairs.update(repair, { repaired, failed });
-        if (end.kind === 'failed' && isTriedFirst) {
+        if (end.kind === 'failed' && end.code === EXTERNAL_OUTCOME_UNKNOWN) continue;
+        tried += 1;
+        if (end.kind === 'failed' && tried <= TRIED_FIRST) {
           const cause = `${finding.gid}: ${end.code}`;
           await repairs.update(repair, { state: 'stopped', cause, finishedAtMs: this.parts.store.clock.nowMs() });
           return true;

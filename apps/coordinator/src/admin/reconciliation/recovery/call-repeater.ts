@@ -1,6 +1,6 @@
 /** Repeats the calls that participants have lost, one at a time, and lists those that need a person. */
 import { type LostCall, type Obstacle, type RepairEnd, repeatOp } from '@assent/engine';
-import { acknowledgedCalls, isBuiltByInitiator, isFinal, isRollbackOp, type Transaction } from '@assent/protocol';
+import { acknowledgedCalls, EXTERNAL_OUTCOME_UNKNOWN, isBuiltByInitiator, isFinal, isRollbackOp, type Transaction } from '@assent/protocol';
 import { findingOfCall } from '../call-findings.js';
 import { type Finding, SENT, WITHHELD } from '../findings.js';
 import { MAX_REPORTED, type RecoverySession } from './recovery-session.js';
@@ -19,6 +19,12 @@ const RETRY_AFTER_MS = 1_000;
 const MAX_UNANSWERED = 10;
 
 type Failure = Extract<RepairEnd, { readonly kind: 'failed' }>;
+
+/** Takes only the key from the participant's message, which could also contain personal data. */
+function notRepeatedAtProvider(message: string): string {
+  const [key = 'the order'] = /the key [0-9a-f-]{36}/.exec(message) ?? [];
+  return `is missing, and was not repeated because it calls a provider. Find ${key} there, and write the service's rows again by hand.`;
+}
 
 export class CallRepeater {
   /** The participants with calls that another recovery may still repeat. */
@@ -106,6 +112,7 @@ export class CallRepeater {
     if (tx === null) return this.session.store(findingOfCall(call, 'lost_call', 'was rolled back in the meantime.'), 'closed', outcome);
     if (isRejected) {
       await this.pause(tx);
+      if (code === EXTERNAL_OUTCOME_UNKNOWN) return this.fail(call, 'not_repeated', notRepeatedAtProvider(detail), outcome);
       // Only the code is stored, because the message can contain personal data, which an erasure would not reach here.
       return this.fail(call, 'not_repeated', `was repeated, and rejected with ${code}.`, outcome);
     }
