@@ -25,7 +25,12 @@ const USE_ID = 'INSERT INTO outbox_used_id (topic, id, used_at) VALUES ';
 const TAKE_BACK = 'DELETE FROM outbox_message WHERE topic = ? AND id = ?';
 const MARK_BEGUN = `UPDATE outbox_message SET state = ${messageState.sent}, ended_at = ? WHERE state = ${messageState.waiting} AND topic = ? AND id IN`;
 
-const NO_TRANSACTION = { manager: 'Append messages with the entity manager of an open local transaction.', tx: USE_LENT_HANDLE };
+const NO_TRANSACTION = {
+  manager:
+    'Append messages with the entity manager of an open local transaction. In a handler, pass the one that it receives, and not that of ' +
+    'a repository or the data source.',
+  tx: USE_LENT_HANDLE,
+};
 const ELSEWHERE =
   "This transaction belongs to another participant's database or schema, where this outbox would never find the message. " +
   'Use the outbox of the participant that has opened the transaction.';
