@@ -182,5 +182,5 @@ it.each<[Mistake, string, FaultKind, string]>([
 
 it('fails with the error of a handler that needs an operator without any fault', async () => {
   const running = underEveryFault('pay.careless', 'declined');
-  await expect(running).rejects.toThrow(/without any fault.*pay.careless action fails with Error: declined.*throw a BusinessRejection/s);
+  await expect(running).rejects.toThrow(/without any fault.*pay.careless action fails with CardDeclined: declined.*throw a BusinessRejection/s);
 });
