@@ -57,6 +57,7 @@ export function noStorage<Tx>(): Storage<Tx> {
       claim: () => Promise.reject(noOutbox()),
     }),
     isOpen: () => false,
+    reconnecting: (step) => step(),
     requireTables: (group) => Promise.reject(needsDatabase(USERS[group])),
     findRisks: () => Promise.resolve([]),
     watchCommits: (committed) => new LentCommits(committed),

@@ -5,9 +5,8 @@ import { type DynamicModule, Module, type OnApplicationBootstrap } from '@nestjs
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { getDataSourceToken } from '@nestjs/typeorm';
 import type { DataSource } from 'typeorm';
-import { reconnecting } from '../../core/local/index.js';
 import { withPromClient } from '../../core/metrics.js';
-import type { TableGroup } from '../../core/sql/index.js';
+import { reconnectingSql, type TableGroup } from '../../core/sql/index.js';
 import { LocalTransactions } from '../../databases/typeorm/local-transactions.js';
 import { createTables } from '../../databases/typeorm/migrations.js';
 import { checkOwnPool, openOwnPool } from '../../databases/typeorm/own-pool.js';
@@ -117,7 +116,7 @@ async function openTransactions(dataSource: DataSource, options: ParticipantSett
   const { lockWaitMs, workMs, repositories, isolationLevel } = options;
   await openOwnPool(dataSource, options.ownConnections);
   const transactions = LocalTransactions.of(dataSource, { lockWaitMs, workMs, repositories, isolationLevel });
-  if (createsTables(options)) await reconnecting(() => createTables(dataSource, 'barrier'));
+  if (createsTables(options)) await reconnectingSql(() => createTables(dataSource, 'barrier'));
   // Ignore errors here, because the service repeats this lookup at startup and reports them then.
   await locateTables(dataSource).catch(() => undefined);
   return transactions;
@@ -125,7 +124,7 @@ async function openTransactions(dataSource: DataSource, options: ParticipantSett
 
 /** The service has checked the sessions in `onModuleInit`, but the application's own hooks may have changed them since. */
 function sessionCheck(dataSource: DataSource): OnApplicationBootstrap {
-  return { onApplicationBootstrap: () => reconnecting(() => checkOwnPool(dataSource)) };
+  return { onApplicationBootstrap: () => reconnectingSql(() => checkOwnPool(dataSource)) };
 }
 
 function clientParts(dataSource: DataSource, movements: Movements, metrics: XaMetrics): ClientParts {
@@ -150,7 +149,7 @@ function storageIn({ dataSource }: ModuleDataSource, group: TableGroup) {
       await openOwnPool(source, pool.ownConnections);
       const storage = storageOf(source);
       if (!createsTables(participant ?? {})) return storage;
-      await reconnecting(() => createTables(source, group));
+      await reconnectingSql(() => createTables(source, group));
       // Whether the service also needs the additions for ordered events is known only at its start.
       const requireTables = (needed: TableGroup) => createTables(source, needed).then(() => storage.requireTables(needed));
       return { ...storage, requireTables };

@@ -1,5 +1,5 @@
 /** The parts of a storage that are the same for every SQL database and client. */
-import { SqlRecords, type Transactions } from '../../core/sql/index.js';
+import { type Dialect, reconnectingSql, SqlRecords, type Transactions } from '../../core/sql/index.js';
 import { sqlOutboxStore } from '../../features/outbox/index.js';
 import type { Storage } from '../../service/ports.js';
 
@@ -8,6 +8,20 @@ export interface SqlStorage<Tx> extends Storage<Tx> {
   readonly sql: Transactions<Tx>;
 }
 
-export function sqlParts<Tx>(sql: Transactions<Tx>): Pick<SqlStorage<Tx>, 'transactions' | 'records' | 'openOutbox' | 'sql'> {
-  return { transactions: sql, sql, records: new SqlRecords(sql), openOutbox: (options) => sqlOutboxStore(sql, options) };
+type SqlParts<Tx> = Pick<SqlStorage<Tx>, 'transactions' | 'records' | 'openOutbox' | 'sql' | 'reconnecting' | 'sqliteFile'>;
+
+export function sqlParts<Tx>(sql: Transactions<Tx>): SqlParts<Tx> {
+  return {
+    transactions: sql,
+    sql,
+    records: new SqlRecords(sql),
+    openOutbox: (options) => sqlOutboxStore(sql, options),
+    reconnecting: reconnectingSql,
+    ...(sql.dialect.name === 'sqlite' && { sqliteFile: () => sqliteFileOf(sql.dialect) }),
+  };
+}
+
+async function sqliteFileOf({ outside }: Pick<Dialect, 'outside'>): Promise<string | undefined> {
+  const [main] = await outside.query<{ readonly file: string }[]>("SELECT file FROM pragma_database_list WHERE name = 'main'");
+  return main?.file;
 }

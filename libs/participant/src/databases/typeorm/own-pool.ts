@@ -5,7 +5,8 @@ import { openConnectionsOf } from '@assent/database/mysql';
 import { clientsOf } from '@assent/database/postgres';
 import { connectionOf, withPoolsOf } from '@assent/database/typeorm';
 import type { DataSource, Driver } from 'typeorm';
-import { reconnecting, withinMs } from '../../core/local/index.js';
+import { withinMs } from '../../core/local/index.js';
+import { reconnectingSql } from '../../core/sql/index.js';
 import { hasLocalTransactions, LocalTransactions } from './local-transactions.js';
 import { closeMigrationSession, mysqlPoolsOf } from './mysql-sessions.js';
 import { onOwnPool, setOwnDriver } from './own-driver.js';
@@ -74,7 +75,7 @@ export async function openOwnPool(dataSource: DataSource, ownConnections: number
   if (!pools.has(dataSource))
     pools.set(
       dataSource,
-      reconnecting(() => OwnPool.open(dataSource, kind, size)),
+      reconnectingSql(() => OwnPool.open(dataSource, kind, size)),
     );
   await pools.get(dataSource);
 }
