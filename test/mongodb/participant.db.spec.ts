@@ -1,6 +1,7 @@
 /** A participant on a replica set of one member. All cases share the server, because its start takes longer than most of them. */
 import { describeInMatrix } from '../support/databases.js';
 import { describeCheckout } from './cases/checkout.js';
+import { describeMongooseDocuments } from './cases/documents.js';
 import { describeEvents } from './cases/events.js';
 import { describeExactlyOnce } from './cases/exactly-once.js';
 import { describeExternal } from './cases/external.js';
@@ -9,8 +10,8 @@ import { describeStart } from './cases/start.js';
 import { describeOnMongo, type Ground, useGround } from './support/shop.js';
 
 function describeAll(ground: Ground): void {
-  for (const cases of [describeStart, describeExactlyOnce, describeJoining, describeCheckout, describeEvents, describeExternal])
-    cases(ground);
+  const ofBranches = [describeStart, describeExactlyOnce, describeJoining, describeMongooseDocuments];
+  for (const cases of [...ofBranches, describeCheckout, describeEvents, describeExternal]) cases(ground);
 }
 
 describeOnMongo('a participant on MongoDB', () => {

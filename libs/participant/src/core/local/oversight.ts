@@ -12,6 +12,8 @@ const WARNINGS = {
   failedSubscriber: 'a subscriber has failed after the end of the transaction, which does not change its outcome.',
   foreignWrite:
     "code in its async context has sent a write after it had returned, while another handler was running. If a shared lock or queue has run that handler's callback, the write is not in that handler's transaction: pass the callback through AsyncResource.bind(). If the write is meant to be independent, as in a listener, wrap it in outsideHandler().",
+  missingId:
+    'a write has a filter whose _id is undefined, so it misses its document. If the id comes from a payload or a result, read its _id, because a Mongoose document has no id in JSON.',
   nestedLevel: 'the isolation level of a nested transaction has no effect. Set the option isolationLevel of ParticipantModule.',
   lateWrite:
     'code that it started tried to write after the rollback, and was refused. If that work is independent of the transaction, wrap it in outsideHandler().',
@@ -21,6 +23,8 @@ const WARNINGS = {
     'it has sent a read while another statement was unanswered, as with Promise.all, and had sent the same read before, or another locking read of the same table. Row locks do not separate the calls of one list, so such lists are rolled back and their calls run separately. Await each statement before the next one.',
   ranAgain:
     "its work runs again after a conflict or a lock timeout, so it changes outer variables, and entities that were loaded before it, twice. Load them inside the work and pass { retry: true }. To run it once, pass { retry: false } or set defaults: '0.9'.",
+  skippedWrite:
+    'it has saved or deleted a document and then rolled back. Mongoose takes that write for done, and has just skipped its repetition. Load the document again, and repeat its changes.',
   swallowedRollback:
     'it has rolled back its own transaction and returned nothing, which counts as a success. Let the catch block rethrow its error, or return a value if the rollback is intended.',
   secondPool:

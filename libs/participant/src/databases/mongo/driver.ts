@@ -44,6 +44,12 @@ export interface MongooseConnection {
   asPromise(): Promise<unknown>;
 }
 
+export interface MongooseDocument {
+  readonly isNew: boolean;
+  isModified(): boolean;
+  $isDeleted(): boolean;
+}
+
 /** Overrides the application's connection string, because a write that only a minority holds can be lost. */
 export const DURABLE = { writeConcern: { w: 'majority', journal: true } };
 /** Outside a transaction, a snapshot holds only what a majority has. */

@@ -7,7 +7,7 @@ import { type Attempt, callProbes, currentAttempt, noteOutsideRead, noteRefusal,
 import { conductOf, OutsideTransactionError, OwnWrites, refuseOutsideWrite } from '../../core/local/index.js';
 import type { Collection, Db } from './driver.js';
 import { clientOf, inDriver, isImplicit, type Send, unwrappedPrototypesOf, wrap } from './internals.js';
-import { COLLECTION_METHODS, changeBy, firstCollectionOf, type Method, outputOf, SIDE_METHODS } from './operations.js';
+import { COLLECTION_METHODS, changeBy, firstCollectionOf, lacksId, type Method, outputOf, SIDE_METHODS } from './operations.js';
 import { type MongoTransaction, opened } from './transaction.js';
 
 const OWN_SESSION =
@@ -122,6 +122,7 @@ function join({ name, method, collection, send, given }: Operation, transaction:
   const joined = Object.assign([...given], { [method.at]: { ...others, session: transaction.tx, readPreference: 'primary' } });
   const start = () => send(joined);
   if (method.kind !== 'write') return run(method.kind, start, (step) => transaction.operateForWork(step));
+  if (lacksId(name, given[0])) conductOf(transaction.attempt)?.report('missingId', `It is ${name} on the collection "${collection}".`);
   const refusal = checkOwnWrite(collection, transaction);
   return refusal === undefined ? transaction.operateForWork(start, (answer) => changeBy(name, options, answer)) : Promise.reject(refusal);
 }

@@ -49,6 +49,32 @@ export function firstCollectionOf(operations: unknown): string {
   return String(first?.namespace).replace(/^[^.]*\./, '');
 }
 
+/** True if a write, whose first argument is `given`, selects by an `_id` that is undefined. An insert gets its `_id` from the driver. */
+export function lacksId(name: string, given: unknown): boolean {
+  if (name.startsWith('insert')) return false;
+  const filters = name === 'bulkWrite' ? listOf(given).map(filterOf) : [given];
+  return filters.some(hasUndefinedId);
+}
+
+type Members = Readonly<Record<string, unknown>>;
+
+const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+const isUndefinedIn = (members: Members, name: string) => name in members && members[name] === undefined;
+
+/** The client's `bulkWrite` has the filter in the operation, and a collection's has it under the operation's name. */
+function filterOf(operation: unknown): unknown {
+  const members = Object(operation) as Members;
+  const { filter } = 'namespace' in members ? members : (Object(Object.values(members)[0]) as Members);
+  return filter;
+}
+
+function hasUndefinedId(filter: unknown): boolean {
+  const members = Object(filter) as Members;
+  const condition = Object(members._id) as Members;
+  if (isUndefinedIn(members, '_id') || isUndefinedIn(condition, '$eq') || listOf(condition.$in).includes(undefined)) return true;
+  return listOf(members.$and).some(hasUndefinedId);
+}
+
 type Counts = Partial<Record<'insertedCount' | 'upsertedCount' | 'matchedCount' | 'deletedCount', number>>;
 
 /** Returns `undefined` for a write that has matched nothing and is no upsert. */
