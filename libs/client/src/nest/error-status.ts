@@ -1,7 +1,7 @@
 /** Gives the errors of the client a status when they leave the handler of a request or message. */
-import { BusinessRejection, isErrorOf, originalErrors, type ServiceSettings } from '@assent/context';
+import { BusinessRejection, isErrorOf, originalErrors, type ServiceSettings, WarningThrottle } from '@assent/context';
 import { isEventHandler } from '@assent/runtime/nest-internals';
-import { type CallHandler, type ExecutionContext, HttpException, type NestInterceptor } from '@nestjs/common';
+import { type CallHandler, type ExecutionContext, HttpException, Logger, type NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
 import {
   AssentError,
@@ -10,6 +10,7 @@ import {
   BranchRejectedError,
   BranchUndecidedError,
   EARLIER_RUN_UNFINISHED,
+  messageForCustomers,
 } from '../errors.js';
 import { hasCommitted } from '../http/responses.js';
 import { serverCallOf } from './grpc-js.js';
@@ -60,11 +61,27 @@ const FIRST_SERVER_ERROR = 500;
  * still recognize them by their class.
  */
 export class ErrorStatusInterceptor implements NestInterceptor {
+  private readonly throttle = new WarningThrottle();
+
   constructor(private readonly options: Settings) {}
 
   intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
-    if (execution.getType() !== 'http') return withRpcRejections(execution, next.handle(), this.options);
-    return next.handle().pipe(catchError((error: unknown) => throwError(() => this.withStatus(error))));
+    const isHttp = execution.getType() === 'http';
+    const rethrow = (error: unknown) => {
+      if (isErrorOf(AssentUnavailableError, error)) this.concealAddress(error);
+      return throwError(() => (isHttp ? this.withStatus(error) : error));
+    };
+    return withRpcRejections(execution, next.handle().pipe(catchError(rethrow)), this.options);
+  }
+
+  /** Moves the coordinator's address to the log. Nest 10 and 11, GraphQL and many filters send the message of a 503 to the customer. */
+  private concealAddress(error: AssentUnavailableError): void {
+    const message = messageForCustomers(error);
+    if (message === error.message) return;
+    if (this.throttle.admits(error.code)) new Logger('Assent').warn(error.message);
+    // The stack, which Nest logs, begins with the message that the error has when the stack is first read.
+    Reflect.set(error, 'stack', error.stack);
+    Reflect.set(error, 'message', message);
   }
 
   private withStatus(thrown: unknown): unknown {
