@@ -50,6 +50,7 @@ describe.each(kits)('an early event on Nest %i', (major, { Services, job, reserv
     const catching = () => reserve(shop.assent).then(() => emit(shop, 'early'));
     const placed = await services.order(shop, () => catching().catch(() => 'caught'));
     expect(placed).toMatchObject({ error: { name: 'PropagationError', message: expect.stringContaining(EARLY) }, cancelled: ['tea'] });
+    expect(placed).toMatchObject({ error: { message: expect.stringMatching(/Part of the order.* use send instead of emit/) } });
     await emit(shop, 'later');
     await arrival('later');
     expect(received).not.toContain('early');

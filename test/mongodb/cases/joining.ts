@@ -100,6 +100,7 @@ function describeRefused(shop: Shop): void {
     return operations.find({}).delete().execute();
   };
   const ofSecond = async () => (await outsideHandler(() => shop.connect())).collection('stock').deleteMany({});
+  const nested = () => shop.participant.transaction(() => shop.take(), { retry: true });
   const ownSession = async () => {
     const session = await outsideHandler(() => shop.connection.startSession());
     await shop.take({ session }).finally(() => session.endSession());
@@ -107,6 +108,7 @@ function describeRefused(shop: Shop): void {
 
   it.each<[string, Handler, RegExp]>([
     ['its own transaction', () => shop.connection.transaction(() => shop.take()), /call that one here, because its other callers/],
+    ['a transaction of the participant', nested, /all models join the running one\. Move the body .* second method/],
     ['its own session', ownSession, /another connection or session/],
     ['a second connection', ofSecond, /"stock" is written through another connection/],
     ['a raw command', () => shop.connection.db!.command(update), /raw command/],
@@ -120,6 +122,16 @@ function describeRefused(shop: Shop): void {
     expect([answer.status, answer.body.code]).toEqual([409, 'handler_invalid']);
     expect(shop.log.lines.join()).toMatch(message);
     expect(await shop.available()).toBe(20);
+  });
+
+  it('neither see nor update what outsideHandler has inserted', async () => {
+    let found: unknown;
+    await shop.try(async () => {
+      await outsideHandler(() => shop.stock.create({ sku: 'coffee', available: 1 }));
+      const { matchedCount } = await shop.stock.updateOne({ sku: 'coffee' }, { available: 0 });
+      found = [await shop.stock.exists({ sku: 'coffee' }), matchedCount];
+    });
+    expect(found).toEqual([null, 0]);
   });
 
   it('may read through a second connection, and write in outsideHandler', async () => {

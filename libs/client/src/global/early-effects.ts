@@ -15,6 +15,7 @@ import { propagationError } from './units/index.js';
 
 const REMEDIES =
   'before its global transaction has committed, and an abort would not take that back.\n' +
+  '- Part of the order, such as taking its stock? Make that a branch: use send instead of emit, and call assent.try in its handler.\n' +
   '- A success? Send it through the outbox in commitWith or in a @Confirm(), or after commitWith if it may be lost.\n' +
   '- A failure? Send it in the @Cancel() of a branch that the method adds first, because a rejected try gets no cancel.\n' +
   '- True whatever the outcome? Use outsideTransaction.';

@@ -61,6 +61,10 @@ describe('a branch outside of any global transaction', () => {
     await expect(inBranch).rejects.toThrow(/No global transaction is active/);
     await client.close();
   });
+
+  it('advises a second handler if the first has other callers', () => {
+    expect(new NoGlobalTransactionError().message).toMatch(/has other callers .* keep it .* add a second handler/);
+  });
 });
 
 describe('@GlobalTransaction()', () => {

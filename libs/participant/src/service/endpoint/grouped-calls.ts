@@ -139,5 +139,7 @@ function refusedMembers(names: readonly string[]): PropertyDescriptorMap {
 
 function lackOf(owner: 'context' | 'list', name: string): Error {
   const remedy = 'Use the list of calls in its first argument, or remove "grouped: true".';
-  return noteRefusal(new GroupedHandlerError(`The ${owner} of a grouped handler has no "${name}". ${remedy}`));
+  const forLoggers =
+    owner === 'list' ? ' If the handler only logs its list, log { calls } instead, because the logger reads that member.' : '';
+  return noteRefusal(new GroupedHandlerError(`The ${owner} of a grouped handler has no "${name}". ${remedy}${forLoggers}`));
 }

@@ -185,6 +185,14 @@ describeOn([sqlites, mainServers], 'a grouped handler', (dbms) => {
       expect(shown.filter((text) => !text.includes('card'))).toEqual([]);
     });
 
+    it('is told to log { calls } if it only logs its list, and may then do that', async () => {
+      handle = async (calls) => log.info(calls);
+      expect(await call(byCard('a'))).toBe('handler_invalid');
+      expect(service.logged()).toContain('If the handler only logs its list, log { calls } instead');
+      handle = async (calls) => log.info({ calls });
+      expect(await call(byCard('b'))).toBe('succeeded');
+    });
+
     it('fails if it takes its calls for the elements of a payload', async () => {
       const booked = { ...booking('a'), contract: 'theatre.book-lines', payload: [{ name: 'a', branch: 'north' }] };
       expect(await call(booked)).toBe('succeeded');
