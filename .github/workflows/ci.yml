@@ -61,7 +61,7 @@ jobs:
         with:
           node-version: 24
       - run: npm start -- --once
-      - run: npm run example -- checkout
+      - run: npm run example -- checkout --once
       - run: npm run pack
 
   images:

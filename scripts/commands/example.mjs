@@ -106,7 +106,8 @@ async function runShop(folder, databaseUrl, port) {
     start([process.execPath, join(root, 'dist/package/assent.mjs')], home, ofCoordinator, `${coordinator}/health/ready`),
     start(npmCommand(['start', '--silent']), folder, ofShop, `${shop}/stock`),
   ];
-  process.once('exit', () => rmSync(home, { recursive: true, force: true }));
+  // Windows cannot delete the coordinator's files until its process has ended.
+  process.once('exit', () => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
   await Promise.all(ready);
   const orderOf = (account) => JSON.stringify({ sku: 'tea', quantity: 2, account });
   for (const account of ['ada', 'eve']) {

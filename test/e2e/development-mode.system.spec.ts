@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
+import { LIKE_WINDOWS } from '../support/windows.js';
 import { send, type TestFolder, testFolder } from './support/coordinators.js';
 import { abandonPlayground, develop, STARTS_WITHIN_MS } from './support/development.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
@@ -36,7 +37,8 @@ describe('assent dev', () => {
 
   it('prints the key of the participant and a request that works when it is pasted, and restarts the playground after a crash', async () => {
     const port = String(await freePort());
-    const running = develop(folder, ['--port', port, `shop=${shop.url}`]);
+    // As on Windows, a process that kills itself ends without a signal.
+    const running = develop(folder, ['--port', port, `shop=${shop.url}`], { NODE_OPTIONS: LIKE_WINDOWS });
     try {
       await until('it has started', () => running.output.includes('curl'), { withinMs: STARTS_WITHIN_MS });
       shop.key = /SHOP_KEY=(\S+)/.exec(running.output)?.[1] ?? '';

@@ -1,12 +1,18 @@
 /** `npm run example -- checkout` in the repository. `packages.system.spec.ts` runs a copy of the example outside it. */
 import { describeOn, inMatrix, mariadb, mysqlServer } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
+import { LIKE_WINDOWS } from '../support/windows.js';
 import { expectCheckout } from './support/checkout.js';
 import { COMMAND_WITHIN_MS } from './support/command.js';
 
 const COMMAND = 'node scripts/run.mjs example checkout';
 
-it('buys once for a repeated order, and nothing for an unpaid one, on SQLite', () => expectCheckout(COMMAND), COMMAND_WITHIN_MS);
+// As on Windows, its open files cannot be deleted.
+it(
+  'buys once for a repeated order, and nothing for an unpaid one, on SQLite',
+  () => expectCheckout(`NODE_OPTIONS='${LIKE_WINDOWS}' ${COMMAND}`),
+  COMMAND_WITHIN_MS,
+);
 
 describeOn([mariadb, inMatrix(mysqlServer)], 'the example', (server) => {
   it(

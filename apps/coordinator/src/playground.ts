@@ -29,6 +29,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { EntityManager, MigrationInterface, QueryRunner } from 'typeorm';
 import { z } from 'zod';
+import { DELIBERATE_CRASH } from './playground-crash.js';
 
 /** The initial amounts: stock in pieces, and money in minor units. */
 const initial = { stock: 10_000, money: 1_000_000 } as const;
@@ -112,7 +113,7 @@ class Faults {
     if (fault === undefined) return;
     this.faultsAfterCommit.delete(key);
     // `assent dev` starts the playground again.
-    if (fault === 'crash') process.kill(process.pid, 'SIGKILL');
+    if (fault === 'crash') process.exit(DELIBERATE_CRASH);
     // The coordinator closes the connection after its request timeout.
     await once(raw, 'close', { signal: AbortSignal.timeout(MAX_HANG_MS) }).catch(() => undefined);
   }

@@ -15,7 +15,14 @@ import { type Offer, supplierModule } from './supplier.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'assent-travel-'));
 process.chdir(folder);
-process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+process.once('exit', () => {
+  try {
+    rmSync(folder, { recursive: true, force: true });
+  } catch {
+    // Windows can delete neither an open file nor the current folder.
+    console.log(`The temporary folder ${folder} is still in use, so it stays.`);
+  }
+});
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(0));
 
 async function serve(module: DynamicModule): Promise<INestApplication> {

@@ -13,6 +13,7 @@ import { withoutQuotes } from '@assent/runtime/environment';
 import { ServiceNames } from '../calling/development/index.js';
 import { readKeysFile } from '../calling/participant-keys.js';
 import { isLoopback, readAddress, readName, readSecrets } from '../configuration/index.js';
+import { DELIBERATE_CRASH } from '../playground-crash.js';
 import { makeApiKey } from '../rest/access/index.js';
 import { runCoordinator } from '../run-coordinator.js';
 import { KEYS_FILE, keyVariableOf, STATE_FOLDER, type Terminal, UsageError } from './command.js';
@@ -171,8 +172,8 @@ async function freePort(): Promise<number> {
 /** Starts the playground process and restarts it after a deliberate crash. It exits with this process and shares its standard error. */
 function keepPlayground(port: number): void {
   const child = fork(process.argv[1]!, ['playground', '--port', String(port), '--folder', STATE_FOLDER]);
-  // A deliberate crash is a SIGKILL. After any other exit, a new process would fail again or is not wanted.
-  child.once('exit', (_code, signal) => signal === 'SIGKILL' && keepPlayground(port));
+  // After any other exit than a crash or a kill, a new process would fail again or is not wanted.
+  child.once('exit', (code, signal) => (code === DELIBERATE_CRASH || signal === 'SIGKILL') && keepPlayground(port));
 }
 
 /** How many retried calls are remembered, so that each is reported only once. Beyond this, the oldest may be reported again. */

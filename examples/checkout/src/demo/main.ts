@@ -66,7 +66,12 @@ const processes = new Processes(folder);
 
 async function exit(code: number): Promise<void> {
   await processes.stop();
-  rmSync(folder, { recursive: true, force: true });
+  try {
+    rmSync(folder, { recursive: true, force: true });
+  } catch {
+    // Windows cannot delete a file that is open, and libsql keeps a closed database open for a while.
+    console.log(`The temporary folder ${folder} is still in use, so it stays.`);
+  }
   process.exit(code);
 }
 

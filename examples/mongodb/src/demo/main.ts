@@ -63,7 +63,12 @@ const processes = new Processes(folder);
 
 async function exit(code: number): Promise<void> {
   await processes.stop();
-  rmSync(folder, { recursive: true, force: true });
+  try {
+    rmSync(folder, { recursive: true, force: true });
+  } catch {
+    // Windows cannot delete a file that is open, and the playground of `assent dev` ends a moment later.
+    console.log(`The temporary folder ${folder} is still in use, so it stays.`);
+  }
   process.exit(code);
 }
 

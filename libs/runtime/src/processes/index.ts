@@ -117,8 +117,8 @@ export class LaunchedProcess {
   /** Sends the signal, and SIGKILL if the process is still there after `killAfterMs`. Waits until it has ended. */
   async stop(signal: NodeJS.Signals = 'SIGTERM', killAfterMs = KILL_AFTER_MS): Promise<ProcessEnd> {
     this.child.kill(signal);
-    // A paused process does not notice other signals.
-    this.child.kill('SIGCONT');
+    // A paused process does not notice other signals. Windows cannot pause one, and Node throws there for this signal.
+    if (process.platform !== 'win32') this.child.kill('SIGCONT');
     const overdue = setTimeout(() => this.child.kill('SIGKILL'), killAfterMs);
     const end = await this.ended;
     clearTimeout(overdue);

@@ -42,6 +42,20 @@ describe('a launched process', () => {
     expect(await shop.stop()).toBe('SIGTERM');
   });
 
+  it('stops on Windows, where Node throws for a signal that the system lacks', async () => {
+    const shop = shell('exec sleep 1000');
+    const kill = shop.child.kill.bind(shop.child);
+    shop.child.kill = (signal) => {
+      if (signal === 'SIGCONT') throw new TypeError('Unknown signal: SIGCONT');
+      return kill(signal);
+    };
+    const { platform } = process;
+    Object.defineProperty(process, 'platform', { value: 'win32' });
+    const stopped = shop.stop();
+    Object.defineProperty(process, 'platform', { value: platform });
+    expect(await stopped).toBe('SIGTERM');
+  });
+
   it('is killed if it ignores the request to stop', async () => {
     const shop = shell('trap "" TERM; echo open; exec sleep 1000');
     await shop.until(() => shop.stdout !== '');
