@@ -26,6 +26,7 @@ describeInBrowser('Tags', () => {
     await search('42');
     await rows.nth(2).waitFor();
     expect(await rows.allInnerTexts()).toEqual(containing('second', 'first', '42'));
+    await page.getByText('(case and spaces count)').waitFor();
 
     await search('44');
     await page.getByRole('link', { name: ODD }).waitFor();
@@ -33,6 +34,7 @@ describeInBrowser('Tags', () => {
     await page.getByRole('link', { name: `Remove the filter tag: ${ODD}` }).waitFor();
     await rows.first().waitFor();
     expect(await rows.allInnerTexts()).toEqual(containing('second'));
+    await page.getByText('Case and spaces count in a tag').waitFor();
     expect(complaints).toEqual([]);
   });
 });

@@ -60,6 +60,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
         </span>
       </header>
       <Searched text={query.get('find')} />
+      {query.has('tag') && <p className="hint">Case and spaces count in a tag, so other spellings are not listed.</p>}
       <Changed changes={changes} show={show} />
       {chosen.size > 0 && <Chosen gids={[...chosen]} query={filtersIn(query)} clear={() => choose(new Set())} />}
       {chosen.size === 0 && <RerunAll items={items} query={query} />}
@@ -92,8 +93,8 @@ function Searched({ text }: { readonly text: string | null }) {
   if (text === null) return null;
   return (
     <p className="hint">
-      Searched for “<IsolatedText>{text}</IsolatedText>” as a business key or its prefix in any case, as a tag or its value, as a gid or its
-      first 8 or more characters, and as a trace id.
+      Searched for “<IsolatedText>{text}</IsolatedText>” as a business key or its prefix in any case, as a tag or its value (case and spaces
+      count), as a gid or its first 8 or more characters, and as a trace id.
     </p>
   );
 }
