@@ -33,8 +33,9 @@ export function attemptRowOf(
 function problemOf(outcome: Failure): Refusal {
   if (outcome.kind === 'rejected') return outcome.refusal;
   const question = questionIn(outcome);
+  if (question === null) return withOwnCause(outcome);
   // The log is still read when the try is being rolled back.
-  return question === null ? withOwnCause(outcome) : withoutInstruction(question);
+  return { ...outcome, ...withoutInstruction(question) };
 }
 
 /** Makes the stack frames enumerable, so that they are stored with a failed call. */
