@@ -82,7 +82,7 @@ const FORCED = {
   other: {
     title: 'Resolve by force',
     consequence:
-      'For an operation whose data you have repaired by hand, or whose service is permanently gone: the transaction continues with the outcome that you set.',
+      'For an operation whose data you have repaired by hand, or whose service is permanently gone: the transaction continues with the outcome that you set. Pause it before such a repair.',
   },
 } as const;
 

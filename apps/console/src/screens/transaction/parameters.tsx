@@ -1,25 +1,17 @@
 /** Makes form fields for the parameters of an operator action from its JSON schema, and reads the values that the user has entered. */
+import { Fragment, useState } from 'react';
 import { useLive } from '../../data/live.js';
 import { ServerProblem } from '../../data/server.js';
 import type { ActionChoice, Page, Policy, Transaction, Wait } from '../../data/types.js';
 import { branchName } from '../../parts/branch-name.js';
 import { fieldList, fieldText } from '../../parts/field-text.js';
 import { roundedNumber } from '../../parts/json.js';
-
-/** The outcomes that an operator can set for an operation (action `resolve`), with their consequences. */
-const OUTCOMES: Readonly<Record<string, readonly [string, string]>> = {
-  succeeded: ['It succeeded', 'The operation has taken effect, or you have made the same change by hand.'],
-  failed: [
-    'It failed and never will succeed',
-    'If the transaction is already decided, it ends mixed: its branches have different outcomes.',
-  ],
-};
+import { OutcomeField, RepairAdvice, type Target } from './resolution.js';
 
 /** The part of JSON Schema that parameters use. */
 interface ParameterSchema {
   readonly type?: string | readonly string[];
   readonly description?: string;
-  readonly enum?: readonly string[];
   readonly pattern?: string;
 }
 
@@ -32,27 +24,36 @@ export function ParameterFields({ choice, tx }: { readonly choice: ActionChoice;
   const { properties = {}, required = [] }: ParametersSchema = choice.parameters;
   // The field for the branch also sets `op`: each choice is a branch with an operation. Without `targets` there is nothing to choose.
   const names = Object.keys(properties).filter((name) => name !== 'op' && !(name === 'branch' && choice.targets === undefined));
-  return names.map((name) => (
-    <Field key={name} name={name} schema={properties[name]!} isRequired={required.includes(name)} targets={choice.targets} tx={tx} />
-  ));
+  const { targets = [], forceTargets = [] } = choice;
+  const [target, choose] = useState<Target | undefined>(targets[0]);
+  const needsForce = forceTargets.some(({ branch }) => branch === target?.branch);
+  return names.map((name) => {
+    const isRequired = required.includes(name);
+    if (name === 'branch') return <TargetField key={name} targets={targets} isRequired={isRequired} tx={tx} choose={choose} />;
+    if (name !== 'outcome') return <Field key={name} name={name} schema={properties[name]!} isRequired={isRequired} tx={tx} />;
+    // The key clears the answer when the question changes.
+    return (
+      <Fragment key={`outcome of ${target?.branch}`}>
+        {needsForce && <RepairAdvice tx={tx} target={target} />}
+        <OutcomeField tx={tx} target={target} />
+      </Fragment>
+    );
+  });
 }
 
 interface FieldProps {
   readonly name: string;
   readonly schema: ParameterSchema;
   readonly isRequired: boolean;
-  readonly targets?: ActionChoice['targets'] | undefined;
   /** The form takes the names of branches, signals and sleeps from it. */
   readonly tx: Transaction;
 }
 
-function Field({ name, schema, isRequired, targets = [], tx }: FieldProps) {
+function Field({ name, schema, isRequired, tx }: FieldProps) {
   const waits = tx.waitsFor ?? [];
   const { type, description, pattern } = schema;
-  if (schema.enum !== undefined) return <Choice name={name} values={schema.enum} isRequired={isRequired} />;
   if (name === 'accept') return <KeyDoubtField />;
   if (name === 'policy') return <PolicyField />;
-  if (name === 'branch') return <TargetField targets={targets} isRequired={isRequired} tx={tx} />;
   if (name === 'sleep') return <SleepField sleeps={waits.filter(({ kind }) => kind === 'sleep')} />;
   const offered = name === 'name' ? waits.flatMap((wait) => wait.name ?? []) : [];
   const title = name.charAt(0).toUpperCase() + name.slice(1);
@@ -110,40 +111,30 @@ function SleepField({ sleeps }: { readonly sleeps: readonly Wait[] }) {
   );
 }
 
-function TargetField({ targets = [], isRequired, tx }: Pick<FieldProps, 'targets' | 'isRequired' | 'tx'>) {
+interface TargetFieldProps extends Pick<FieldProps, 'isRequired' | 'tx'> {
+  readonly targets: readonly Target[];
+  readonly choose: (target: Target | undefined) => void;
+}
+
+const optionOf = ({ branch, op }: Target) => `${branch} ${op ?? ''}`;
+
+function TargetField({ targets, isRequired, tx, choose }: TargetFieldProps) {
   return (
     <label className="field">
       Branch
-      <select name="branch" required={isRequired}>
+      <select
+        name="branch"
+        required={isRequired}
+        onChange={({ currentTarget }) => choose(targets.find((one) => optionOf(one) === currentTarget.value))}
+      >
         {!isRequired && <option value="">all</option>}
         {targets.map(({ branch, op }) => (
-          <option key={`${branch} ${op ?? ''}`} value={`${branch} ${op ?? ''}`}>
+          <option key={optionOf({ branch, op })} value={optionOf({ branch, op })}>
             {op === undefined ? branchName(tx, branch) : `${branchName(tx, branch)}: ${op}`}
           </option>
         ))}
       </select>
     </label>
-  );
-}
-
-/** Radio buttons. None is chosen at first, because the choice cannot be undone. */
-function Choice({ name, values, isRequired }: { readonly name: string; readonly values: readonly string[]; readonly isRequired: boolean }) {
-  return (
-    <fieldset>
-      <legend>{name === 'outcome' ? 'How did the operation end?' : name}</legend>
-      {values.map((value) => {
-        const [title, consequence] = OUTCOMES[value] ?? [value, ''];
-        return (
-          <label key={value}>
-            <input type="radio" name={name} value={value} required={isRequired} />
-            <span>
-              <b>{title}</b>
-              <small>{consequence}</small>
-            </span>
-          </label>
-        );
-      })}
-    </fieldset>
   );
 }
 

@@ -5,6 +5,7 @@ import type { Finding, Summary, Transaction, WaitKind } from '../../data/types.j
 import { abortWords } from '../../parts/abort-words.js';
 import { branchName, hasLocalTransaction, localTransactionOf } from '../../parts/branch-name.js';
 import { CallFailure } from '../../parts/call-failure.js';
+import { ProviderKey } from '../../parts/provider-key.js';
 import { duration, IsolatedText, Moment } from '../../parts/text.js';
 import { currentCall, needsOperator, type Sign, type Tone } from '../../parts/tones.js';
 import { RejectionDetails } from './rejection-details.js';
@@ -30,10 +31,16 @@ export function StateSummary(props: StateSummaryProps) {
       <Progress {...props} />
       {typeof tx.finishedAt === 'string' && summary.waits.length === 0 ? <Ended {...props} /> : <Waits {...props} />}
       <Cell title="Without action" words={hasOnlyFindings ? 'It may stay half done.' : summary.withoutAction.message}>
+        {isNextCall(summary) && 'the next attempt is '}
         {summary.withoutAction.at !== null && <AtTime at={summary.withoutAction.at} asOf={asOf} />}
       </Cell>
     </section>
   );
+}
+
+/** True if the time of the outlook is only that of another call, which may fail again. */
+function isNextCall({ waits, withoutAction: { at } }: Summary): boolean {
+  return at !== null && waits.some(({ kind, nextAt }) => kind === 'retrying' && nextAt === at);
 }
 
 function Cell({ title, words, tone, children }: { title: string; words: ReactNode; tone?: Tone; children?: ReactNode }) {
@@ -192,6 +199,7 @@ function Waits({ tx, summary: { waits }, asOf }: StateSummaryProps) {
   return (
     <Cell title={title} tone={tone} words={isFailing ? (cause ?? failure) : wait}>
       {isFailing && <CallFailure wait={first} />}
+      {code === 'external_outcome_unknown' && <ProviderKey message={message} />}
       <span>
         since <Moment at={since} asOf={asOf} />, for {duration(Date.parse(asOf) - Date.parse(since))}
         {nextAt !== null && Date.parse(nextAt) > Date.parse(asOf) && (

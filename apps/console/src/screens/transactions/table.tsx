@@ -221,7 +221,8 @@ function ReasonCells({ item, asOf }: { readonly item: ListedTransaction; readonl
 const BranchIcons = memo(({ item: { branches = [], moreBranches = 0, attention } }: { readonly item: ListedTransaction }) => {
   const signs = branches.slice(0, MAX_ICONS).map(({ id, outcome, end }) => {
     const waits = attention.find(({ branch, kind }) => branch === id && kind !== 'waiting');
-    const isEnding = end !== null && end !== 'none' && end !== 'skipped';
+    // The rollback of a rejected branch has nothing to undo, so its success must not hide which branch has said no.
+    const isEnding = end !== null && end !== 'none' && end !== 'skipped' && !(outcome === 'rejected' && end === 'succeeded');
     return { id, sign: waits === undefined ? outcomeSigns[isEnding ? end : outcome] : attentionSigns[waits.kind] };
   });
   const others = branches.length + moreBranches - signs.length;
