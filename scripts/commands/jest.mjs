@@ -42,6 +42,8 @@ export async function run(given) {
   }
   if (isUsed('test/support/brokers.ts')) provideBrokerClients('test');
   if (isUsed('test/dtos/dto-schema.system.spec.ts')) installPackagesOf('test', 'test/dtos', 'class-validator');
+  if (isUsed('test/stripe/imitation.ts') || isUsed('test/tooling/code-blocks.ts'))
+    installPackagesOf('test', 'test/stripe', "Stripe's client");
   if (isUsed('test/propagation/support/versions.ts')) installVersionsOfNest('test');
   if (isUsed('test/support/mongodb.ts') && pathOf('mongodb') !== null) {
     installMongoose('test');

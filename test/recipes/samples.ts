@@ -20,9 +20,9 @@ export function sample(page: string, text: string): string {
   return block;
 }
 
-/** Runs statements that assume `names`, and returns the value of the expression `result`. */
+/** Runs statements, and returns the value of the expression `result`. `names` replace their imports, and add what they assume. */
 export function evaluate<Result>(statements: string, result: string, names: object = {}): Result {
-  const { code } = transformSync(statements.replace(/^export /gm, ''), {
+  const { code } = transformSync(statements.replace(/^(?:export |import [^;]*;)/gm, ''), {
     swcrc: false,
     jsc: {
       parser: { syntax: 'typescript', decorators: true },

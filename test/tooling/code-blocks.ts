@@ -11,6 +11,8 @@ export interface CodeBlock {
 }
 
 const PRELUDE = 'test/tooling/code-blocks.prelude.txt';
+/** The root does not install this package. */
+const STRIPE_TYPES = './test/stripe/node_modules/stripe/esm/stripe.esm.node.d.ts';
 /** If several entry points export a name, a block that does not import it gets that of the last one. */
 const ENTRY_POINTS = [
   'assent/participant/standalone',
@@ -31,6 +33,7 @@ const OTHER_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   '@nestjs/testing': ['Test'],
   '@nestjs/typeorm': ['InjectRepository', 'TypeOrmModule'],
   rxjs: ['lastValueFrom'],
+  stripe: ['Stripe'],
   typeorm: ['Column', 'DataSource', 'Entity', 'EntityManager', 'In', 'MoreThan', 'MoreThanOrEqual', 'PrimaryColumn', 'Repository'],
   zod: ['z'],
 };
@@ -102,7 +105,8 @@ function moduleOf(code: string, known: ReadonlyMap<string, string>): string {
 function compiler(): (files: ReadonlyMap<string, string>) => ts.Program {
   const { config } = ts.readConfigFile('tsconfig.json', (path) => ts.sys.readFile(path)) as { config: object };
   const project = ts.parseJsonConfigFileContent({ ...config, include: [] }, ts.sys, resolve('.')).options;
-  const options = { ...project, noEmit: true, isolatedModules: false, emitDecoratorMetadata: false };
+  const paths = { ...project.paths, stripe: [STRIPE_TYPES] };
+  const options = { ...project, paths, noEmit: true, isolatedModules: false, emitDecoratorMetadata: false };
   const host = ts.createCompilerHost(options);
   const parsed = new Map<string, ts.SourceFile | undefined>();
   return (files) => {

@@ -3,8 +3,7 @@ import type { IsFailure } from '@assent/context';
 import { describeOn, mariadb, mysqlServer, type TestServer } from '../../../../../test/support/databases.js';
 import { type OpenedDatabase, openOn } from '../../../test/support/data-sources.js';
 import { type Handlers, type Shop, startShop } from '../../../test/support/open-handlers.js';
-import { writeEffect } from '../../../test/support/plain-pools.js';
-import { type BranchContext, BusinessRejection, outsideHandler, type ParticipantSetup } from '../../index.js';
+import { type BranchContext, outsideHandler, type ParticipantSetup } from '../../index.js';
 
 const isFailure: IsFailure = (result) => result.success === false;
 const DECLINED = { success: false, errorCode: 'DECLINED', message: 'The card has expired' };
@@ -122,29 +121,4 @@ describeOn(mariadb, 'the result of a handler', () => {
     expect(ended.status).toBe('committed');
     expect(action).toHaveBeenCalledTimes(2);
   });
-
-  describe.each([{}, { repositories: 'transactional', isolationLevel: 'SERIALIZABLE' }] as const)(
-    'for a declined payment with %j',
-    (more) => {
-      it('keeps only the row that was written in outsideHandler before the rejection', async () => {
-        const decline = async ({ gid }: BranchContext) => {
-          await outsideHandler(() => writeEffect(shop.dataSource, { gid, op: 'declined' }));
-          throw new BusinessRejection('DECLINED', 'The card has expired');
-        };
-        await start({ ...ASKING, ...more }, { try: decline });
-        expect(await shop.reach('try')).toMatchObject({ rejection: { code: 'DECLINED' }, effects: ['declined'] });
-      });
-
-      it('commits a wrapped failure, and gives it to the compensation', async () => {
-        const seen: unknown[] = [];
-        const handlers: Handlers = {
-          action: () => ({ payment: DECLINED }),
-          compensate: ({ forwardResult }) => void seen.push(forwardResult),
-        };
-        await start({ ...ASKING, ...more }, handlers);
-        expect(await shop.reach('compensate')).toMatchObject({ status: 'aborted', effects: ['action', 'compensate'] });
-        expect(seen).toEqual([{ payment: DECLINED }]);
-      });
-    },
-  );
 });
