@@ -24,20 +24,21 @@ it.each([
   expect(figuresOf(readme, title)).toEqual(ratiosOf(source));
 });
 
-it.each([
-  ['The checkout above, against the same tries and confirms without a coordinator', 'tries and confirms without a coordinator'],
-  ['The checkout above, against three plain transactions without a coordinator', 'three plain transactions without a coordinator'],
-])('the README derives "%s" from two rows of that page', (title, source) => {
-  const others = ratiosOf(source);
-  const quotients = ratiosOf('checkout, until the decision').map((ratio, load) => Number((ratio / others[load]!).toFixed(2)));
-  expect(figuresOf(readme, title)).toEqual(quotients);
+it('the README takes the milliseconds of one order from that page', () => {
+  const rows = [
+    'checkout, until the decision',
+    'tries and confirms without a coordinator',
+    'three plain transactions without a coordinator',
+  ];
+  const shown = readme.match(/\d+\.\d(?= ms)/g)?.map(Number);
+  expect(shown?.slice(0, rows.length)).toEqual(rows.map((title) => figuresOf(performance, title)[0]));
 });
 
-it('has no other ratio that the page on performance lacks', () => {
+it('has no other figure that the page on performance lacks', () => {
   const prose = readme.replace(/^\|.*$/gm, '');
-  const ratios = prose.match(/(?<![\d.])\d\.\d\d(?!\d|\.\d)/g) ?? [];
-  expect(ratios).not.toEqual([]);
-  expect(ratios.filter((ratio) => !performance.includes(ratio))).toEqual([]);
+  const figures = prose.match(/(?<![\d.])(?:\d\.\d\d(?!\d|\.\d)|\d+\.\d(?= ms))/g) ?? [];
+  expect(figures).not.toEqual([]);
+  expect(figures.filter((figure) => !performance.includes(figure))).toEqual([]);
 });
 
 it('names as many scenarios as the totals of the fault campaign cover', () => {

@@ -46,15 +46,15 @@ class Injected {
   @InjectRepository(Cart) carts: Repository<Cart>;
   @Inject('INVENTORY') inventory: ClientProxy;
   @Inject('PAYMENT') payment: ClientProxy;
-  /** The example's payment service has no HTTP route. */
-  http = { post: (_url: string, order: object) => this.payment.send('freeze', order) };
 }
 
 const PendingOrder = evaluate<Type>(sample(GUIDE, 'class PendingOrder'), 'PendingOrder', { OrderRow: TrackedOrder });
 const members = sample(GUIDE, 'try(PendingOrder') + sample(GUIDE, 'async storedOrder');
 const Converted = classWith<CheckoutService>(members, Injected, { Cart, PendingOrder, OrderRow: TrackedOrder });
 const Unconverted = classWith<CheckoutService>(`@GlobalTransaction() ${sample(GUIDE, "send('release'")}`, Injected);
-const WithoutOnRepeat = classWith<CheckoutService>(sample(GUIDE, 'this.http.post'), Injected, { OrderRow });
+const Simplest = classWith<CheckoutService>(sample('README.md', '@GlobalTransaction'), Injected, { OrderRow });
+const First = evaluate<Type<CheckoutService>>(sample(GUIDE, 'class CheckoutService'), 'CheckoutService', { OrderRow, ClientProxy });
+const Parallel = classWith<CheckoutService>(sample(GUIDE, 'Promise.all'), Injected, { OrderRow });
 const Consumer = classWith<{ requested(order: object): Promise<void> }>(sample(GUIDE, '@EventPattern'), Object);
 
 const newOrder = (cents = 500) => ({ id: randomUUID(), account: 'ada', sku: 'tea', quantity: 1, cents, cart: 'cart' });
@@ -84,7 +84,7 @@ describeOn([sqlites, inMatrix(allServers)], 'The checkout', (dbms) => {
     const outbox = OutboxModule.forRoot({ publish: async (event) => void events.push(JSON.stringify(event)) });
     app = await services.start('order', {
       imports: [...modules, outbox],
-      providers: [CheckoutService, PendingOrder, Converted, Unconverted, WithoutOnRepeat],
+      providers: [CheckoutService, PendingOrder, Converted, Unconverted, Simplest, First, Parallel],
     });
     orders = app.get(EntityManager);
     stock = inventory.get(EntityManager);
@@ -108,7 +108,7 @@ describeOn([sqlites, inMatrix(allServers)], 'The checkout', (dbms) => {
   }
 
   describe.each([
-    ['of the README', CheckoutService, () => orders.count(OrderRow)],
+    ['of the example', CheckoutService, () => orders.count(OrderRow)],
     ['that the guide converts', Converted, () => orders.countBy(TrackedOrder, { status: 'placed' })],
   ])('%s', (_title, Service, countPlaced) => {
     const checkout = (order: OrderRow) => app.get(Service).checkout(order);
@@ -152,11 +152,30 @@ describeOn([sqlites, inMatrix(allServers)], 'The checkout', (dbms) => {
     });
   });
 
-  it('without onRepeat answers a repeat with a final error', async () => {
-    const order = newOrder();
-    await app.get(WithoutOnRepeat).checkout(order);
-    await expect(app.get(WithoutOnRepeat).checkout(order)).rejects.toMatchObject({ code: 'already_decided', isFinal: true });
-    await expectSold(1);
+  describe.each([
+    ['of the README', Simplest],
+    ['with which the guide begins', First],
+    ['that calls its services in parallel', Parallel],
+  ])('%s', (_title, Service) => {
+    const checkout = (order: OrderRow) => app.get(Service).checkout(order);
+
+    it('has no onRepeat, and answers a repeat with a final error', async () => {
+      const order = newOrder();
+      await checkout(order);
+      await expect(checkout(order)).rejects.toMatchObject({ code: 'already_decided', isFinal: true });
+      await expectSold(1);
+    });
+
+    it('keeps neither stock nor money if one service refuses', async () => {
+      await expect(checkout(newOrder(5_000))).rejects.toMatchObject({ code: 'INSUFFICIENT_FUNDS' });
+      await expect(checkout({ ...newOrder(), quantity: 11 })).rejects.toMatchObject({ code: 'OUT_OF_STOCK' });
+      await expectSold(0);
+    });
+  });
+
+  it('that calls its services in parallel takes stock and money exactly for the placed orders, under every fault', async () => {
+    const run = () => app.get(Parallel).checkout(newOrder());
+    await coordinator.underEveryFault({ before: reset, run, check: () => orders.count(OrderRow).then(expectSold) });
   });
 
   it('that is decorated but not converted is refused at its first write', async () => {

@@ -8,8 +8,7 @@ const UNCHECKED_PAGES = ['getting-started.md', 'performance.md', 'reliability.md
 const QUOTING_PAGES = ['database-clients.md', 'two-services.md', 'recipes.md'];
 
 const guides = usersPages.filter((page) => ![...UNCHECKED_PAGES, ...QUOTING_PAGES].includes(basename(page)));
-/** The first three blocks of the README are quoted too. */
-const inGuides = [...blocksOfPage('README.md').slice(3), ...guides.flatMap((page) => blocksOfPage(`docs/${page}`))];
+const inGuides = [...blocksOfPage('README.md'), ...guides.flatMap((page) => blocksOfPage(`docs/${page}`))];
 const examples = examplesOfLibraries();
 
 const MISTAKES = [
@@ -17,6 +16,7 @@ const MISTAKES = [
   ['option', "ParticipantModule.forRoot({ name: 'inventory', keys, natz: {} })", 'natz'],
   ['import', "import { Outbox } from 'assent/client';", 'Outbox'],
   ['member', '@Action()\nhold(order: Order, branch: BranchContext) { return branch.manger; }', 'manger'],
+  ['request to Stripe', "await new Stripe(key).paymentIntents.create({ amount, currency: 'eur', confirmm: true });", 'confirmm'],
 ] as const;
 
 describe('The code in the documentation', () => {

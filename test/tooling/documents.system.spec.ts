@@ -125,12 +125,13 @@ describe('the documents', () => {
     ).toEqual([]);
   });
 
-  it('show in the README exactly the code of examples/checkout, and the installation that test/outside runs', () => {
+  it('show in the README the code of examples/checkout without its optional settings, and the installation that test/outside runs', () => {
     const readme = readFileSync('README.md', 'utf8');
     const unindented = (code = '') => code.replace(/^ +/gm, '');
     const blocks = [...readme.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block]) => unindented(block));
     const quoted = ['order/checkout.service', 'inventory/inventory.controller', 'inventory/reserve-stock.branch'];
-    const sources = quoted.map((file) => unindented(readFileSync(`examples/checkout/src/${file}.ts`, 'utf8')));
+    const withOnlyTheKey = (code: string) => code.replace(/\(\{\n(idempotencyKey: .*),\n[\s\S]*?^\}\)$/m, '({ $1 })');
+    const sources = quoted.map((file) => withOnlyTheKey(unindented(readFileSync(`examples/checkout/src/${file}.ts`, 'utf8'))));
     expect(sources).toEqual(blocks.slice(0, quoted.length).map((block) => expect.stringContaining(block)));
     expect(readme).toContain(withoutNest.steps[0]?.commands);
   });
