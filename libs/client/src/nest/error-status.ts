@@ -74,7 +74,7 @@ export class ErrorStatusInterceptor implements NestInterceptor {
     return withRpcRejections(execution, next.handle().pipe(catchError(rethrow)), this.options);
   }
 
-  /** Moves the coordinator's address to the log. Nest 10 and 11, GraphQL and many filters send the message of a 503 to the customer. */
+  /** Moves the coordinator's address to the log. Nest 10, GraphQL and many filters send the message of a 503 to the customer. */
   private concealAddress(error: AssentUnavailableError): void {
     const message = messageForCustomers(error);
     if (message === error.message) return;
