@@ -13,7 +13,7 @@ import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
 import { paymentWith } from '../../apps/payment/src/payment.module.js';
 import { AppProcess, shopVariables } from '../support/app-process.js';
 import { coordinatorServer, createTestDatabase, describeOn, mariadb, type TestDatabase } from '../support/databases.js';
-import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
+import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
@@ -31,7 +31,7 @@ const WITHIN_MS = 300_000 + ORDERS * 60;
 const root = new URL('../../', import.meta.url);
 const contentType = { 'content-type': 'application/json' };
 
-describeOn(natsIsInstalled() ? mariadb : [], 'Orders over NATS', () => {
+function orders(): void {
   let folder: TestFolder;
   let nats: NatsServer;
   let coordinator: TestCoordinator;
@@ -267,4 +267,6 @@ describeOn(natsIsInstalled() ? mariadb : [], 'Orders over NATS', () => {
     },
     WITHIN_MS,
   );
-});
+}
+
+describeOnNats('Over NATS,', () => describeOn(mariadb, 'orders', orders));

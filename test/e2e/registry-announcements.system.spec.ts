@@ -4,12 +4,12 @@ import { type BranchServing, createService, readNatsUrl } from '@assent/service'
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
 import { coordinatorServer, createTestDatabase, describeOn, mariadb, type TestDatabase } from '../support/databases.js';
-import { type NatsServer, natsIsInstalled, startNats } from '../support/nats.js';
+import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
-describeOn(natsIsInstalled() ? mariadb : [], 'A service that announces itself', () => {
+function announcing(): void {
   let folder: TestFolder;
   let nats: NatsServer;
   let databases: TestDatabase[];
@@ -107,4 +107,6 @@ describeOn(natsIsInstalled() ? mariadb : [], 'A service that announces itself', 
     await nats.restart();
     expect((await placed)?.body.status).toBe('committed');
   });
-});
+}
+
+describeOnNats('Over NATS,', () => describeOn(mariadb, 'a service that announces itself', announcing));

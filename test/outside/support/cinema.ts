@@ -1,7 +1,7 @@
 /** Tests of examples/nestjs with the packages of a project that has followed getting started, so that nothing more is installed. */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { postgres, type TestDatabase } from '../../support/databases.js';
+import { describeOn, postgres, type TestDatabase } from '../../support/databases.js';
 import { freePortsInARow } from '../../support/ports.js';
 import { COMMAND_WITHIN_MS } from './command.js';
 import type { OutsideProject } from './project.js';
@@ -35,7 +35,7 @@ export function itRunsTheCinema(project: () => OutsideProject): void {
     COMMAND_WITHIN_MS,
   );
 
-  (postgres.url === null ? describe.skip : describe)('the services of examples/nestjs, with PostgreSQL', () => {
+  describeOn(postgres, 'the services of examples/nestjs', () => {
     let database: TestDatabase;
     let seats: string;
     let wallet: string;
