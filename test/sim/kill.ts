@@ -4,6 +4,7 @@ import { type Finding, runSeed } from '../../libs/simulator/src/index.js';
 import { runAbsentInitiatorWorld } from './absent-initiators.js';
 import { Backends } from './backends.js';
 import { runBindingWorld } from './binding/world.js';
+import { runExternalWorlds } from './external/world.js';
 import { runFailoverWorlds } from './failovers.js';
 import { runGatewayWorld } from './gateways.js';
 import { runHangingWorlds } from './hanging-calls.js';
@@ -18,7 +19,7 @@ export interface Kill {
   readonly finding: Pick<Finding, 'invariant' | 'detail'>;
 }
 
-/** The worlds with a gateway or a failover differ little, so only the first seeds have them. */
+/** The worlds with a provider, a gateway or a failover differ little, so only the first seeds have them. */
 const SMALL_WORLD_SEEDS = 10;
 /** The worlds with hanging calls are large, so they run once, when the first seeds have missed the mutant. */
 const HANGING_WORLDS_RUN = 2;
@@ -47,7 +48,7 @@ export async function firstKill(max: number, first: readonly number[]): Promise<
     const { findings } = await runSeed(world);
     const [finding] = findings;
     if (finding !== undefined) return { seed, seeds: run, finding: { invariant: finding.invariant, detail: finding.detail } };
-    const [detail] = run <= SMALL_WORLD_SEEDS ? [...(await runGatewayWorld(seed)), ...(await runFailoverWorlds(seed))] : [];
+    const [detail] = run <= SMALL_WORLD_SEEDS ? await runSmallWorlds(seed) : [];
     if (detail !== undefined) return { seed, seeds: run, finding: { invariant: 'B', detail } };
     const [underLoad] = run === HANGING_WORLDS_RUN ? await runHangingWorlds(1) : [];
     if (underLoad !== undefined) return { seed: 1, seeds: run, finding: { invariant: 'B', detail: underLoad } };
@@ -57,6 +58,10 @@ export async function firstKill(max: number, first: readonly number[]): Promise<
     }
   }
   return null;
+}
+
+async function runSmallWorlds(seed: number): Promise<readonly string[]> {
+  return [...(await runExternalWorlds(seed)), ...(await runGatewayWorld(seed)), ...(await runFailoverWorlds(seed))];
 }
 
 async function runOutageWorlds(seed: number): Promise<readonly string[]> {

@@ -9,6 +9,7 @@ import { byHandMutants } from './by-hand.mjs';
 import { chainMutants } from './chains.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
+import { externalMutants } from './external.mjs';
 import { failoverMutants } from './failovers.mjs';
 import { familyMutants } from './families.mjs';
 import { firstCallMutants } from './first-calls.mjs';
@@ -43,6 +44,7 @@ export const mutants = [
   ...lockMutants,
   ...dispatchMutants,
   ...barrierMutants,
+  ...externalMutants,
   ...storeMutants,
   ...byHandMutants,
   ...tryMutants,
