@@ -43,11 +43,11 @@ describe('The problem of a participant that is down', () => {
     ...{ title: 'payment does not respond', message: '1 transaction waits for it.', withoutAction: 'They continue once payment responds.' },
   };
 
-  it('begins with the orders that are being lost', () => {
+  it('counts the orders that are being lost', () => {
     expect(withLosses([outage], periodOf(['down', 29]))).toMatchObject([
       {
-        message: 'Errors or deadlines have aborted 29 transactions of checkout in the last 10 minutes. 1 transaction waits for it.',
-        withoutAction: 'New transactions of checkout are likely to abort too. They continue once payment responds.',
+        message: '1 transaction waits for it. Errors or deadlines have aborted 29 transactions of checkout in the last 10 minutes.',
+        withoutAction: 'They continue once payment responds. Meanwhile, further transactions of checkout are likely to abort.',
       },
     ]);
   });

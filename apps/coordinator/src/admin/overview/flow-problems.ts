@@ -75,10 +75,10 @@ export function withLosses(problems: readonly Problem[], recent: Period): readon
   const whose = failing.length === 1 ? (failing[0]!.total.name ?? 'another flow') : `${failing.length} flows`;
   // The counts do not say which participant has caused an abort, so the sentence does not either.
   const losses = `Errors or deadlines have aborted ${transactionsOf(lost)} of ${whose} in the last ${RECENT_MINUTES} minutes.`;
-  const outlook = `New transactions of ${whose} are likely to abort too.`;
+  const outlook = `Meanwhile, further transactions of ${whose} are likely to abort.`;
   return problems.map((problem) => {
     const { message, withoutAction } = problem;
-    return isOutage(problem) ? { ...problem, message: `${losses} ${message}`, withoutAction: `${outlook} ${withoutAction}` } : problem;
+    return isOutage(problem) ? { ...problem, message: `${message} ${losses}`, withoutAction: `${withoutAction} ${outlook}` } : problem;
   });
 }
 
