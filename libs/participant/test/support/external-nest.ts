@@ -1,18 +1,24 @@
 /** The payment service of `externalSuite` as a Nest application with TypeORM. */
+import type { INestApplication } from '@nestjs/common';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import type { DataSourceOptions } from 'typeorm';
 import { Action, Cancel, Compensate, Confirm, type ExternalContext, ParticipantModule, SagaStep, TccBranch, Try } from '../../src/index.js';
-import type { Host } from './external-suite.js';
+import type { Host, Instance } from './external-suite.js';
 import { callAt, keptLog } from './plain-pools.js';
 import { KEY } from './running-service.js';
+
+export type NestInstance = Instance & { readonly app: INestApplication };
 
 /** Nest has one logger for all applications of a process. */
 const { lines, warn } = keptLog();
 const logger = { log() {}, warn: (entry: unknown) => warn(String(entry)), error: (entry: unknown) => warn(String(entry)) };
 
-export function nestHost(source: () => DataSourceOptions, providers: readonly (new (...parameters: never[]) => object)[] = []): Host {
+export function nestHost(
+  source: () => DataSourceOptions,
+  providers: readonly (new (...parameters: never[]) => object)[] = [],
+): Host<NestInstance> {
   return async (play, options) => {
     class Handlers {
       @Try()

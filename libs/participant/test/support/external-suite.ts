@@ -21,7 +21,7 @@ export interface Instance {
   stop(): Promise<void>;
 }
 
-export type Host = (play: Play, options?: InstanceOptions) => Promise<Instance>;
+export type Host<Started = Instance> = (play: Play, options?: InstanceOptions) => Promise<Started>;
 
 export function standaloneHost(database: () => Database<never> | Database<unknown>): Host {
   return async (play, options) => {
@@ -95,7 +95,9 @@ export class Script {
 
 export function externalSuite(host: Host): void {
   const script = new Script();
-  let [one, other, successor]: Instance[] = [];
+  let one: Instance;
+  let other: Instance;
+  let successor: Instance;
   let aheadMs = 0;
   const call = (contract: string, op: string, instance = one, more: object = {}) =>
     instance.call({ gid: script.gid, contract: `pay.${contract}`, op, ...more });

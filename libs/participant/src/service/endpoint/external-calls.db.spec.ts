@@ -1,12 +1,12 @@
 /** External branches in Nest with TypeORM: their records on every database, and what their handlers may do. */
 import { AssentClient } from '@assent/client';
-import { BadRequestException, type INestApplication, Injectable } from '@nestjs/common';
+import { BadRequestException, Injectable } from '@nestjs/common';
 import { of } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { type OpenedDatabase, openOn, openSqlite } from '../../../test/support/data-sources.js';
-import { nestHost } from '../../../test/support/external-nest.js';
+import { type NestInstance, nestHost } from '../../../test/support/external-nest.js';
 import { decline, externalSuite, hasty, type Instance, Script, timeOut } from '../../../test/support/external-suite.js';
 import { newGid } from '../../../test/support/running-service.js';
 import type { ExternalContext } from '../../index.js';
@@ -24,7 +24,7 @@ describeOn([sqlites, allServers], 'an external branch', (dbms) => {
 describe('the handlers of an external branch', () => {
   const script = new Script();
   let database: OpenedDatabase;
-  let service: Instance & { app: INestApplication };
+  let service: NestInstance;
   const start = (options = {}, providers = []) => nestHost(() => database.options, providers)(script.play, options);
   const call = (contract: string, op: string, more: object = {}, instance: Instance = service) =>
     instance.call({ gid: script.gid, contract: `pay.${contract}`, op, ...more });
