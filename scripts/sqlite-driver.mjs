@@ -15,6 +15,8 @@ const PACKAGE = 'better-sqlite3@12.11.1';
 const BINARY = 'build/Release/better_sqlite3.node';
 /** See libs/database/src/sqlite/driver.ts. */
 const NODE_API = 10;
+/** SQLite is one huge file, which takes minutes with the package's own `-O3`. */
+const QUICK_COMPILATION = '-O1';
 
 export function provideSqliteDriver(speaker) {
   if (Number(process.versions.napi) >= NODE_API) return;
@@ -35,7 +37,7 @@ function install(speaker, cached) {
   const work = mkdtempSync(join(cache, `${basename(tmpdir())}-`));
   writeFileSync(join(work, 'package.json'), JSON.stringify({ allowScripts: { 'better-sqlite3': true } }));
   const args = ['install', '--prefix', '.', '--install-strategy=shallow', '--no-audit', '--no-fund', '--loglevel=error', PACKAGE];
-  const { status, stderr } = runNpm(args, { cwd: work });
+  const { status, stderr } = runNpm(args, { cwd: work, env: { CFLAGS: QUICK_COMPILATION, ...process.env } });
   if (status === 0 && !existsSync(cached)) renameSync(join(work, 'node_modules/better-sqlite3'), cached);
   rmSync(work, { recursive: true, force: true });
   if (status !== 0) giveUp(speaker, `npm ${args.join(' ')} failed:\n${stderr}`);

@@ -4,20 +4,19 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { provideBrokerClients } from '../broker-clients.mjs';
-import { build } from '../build.mjs';
 import { CORE_FOLDERS } from '../core-subjects.mjs';
-import { provideDatabaseClients, provideLatestClients } from '../database-clients.mjs';
-import { installMongoose, installOlderMongoose, installPackages, installPackagesOf, installVersionsOfNest } from '../packages.mjs';
+import { installPackages } from '../packages.mjs';
 import { catalogue } from '../programs/catalogue.mjs';
 import { pathOf, programsForTests, provideForTests } from '../programs/provide.mjs';
 import { root } from '../root.mjs';
 import { giveUp } from '../say.mjs';
-import { provideSqliteDriver } from '../sqlite-driver.mjs';
 import { availableCores, testWorkers, WAITING_WORKERS } from '../test-workers.mjs';
+import { provideAtOnce } from './provide.mjs';
 
 const jest = join(root, 'node_modules/jest/bin/jest.js');
 const OPTIONS_WITH_VALUE = ['-t', '--testNamePattern', '-w', '--maxWorkers', '--outputFile'];
+
+const isSystemSuite = (suite) => suite.endsWith('.system.spec.ts');
 
 /** Exits with the code of Jest. `given` are its arguments. */
 export async function run(given) {
@@ -26,38 +25,41 @@ export async function run(given) {
   installPackages('test');
   const chosen = listSuites(args);
   const withServers = chosen.filter((suite) => /\.(?:db|system)\.spec\.ts$/.test(suite));
-  const hasSystemSuite = chosen.some((suite) => suite.endsWith('.system.spec.ts'));
-  process.env.ASSENT_TEST_DATABASES ||= hasSystemSuite ? 'each' : 'main';
+  process.env.ASSENT_TEST_DATABASES ||= chosen.some(isSystemSuite) ? 'each' : 'main';
   if (!['main', 'each', 'all'].includes(process.env.ASSENT_TEST_DATABASES))
     giveUp('test', 'ASSENT_TEST_DATABASES must be main, each or all');
 
-  const used = withImports(withServers);
-  const isUsed = (file) => used.has(join(root, file));
-  const programs = programsForTests().filter((name) => catalogue[name].usedBy.some(isUsed));
-  provideForTests(programs);
-  if (programs.includes('chromium')) process.env.ASSENT_BROWSER = pathOf('chromium') ?? '';
-  if (chosen.some((suite) => suite.startsWith(join(root, 'test/clients'))) || isUsed('test/clients/support/stack.ts')) {
-    provideDatabaseClients('test');
-    if (process.env.ASSENT_TEST_DATABASES === 'all') provideLatestClients('test');
-  }
-  if (isUsed('test/support/brokers.ts')) provideBrokerClients('test');
-  if (isUsed('test/dtos/dto-schema.system.spec.ts')) installPackagesOf('test', 'test/dtos', 'class-validator');
-  if (isUsed('test/stripe/imitation.ts') || isUsed('test/tooling/code-blocks.ts'))
-    installPackagesOf('test', 'test/stripe', "Stripe's client");
-  if (isUsed('test/propagation/support/versions.ts')) installVersionsOfNest('test');
-  if (isUsed('test/support/mongodb.ts') && pathOf('mongodb') !== null) {
-    installMongoose('test');
-    if (process.env.ASSENT_TEST_DATABASES !== 'main') installOlderMongoose('test');
-  }
-  if (hasSystemSuite) {
-    provideSqliteDriver('test');
-    // Processes, and the thread of an embedded coordinator, run from the build.
-    build('test');
-    await (await import('../pack/coordinator.mjs')).bundleForTests();
-  }
+  await provideFor(chosen, withImports(withServers));
   if (withServers.length > 0 && !args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
     process.argv.push(`--maxWorkers=${testWorkers(availableCores() + WAITING_WORKERS)}`);
   await import(pathToFileURL(jest).href);
+}
+
+/** `used` are the files that the suites with servers import. Exits with a message if something cannot be provided. */
+async function provideFor(suites, used) {
+  const isUsed = (file) => used.has(join(root, file));
+  const hasSystemSuite = suites.some(isSystemSuite);
+  const hasClients = suites.some((suite) => suite.startsWith(join(root, 'test/clients'))) || isUsed('test/clients/support/stack.ts');
+  const databases = process.env.ASSENT_TEST_DATABASES;
+  // Only `main` does not download MongoDB.
+  const hasMongo = isUsed('test/support/mongodb.ts') && (databases !== 'main' || pathOf('mongodb') !== null);
+  const provided = provideAtOnce({
+    sqliteDriver: hasSystemSuite,
+    build: hasSystemSuite,
+    databaseClients: hasClients,
+    latestClients: hasClients && databases === 'all',
+    brokerClients: isUsed('test/support/brokers.ts'),
+    classValidator: isUsed('test/dtos/dto-schema.system.spec.ts'),
+    stripe: isUsed('test/stripe/imitation.ts') || isUsed('test/tooling/code-blocks.ts'),
+    versionsOfNest: isUsed('test/propagation/support/versions.ts'),
+    mongoose: hasMongo,
+    olderMongoose: hasMongo && databases !== 'main',
+  });
+
+  const programs = programsForTests().filter((name) => catalogue[name].usedBy.some(isUsed));
+  provideForTests(programs);
+  if (programs.includes('chromium')) process.env.ASSENT_BROWSER = pathOf('chromium') ?? '';
+  if (!(await provided)) giveUp('test', 'the set-up of the tests has failed');
 }
 
 function listSuites(args) {
