@@ -9,6 +9,7 @@ import { Coordinator } from '../../../apps/coordinator/src/coordinator.js';
 import { differencesIn } from '../../support/answer-schemas.js';
 import { STALL_PROOF_LEASE_MS } from '../../support/lease.js';
 import { until } from '../../support/until.js';
+import { createMigrated } from './migrated-sqlite.js';
 
 export interface Answer {
   readonly status: number;
@@ -44,9 +45,13 @@ const agents = new Map<string, Agent>();
 /** True in `npm run test:postgres`, which starts the server before the first suite. */
 export const runsOnPostgres = process.env.ASSENT_TEST_STORE === 'postgres';
 
+function sqliteFileOf({ path }: Pick<TestFolder, 'path'>): string {
+  return join(path, 'coordinator.sqlite');
+}
+
 /** The default database of the coordinators of a folder: a SQLite file in it, or a schema of its own on PostgreSQL. */
 export function databaseOf({ path }: TestFolder): string {
-  if (!runsOnPostgres) return `sqlite:${join(path, 'coordinator.sqlite')}`;
+  if (!runsOnPostgres) return `sqlite:${sqliteFileOf({ path })}`;
   return `${process.env.ASSENT_TEST_POSTGRES_URL}/postgres?schema=e2e_${createHash('sha256').update(path).digest('hex').slice(0, 16)}`;
 }
 
@@ -71,6 +76,9 @@ export async function startCoordinator(
     ASSENT_RECONCILE_AT: 'off',
     ...environment,
   });
+  const file = sqliteFileOf(folder);
+  const isOnOwnFile = (environment.ASSENT_DATABASE_URL ?? databaseOf(folder)) === `sqlite:${file}`;
+  if (isOnOwnFile && readiness === 'ready') await createMigrated(file);
   const coordinator = await Coordinator.start(configuration, undefined, log);
   agents.set(coordinator.url, new Agent());
   const started: TestCoordinator = {
