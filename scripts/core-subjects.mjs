@@ -1,19 +1,22 @@
 /**
- * A plain `npm test` runs the subjects that every first order or saga depends on: all suites below these folders, except those of the
- * system tier. A subject joins or leaves as a whole, and never because one of its suites is slow.
+ * A plain `npm test` runs the main suites of the subjects that every first order or saga depends on: these files, and those in these
+ * folders, except the system tier. It is a newcomer's second command, so all of them together must not take more than a minute.
  */
 const SUBJECTS = {
-  'the state machine': ['libs/protocol', 'test/golden'],
-  'driving, storing and taking over': ['libs/engine/src/driver', 'libs/engine/src/writer', 'libs/engine/src/ownership'],
-  'the replay of saga functions': ['libs/saga'],
-  'global transactions, their keys and their propagation': ['libs/client', 'libs/context', 'test/propagation'],
-  'the barrier': ['libs/participant/src/core/barrier'],
-  'local transactions and their drivers': ['libs/participant/src/core/local', 'libs/database'],
-  'services on MongoDB, if mongod is installed': ['test/mongodb'],
-  'a service and its Nest module': ['libs/participant/src/service', 'libs/participant/src/bindings/nest'],
-  'the routes of services, and access to all routes': ['apps/coordinator/src/transactions', 'test/security'],
-  'stored data of earlier releases': ['test/compat'],
+  'the state machine': ['libs/protocol/src/step/', 'test/golden/'],
+  'storing and taking over': ['libs/engine/src/writer/', 'libs/engine/src/ownership/'],
+  'the replay of saga functions': ['libs/saga/src/replay.spec.ts', 'libs/saga/src/run/'],
+  'global transactions, their keys and their propagation': [
+    'libs/client/src/global/idempotency.spec.ts',
+    'libs/client/src/global/registration.spec.ts',
+    'test/propagation/messages.spec.ts',
+  ],
+  'the barrier': ['libs/participant/src/core/barrier/barrier.db.spec.ts'],
+  'local transactions': ['libs/participant/src/core/local/local-transactions.db.spec.ts'],
+  'a service': ['libs/participant/src/service/endpoint/branch-endpoint.spec.ts'],
+  'access to all routes': ['test/security/route-access.spec.ts'],
+  'stored data of earlier releases': ['test/compat/stored-data.spec.ts'],
 };
 
 /** As path patterns for Jest. */
-export const CORE_FOLDERS = Object.values(SUBJECTS).flatMap((folders) => folders.map((folder) => `${folder}/`));
+export const CORE_SUITES = Object.values(SUBJECTS).flat();

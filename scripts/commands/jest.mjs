@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { CORE_FOLDERS } from '../core-subjects.mjs';
+import { CORE_SUITES } from '../core-subjects.mjs';
 import { installPackages } from '../packages.mjs';
 import { catalogue } from '../programs/catalogue.mjs';
 import { pathOf, programsForTests, provideForTests } from '../programs/provide.mjs';
@@ -90,6 +90,6 @@ function withTiers(args) {
     (arg, at) => /^(?:[^-]|--(?:tier|config|selectProjects)\b)/.test(arg) && !OPTIONS_WITH_VALUE.includes(args[at - 1]),
   );
   const tiers = isChosen ? args.filter(isTier) : ['--tier=unit', '--tier=db'];
-  const folders = isChosen ? [] : CORE_FOLDERS;
-  return [...folders, ...args.filter((arg) => !isTier(arg)), ...tiers.map((tier) => tier.replace('tier', 'selectProjects'))];
+  const paths = isChosen ? [] : CORE_SUITES;
+  return [...paths, ...args.filter((arg) => !isTier(arg)), ...tiers.map((tier) => tier.replace('tier', 'selectProjects'))];
 }

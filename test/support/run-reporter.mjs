@@ -1,6 +1,6 @@
 /** Adds to Jest's report what a run has left out and which command runs it, and in CI where the time went. */
 import { dirname, relative } from 'node:path';
-import { CORE_FOLDERS } from '../../scripts/core-subjects.mjs';
+import { CORE_SUITES } from '../../scripts/core-subjects.mjs';
 import { say } from '../../scripts/say.mjs';
 
 const SLOWEST_SUITES = 25;
@@ -39,8 +39,8 @@ function longerRunOf({ fullName }) {
 }
 
 function omittedSubjects() {
-  const isCoreOnly = CORE_FOLDERS.every((folder) => process.argv.includes(folder));
-  return isCoreOnly ? ['the other subjects (npm test -- FOLDER, or .ci/run)'] : [];
+  const isCoreOnly = CORE_SUITES.every((path) => process.argv.includes(path));
+  return isCoreOnly ? ['the other suites (npm test -- FOLDER, or .ci/run)'] : [];
 }
 
 /** Jest tells reporters nothing about projects that were not selected. */
