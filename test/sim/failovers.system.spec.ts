@@ -1,7 +1,10 @@
+import { itForSeeds } from '../support/seeds.js';
 import { runFailoverWorlds } from './failovers.js';
 
-const seeds = Array.from({ length: 30 }, (_, index) => index + 1);
-
-it.each(seeds)('no call follows a lost transaction, and a cut of two seconds aborts no order (seed %i)', async (seed) => {
-  expect(await runFailoverWorlds(seed)).toEqual([]);
-});
+itForSeeds(
+  { always: 5, inMatrix: 30 },
+  'no call follows a lost transaction, and a cut of two seconds aborts no order (seed %i)',
+  async (seed) => {
+    expect(await runFailoverWorlds(seed)).toEqual([]);
+  },
+);

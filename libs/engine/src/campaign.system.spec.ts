@@ -3,6 +3,7 @@
  * every accepted transaction becomes final, and its effects match its status (invariants A, E, L, V).
  */
 
+import { itAgainInMatrix, runsAllDatabases } from '../../../test/support/databases.js';
 import type { SeededRandom } from '../../../test/support/random.js';
 import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';
@@ -11,7 +12,7 @@ import { type Node, World } from '../test/world.js';
 import type { BeginRequest } from './api.js';
 
 /** The simulator runs many more (`npm run sim`). */
-const SEEDS = 100;
+const SEEDS = runsAllDatabases ? 100 : 25;
 const TRANSACTIONS = 12;
 const ROUNDS = 25;
 
@@ -151,7 +152,7 @@ class Campaign {
 }
 
 describe('under random faults', () => {
-  it(`every accepted transaction of ${SEEDS} runs becomes final, and what took effect is what its status says`, async () => {
+  itAgainInMatrix(`every accepted transaction of ${SEEDS} runs becomes final, and what took effect is what its status says`, async () => {
     let known = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const campaign = new Campaign(seed);

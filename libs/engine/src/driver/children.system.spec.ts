@@ -1,7 +1,9 @@
 /**
  * Child sagas (docs/internals/sagas.md#child-sagas): they follow the decision of their parent, and operators can decide them if it is lost.
  */
+
 import { attentionOf, childGidOf } from '@assent/protocol';
+import { describeAgainInMatrix, runsAllDatabases } from '../../../../test/support/databases.js';
 import { byHand, type Code, names, refuses, returns, Sagas, sequence, step } from '../../test/sagas.js';
 
 const CHILD = childGidOf('g', 'part');
@@ -141,16 +143,19 @@ describe('an operator', () => {
   });
 });
 
-describe('a fan-out over 10,000 steps in 100 children', () => {
-  const hundred = (prefix: string, member: object) =>
-    Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`${prefix}${at}`, member]));
+const CHILDREN = runsAllDatabases ? 100 : 10;
+const STEPS = CHILDREN * 100;
+
+describeAgainInMatrix(`a fan-out over ${STEPS} steps in ${CHILDREN} children`, () => {
+  const many = (length: number, prefix: string, member: object) =>
+    Object.fromEntries(Array.from({ length }, (_, at) => [`${prefix}${at}`, member]));
   const all =
     (steps: object): Code =>
     ({ journal, steps: ended }) => {
       if (journal.length === 0) return { kind: 'responds', body: { steps } };
       return Object.values(ended).some(({ refused }) => refused !== undefined) ? refuses('SOLD_OUT') : returns();
     };
-  const fanOut = () => Sagas.with(family(all(hundred('part', part().part)), all(hundred('s', step('stock')))));
+  const fanOut = () => Sagas.with(family(all(many(CHILDREN, 'part', part().part)), all(many(100, 's', step('stock')))));
   const countsOf = ({ world }: Sagas) => {
     const counts: Record<string, number> = {};
     for (const line of world.branches.sent) counts[line.split(' ')[2]!] = (counts[line.split(' ')[2]!] ?? 0) + 1;
@@ -160,13 +165,13 @@ describe('a fan-out over 10,000 steps in 100 children', () => {
   it('commits', async () => {
     const sagas = await fanOut();
     await sagas.run();
-    expect(countsOf(sagas)).toEqual([10_000, undefined, ['committed']]);
+    expect(countsOf(sagas)).toEqual([STEPS, undefined, ['committed']]);
   }, 120_000);
 
   it('is fully undone after one rejection', async () => {
     const sagas = await fanOut();
     sagas.world.branches.script('s99', 'action', { kind: 'refuses', code: 'SOLD_OUT' });
     await sagas.run();
-    expect(countsOf(sagas)).toEqual([10_000, 10_000, ['aborted']]);
+    expect(countsOf(sagas)).toEqual([STEPS, STEPS, ['aborted']]);
   }, 120_000);
 });

@@ -1,5 +1,7 @@
 /** Generated programs that act on each signal, reserve or make a mistake, and the programs of the other invariants beside version 0.4.0. */
+
 import { performance } from 'node:perf_hooks';
+import { itInMatrix } from '../../../support/databases.js';
 import { Books } from './books.js';
 import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { checkEffects } from './effects.js';
@@ -71,7 +73,7 @@ it('passes no result on to later runs if the machine stalls during an inline ste
 });
 
 describeWithRelease('version 0.4.0', () => {
-  it('loses the effect of a signal without a warning', async () => {
+  itInMatrix('loses the effect of a signal without a warning', async () => {
     const { counts } = await effectsOn(released!);
     expect(counts['effects: wrong, without a warning']).toBeGreaterThan(5);
   });
