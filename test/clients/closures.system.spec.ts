@@ -7,7 +7,7 @@ import { type Choice, inMatrix, mariadb, mysqlServer, type TestServer } from '..
 import { adapters, drivers } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
 import { describeShop, quiet } from './support/shop.js';
-import type { Stack } from './support/stack.js';
+import { type Stack, usuallyOn } from './support/stack.js';
 
 // Sequelize reports each failed commit on the console.
 beforeAll(() => {
@@ -16,9 +16,9 @@ beforeAll(() => {
 afterAll(() => jest.restoreAllMocks());
 
 /** One client shows what MySQL does differently from MariaDB. The full matrix repeats that with the others. */
-function serversOf({ name, server }: Stack): Choice<TestServer> {
-  if (server !== mariadb) return server;
-  return [mariadb, name === 'mysql2' ? mysqlServer : inMatrix(mysqlServer)];
+function serversOf(stack: Stack): Choice<TestServer> {
+  if (stack.server !== mariadb) return usuallyOn(stack);
+  return [usuallyOn(stack), stack.name === 'mysql2' ? mysqlServer : inMatrix(mysqlServer)];
 }
 
 for (const stack of [...adapters, ...drivers, ...recipes])

@@ -6,7 +6,7 @@ import { until } from '../support/until.js';
 import { adapters, drivers } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
 import { describeShop, quiet } from './support/shop.js';
-import type { Stack } from './support/stack.js';
+import { type Stack, usuallyOn } from './support/stack.js';
 
 // Sequelize reports each failed commit on the console.
 beforeAll(() => {
@@ -18,7 +18,7 @@ const INSERT = "INSERT INTO stock VALUES ('tea', 0, 0, 0)";
 const SELL = "UPDATE stock SET sold = sold + 1 WHERE sku = 'tea'";
 
 for (const stack of [...adapters, ...drivers, ...recipes])
-  describeShop(`commitWith with ${stack.name}`, stack.server, (database) => {
+  describeShop(`commitWith with ${stack.name}`, usuallyOn(stack), (database) => {
     const coordinator = new TestCoordinator({ 'payment.freeze': () => undefined });
     let network: FaultyNetwork;
     let opened: Awaited<ReturnType<Stack['open']>>;

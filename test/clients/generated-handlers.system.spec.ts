@@ -1,9 +1,8 @@
 /** Runs generated handlers on every supported client and `@Transactional()` library, except those of the library's own suites. */
 import { checkHandlersOn } from '../../libs/participant/test/support/generated-handlers/index.js';
-import { describeInMatrix } from '../support/databases.js';
 import { adapters } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
-import { describeWithDatabase } from './support/stack.js';
+import { describeWithDatabase, usuallyOn } from './support/stack.js';
 import { inNewTransactionalContext, transactionalLibraries } from './support/transactional.js';
 
 type Handler = (tx: unknown) => Promise<void>;
@@ -34,14 +33,12 @@ beforeAll(() => {
 afterAll(() => jest.restoreAllMocks());
 
 for (const { name, server, open, execute } of [...adapters, ...recipes, ...transactionalLibraries]) {
-  const declare = () =>
-    describeWithDatabase(`generated handlers with ${name}`, server, (url) => {
-      it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {
-        const apart = name === 'typeorm-transactional' ? inNewTransactionalContext : undefined;
-        await checkHandlersOn(url(), { open, execute, nest: NESTING[name], apart });
-      });
+  // The library's own suites cover the drivers, so this one has the `@Transactional()` library that they lack.
+  const choice = name === 'nestjs-cls' && server.type === 'postgres' ? server : usuallyOn({ name, server });
+  describeWithDatabase(`generated handlers with ${name}`, choice, (url) => {
+    it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {
+      const apart = name === 'typeorm-transactional' ? inNewTransactionalContext : undefined;
+      await checkHandlersOn(url(), { open, execute, nest: NESTING[name], apart });
     });
-  // Prisma covers the driver mariadb, and the library's own suite covers mysql2.
-  if (server.type === 'postgres' || name === 'Prisma') declare();
-  else describeInMatrix('on a further server', declare);
+  });
 }

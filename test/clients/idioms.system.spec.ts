@@ -9,6 +9,7 @@ import { mariadb, postgres } from '../support/databases.js';
 import { adapters, drivers, openDrizzle, openPrisma, openPrismaOnMariadb, pgPool } from './support/adapters.js';
 import { openMikro } from './support/recipes.js';
 import { article, callStep, describeShop, KEY, quiet, runHandler } from './support/shop.js';
+import { usuallyOn } from './support/stack.js';
 
 const namesTx = { status: 409, code: 'handler_invalid', message: expect.stringMatching(/\btx\b/) as string };
 
@@ -130,7 +131,7 @@ describeShop('a handler with MikroORM', postgres, (shop) => {
 });
 
 for (const { name, server, open, execute } of [...adapters, ...drivers]) {
-  describeShop(`a participant with ${name}`, server, (shop) => {
+  describeShop(`a participant with ${name}`, usuallyOn({ name, server }), (shop) => {
     it('makes declared movements, records them through tx, and never oversells', async () => {
       await shop.query("INSERT INTO stock VALUES ('tea', 20, 0, 0), ('recorded', 0, 0, 0)");
       const { database, close } = await open(shop.url());

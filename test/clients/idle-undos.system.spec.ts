@@ -3,6 +3,7 @@ import { createParticipant, type Database } from 'assent/participant/standalone'
 import { mariadb, postgres } from '../support/databases.js';
 import { adapters, openPrisma, openPrismaOnMariadb } from './support/adapters.js';
 import { callStep, describeShop, KEY, quiet, type ShopDatabase } from './support/shop.js';
+import { usuallyOn } from './support/stack.js';
 
 interface Opened<Tx> {
   readonly database: Database<Tx>;
@@ -36,7 +37,7 @@ function itWarns(warns: (sku: string) => Promise<boolean>): void {
 }
 
 for (const { name, server, open, execute } of adapters) {
-  describeShop(`a compensation with ${name}`, server, (stock) => {
+  describeShop(`a compensation with ${name}`, usuallyOn({ name, server }), (stock) => {
     const add = (tx: unknown, sku: string) => execute(tx, `UPDATE stock SET sold = sold + 1 WHERE sku = '${sku}'`);
     itWarns(async (sku) => warnsAfter(sku, stock, await open(stock.url()), add));
   });

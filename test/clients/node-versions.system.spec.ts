@@ -1,6 +1,8 @@
 /** Which services take batches. The check reads Node's internals, so it runs on each version, with and without context frames. */
+
 import { allLinesOf, batchRequest, callThat } from '../../libs/participant/test/support/batches.js';
 import { callAt } from '../../libs/participant/test/support/plain-pools.js';
+import { describeInMatrix, runsAllDatabases } from '../support/databases.js';
 import { findProgram } from '../support/programs.js';
 import { Tenants, WITH_CONTEXT } from './support/tenants.js';
 
@@ -11,14 +13,9 @@ const WITHOUT_CONTEXT = [
   'Hono',
   'Hono inside a store of the whole process',
 ];
-const RUNTIMES = [
-  'node',
-  'node-22',
-  'node-22 --experimental-async-context-frame',
-  'node-24',
-  'node-24 --no-async-context-frame',
-  'node-26',
-];
+/** Node 24 uses context frames by default, and Node 20 has none. */
+const RUNTIMES = ['node', 'node-24'];
+const FURTHER_RUNTIMES = ['node-22', 'node-22 --experimental-async-context-frame', 'node-24 --no-async-context-frame', 'node-26'];
 
 const historyOf = (tenant: string) => ({ payload: { tenant }, steps: {}, journal: [] });
 const single = { gid: 'g', contract: 'flows.job', op: 'run', branch: 'work', payload: historyOf('ada') };
@@ -31,11 +28,13 @@ async function expectSingleCalls(url: string): Promise<void> {
   expect([body, headers['assent-batches']]).toEqual(['ada', undefined]);
 }
 
-for (const runtime of RUNTIMES) {
+for (const runtime of [...RUNTIMES, ...FURTHER_RUNTIMES]) {
   const [name = '', ...flags] = runtime.split(' ');
   const node = name === 'node' ? process.execPath : findProgram(name);
+  const describeAtHand = node === null ? describe.skip : describe;
+  const isLeftOut = FURTHER_RUNTIMES.includes(runtime) && (node !== null || !runsAllDatabases);
 
-  (node === null ? describe.skip : describe)(`on ${runtime}`, () => {
+  (isLeftOut ? describeInMatrix : describeAtHand)(`on ${runtime}`, () => {
     let tenants: Tenants;
     beforeAll(() => {
       tenants = new Tenants([...WITH_CONTEXT, ...WITHOUT_CONTEXT], node!, flags);

@@ -2,23 +2,23 @@
 import { AssentClient } from 'assent/client';
 import { createParticipant, type Participant } from 'assent/participant/standalone';
 import { type DatabaseUnderTest, TestCoordinator } from 'assent/testing';
-import { postgres, type TestServer } from '../support/databases.js';
+import { type Choice, postgres, type TestServer } from '../support/databases.js';
 import { adapters, drivers, pgPool } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
 import { describeShop, quiet, type ShopDatabase } from './support/shop.js';
-import { POOL_SIZE } from './support/stack.js';
+import { POOL_SIZE, usuallyOn } from './support/stack.js';
 
 const REFUSAL = 'order writes to the table "stock" in a global transaction';
 const OUTER = 'writes to the table "stock" through a transaction or connection that was opened outside it';
 const insertOf = (sku: string) => `INSERT INTO stock VALUES ('${sku}', 0, 0, 0)`;
 
 /** The inner block closes the clients before the outer one drops the database. */
-function describeOwnWrites(client: string, server: TestServer, suite: (shop: ShopDatabase) => void): void {
+function describeOwnWrites(client: string, server: Choice<TestServer>, suite: (shop: ShopDatabase) => void): void {
   describeShop(client, server, (shop) => describe("a method's own writes", () => suite(shop)));
 }
 
 for (const { name, server, open, execute } of [...adapters, ...drivers, ...recipes]) {
-  describeOwnWrites(name, server, (shop) => {
+  describeOwnWrites(name, usuallyOn({ name, server }), (shop) => {
     const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
     const warn = jest.fn();
     let own: DatabaseUnderTest<unknown, unknown>;

@@ -10,11 +10,11 @@ import {
 } from 'typeorm-transactional';
 import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { fail, ignore, reject, TRANSACTIONAL, useScriptedService } from '../../libs/participant/test/support/scripted-service.js';
-import { describeOn, mainServers } from '../support/databases.js';
+import { describeOn, postgresFirst } from '../support/databases.js';
 
 initializeTransactionalContext({ storageDriver: StorageDriver.ASYNC_LOCAL_STORAGE });
 
-describeOn(mainServers, 'the methods of typeorm-transactional', (dbms) => {
+describeOn(postgresFirst, 'the methods of typeorm-transactional', (dbms) => {
   const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, defaults: '0.6' });
   beforeAll(() => void addTransactionalDataSource(service.dataSource));
   afterAll(() => void deleteDataSourceByName('default'));

@@ -4,6 +4,7 @@ import { postgres } from '../support/databases.js';
 import { adapters, drivers, openPrisma } from './support/adapters.js';
 import { recipes } from './support/recipes.js';
 import { article, callStep, describeShop, KEY, quiet } from './support/shop.js';
+import { usuallyOn } from './support/stack.js';
 
 const SKUS = ['milk', 'tea'];
 const insert = (sku: string) => `INSERT INTO stock VALUES ('${sku}', 0, 0, 0)`;
@@ -15,7 +16,7 @@ async function forget(write: (sku: string) => PromiseLike<unknown>): Promise<voi
 }
 
 for (const { name, server, open, execute } of [...adapters, ...drivers, ...recipes]) {
-  describeShop(`a step with ${name}`, server, (shop) => {
+  describeShop(`a step with ${name}`, usuallyOn({ name, server }), (shop) => {
     it('succeeds only if it awaits its writes', async () => {
       const { database, close } = await open(shop.url());
       const participant = createParticipant({ ...optionsOn(database), defaults: '0.6' });

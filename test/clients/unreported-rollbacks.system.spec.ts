@@ -6,7 +6,7 @@ import { Meddler } from '../../libs/participant/test/support/meddler.js';
 import { callAt } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY, newGid } from '../../libs/participant/test/support/running-service.js';
 import { createClusterDatabase, galera } from '../support/clusters.js';
-import { describeOn, mariadb as mariadbServer, mysqlServer } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb as mariadbServer, mysqlServer } from '../support/databases.js';
 import { administer } from '../support/mysql-client.js';
 import { adapters, drivers } from './support/adapters.js';
 import { quiet } from './support/shop.js';
@@ -95,7 +95,7 @@ async function withMariadb(settings: string, work: (tx: mariadb.PoolConnection, 
   }
 }
 
-describeOn(galera, 'a cluster', () => {
+describeOn(inMatrix(galera), 'a cluster', () => {
   useDatabase(createClusterDatabase);
 
   describe.each([...adapters, ...drivers].filter(({ server }) => server === mariadbServer))('with $name', (stack) => {

@@ -44,9 +44,9 @@ describeInBrowser('The screens of the console', () => {
     await context.close();
   };
 
-  // Every run checks the widest and the narrowest window.
+  // Every run checks the narrowest window, where most can go wrong.
   for (const width of WIDTHS) {
-    const itThere = width === 1280 ? itInMatrix : it;
+    const itThere = width === 390 ? it : itInMatrix;
     itThere(`have no accessibility problem that axe finds, and do not scroll sideways, at ${width} pixels`, () =>
       expectAllAccessible(width),
     );

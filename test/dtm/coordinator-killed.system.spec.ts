@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { type ReceivedCall, ScriptedServer } from '../../libs/transport/test/scripted-server.js';
 import { CoordinatorProcess } from '../e2e/support/coordinator-process.js';
 import { testFolder } from '../e2e/support/coordinators.js';
-import { describeOn, mysqlServer } from '../support/databases.js';
+import { describeOn, inMatrix, mysqlServer } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { BankDatabase, BankProcess, canRunGo, PREPARE_WITHIN_MS, prepareGoBank } from './support/bank.js';
@@ -31,7 +31,7 @@ async function unfinished(coordinator: CoordinatorProcess): Promise<unknown> {
   return (body as unknown as { counts: { matching: number } }).counts.matching;
 }
 
-describeOn(mysqlServer, 'a coordinator with clients of dtm', (server) => {
+describeOn(inMatrix(mysqlServer), 'a coordinator with clients of dtm', (server) => {
   (canRunGo ? it : it.skip)(
     'finishes everything after it was killed',
     async () => {

@@ -1,5 +1,5 @@
-/** The Go client of dtm, unchanged, with a barrier on MySQL. */
-import { describeOn, mysqlServer } from '../support/databases.js';
+/** The Go client of dtm, unchanged, with a barrier on MySQL. It takes minutes to compile, so other runs have the Python client. */
+import { describeOn, inMatrix, mysqlServer, runsAllDatabases } from '../support/databases.js';
 import { canRunGo, prepareGoBank } from './support/bank.js';
 import { bankSuite, pay, SUCCESS } from './support/bank-suite.js';
 
@@ -13,9 +13,9 @@ const patterns = {
   'a workflow': { pattern: 'workflow' },
 };
 
-if (!canRunGo) it.skip('the Go client of dtm needs Go', () => undefined);
+if (!canRunGo && runsAllDatabases) it.skip('the Go client of dtm needs Go', () => undefined);
 else {
-  describeOn(mysqlServer, 'the Go client of dtm', (server) =>
+  describeOn(inMatrix(mysqlServer), 'the Go client of dtm', (server) =>
     bankSuite(
       server,
       async (folder) => [await prepareGoBank(folder)],

@@ -1,6 +1,6 @@
-/** The Python client of dtm, unchanged, with a barrier on MariaDB. It knows neither XA nor workflows, and repeats the Go client's tests. */
+/** The Python client of dtm, unchanged, with a barrier on MariaDB. It knows neither XA nor workflows. */
 import { join } from 'node:path';
-import { describeInMatrix, mariadb } from '../support/databases.js';
+import { mariadb } from '../support/databases.js';
 import { hasPython, pythonWith } from '../support/python.js';
 import { PREPARE_WITHIN_MS } from './support/bank.js';
 import { bankSuite } from './support/bank-suite.js';
@@ -13,6 +13,4 @@ async function prepare(): Promise<readonly string[]> {
 
 const patterns = { 'a saga': { pattern: 'saga' }, 'a TCC': { pattern: 'tcc' }, 'a message': { pattern: 'msg' } };
 
-(mariadb.url !== null && hasPython() ? describeInMatrix : describe.skip)('the Python client of dtm', () =>
-  bankSuite(mariadb, prepare, patterns),
-);
+(mariadb.url !== null && hasPython() ? describe : describe.skip)('the Python client of dtm', () => bankSuite(mariadb, prepare, patterns));

@@ -2,8 +2,10 @@
  * Generated checkouts, several at once. A customer who is told of a success gets each intended item exactly once, a refused call confirms
  * nothing, and of all calls with one key at most one commits.
  */
+
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
+import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { type Call, Checkout, isHarmless, type Reply, type Step, stepsOf, type Variety, withFault } from './support/call-trees.js';
 import type { Service, Services } from './support/services.js';
@@ -20,6 +22,9 @@ const LOCAL_AND_HTTP = ['method', 'axios', 'fetch'] as const;
 const WITH_GRPC = [...LOCAL_AND_HTTP, 'grpc', 'grpcStream'] as const;
 const FAULTS = ['before', 'after', 'returned'] as const;
 
+/** Outside the matrix. */
+const MOST_RUNS = 20;
+
 const click = fc.record<Click>({ fault: fc.constantFrom('none', 'none', ...FAULTS), side: fc.nat(1), isAwaited: fc.boolean() });
 
 describe.each<[number, '0.6' | '0.7', Variety, number]>([
@@ -28,7 +33,8 @@ describe.each<[number, '0.6' | '0.7', Variety, number]>([
   // Their TCP transport has no metadata.
   [11, '0.7', { routes: WITH_GRPC, faults: FAULTS }, 20],
   [10, '0.7', { routes: WITH_GRPC, faults: FAULTS }, 20],
-])('on Nest %i with the defaults of %s', (major, defaults, variety, numRuns) => {
+])('on Nest %i with the defaults of %s', (major, defaults, variety, fullRuns) => {
+  const numRuns = runsAllDatabases ? fullRuns : Math.min(fullRuns, MOST_RUNS);
   const kit = servicesOnNest(major);
   const pair: Service[] = [];
   let services: Services;
@@ -47,7 +53,7 @@ describe.each<[number, '0.6' | '0.7', Variety, number]>([
   });
   afterAll(() => services.stop());
 
-  it('confirms exactly the intended branches of a committed order, and none of a refused one', async () => {
+  itAgainInMatrix('confirms exactly the intended branches of a committed order, and none of a refused one', async () => {
     const statuses = new Set<string>();
     const place = async (steps: Step[], customer: number) => {
       const checkout = new Checkout(kit, pair);
@@ -81,7 +87,7 @@ describe.each<[number, '0.6' | '0.7', Variety, number]>([
     return { started, items: told?.value.items };
   }
 
-  it('commits at most one of the repeated and simultaneous calls with a key', async () => {
+  itAgainInMatrix('commits at most one of the repeated and simultaneous calls with a key', async () => {
     const { assent } = pair[0]!;
     const check = async (steps: Step[], clicks: Click[]) => {
       const key = randomUUID();

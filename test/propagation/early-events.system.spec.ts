@@ -3,6 +3,7 @@ import { EMPTY, lastValueFrom } from 'rxjs';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
+import { describeEachNest } from './support/each-nest.js';
 import type { Service } from './support/services.js';
 import { loaderOf, servicesOnNest, useNest } from './support/versions.js';
 
@@ -11,7 +12,7 @@ const EARLY = "emits the event 'happened' before its global transaction has comm
 
 captureWarnings('has no database that Assent can see');
 
-describe.each(kits)('an early event on Nest %i', (major, { Services, job, reserve }) => {
+describeEachNest(kits)('an early event on Nest %i', (major, { Services, job, reserve }) => {
   const services = new Services('0.9');
   const received: string[] = [];
   let tcp: object;

@@ -1,15 +1,16 @@
 /** On each version of Nest, a method in a service with a database commits only through `commitWith`, whose work runs once. */
 import type { EntityManager } from 'typeorm';
 import { migrations } from '../../libs/participant/test/support/data-sources.js';
-import { describeOn, postgres } from '../support/databases.js';
+import { describeOn, inMatrix, postgres } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
+import { describeEachNest } from './support/each-nest.js';
 import type * as OrderRows from './support/order-rows.js';
 import type { Service } from './support/services.js';
 import { loadOnNest, useNest } from './support/versions.js';
 
 const kits = [10, 11, 12].map((major) => [major, loadOnNest<typeof OrderRows>(major, './order-rows.js')] as const);
 
-describe.each(kits)('a method with a branch on Nest %i', (major, { kit, openOrderRows }) => {
+describeEachNest(kits)('a method with a branch on Nest %i', (major, { kit, openOrderRows }) => {
   const services = new kit.Services('0.9');
   let rows: Awaited<ReturnType<typeof openOrderRows>>;
   let shop: Service;
@@ -34,7 +35,7 @@ describe.each(kits)('a method with a branch on Nest %i', (major, { kit, openOrde
 });
 
 for (const [major, { kit, openOrderRows }] of kits)
-  describeOn(postgres, `work that loses a conflict on Nest ${major}`, (server) => {
+  describeOn(major === 12 ? postgres : inMatrix(postgres), `work that loses a conflict on Nest ${major}`, (server) => {
     const services = new kit.Services('0.9');
     const ONCE = { isolationLevel: 'REPEATABLE READ' } as const;
     const conflict = { driverError: { code: '40001' } };

@@ -1,12 +1,16 @@
 /** The replies of a message handler's exception filters, with and without Assent, on each major version of Nest. */
-import { itInMatrix } from '../support/databases.js';
+import { describeInMatrix, itInMatrix } from '../support/databases.js';
 import type * as FilteredService from './support/filtered-service.js';
 import { loadOnNest, useNest } from './support/versions.js';
 
 /** One for a microservice, and one each for a hybrid application with and without the inherited configuration. */
 const MAIN_PLACES = ['a global instance', 'an inherited global provider', 'a class on a method'];
 
-describe.each([10, 11, 12])('on Nest %i', (major) => {
+// The library wraps the filters of Nest 10 and 11 in the same way.
+describe.each([10, 12])('on Nest %i', rules);
+describeInMatrix.each([11])('on Nest %i', rules);
+
+function rules(major: number): void {
   const kit = loadOnNest<typeof FilteredService>(major, './filtered-service.js');
   useNest(major);
 
@@ -41,4 +45,4 @@ describe.each([10, 11, 12])('on Nest %i', (major) => {
     const { replies } = await kit.repliesOf(kit.deferred(), {});
     expect(replies.asyncError).toMatchObject([{ error: 'declined' }]);
   });
-});
+}

@@ -5,6 +5,7 @@ import type { ClientGrpc } from '@nestjs/microservices';
 import { concat, firstValueFrom, from, lastValueFrom, NEVER, of, ReplaySubject, retry, tap, throwError, toArray } from 'rxjs';
 import type { Metadata } from '../../libs/client/src/nest/grpc-js.js';
 import { until } from '../support/until.js';
+import { describeEachNest } from './support/each-nest.js';
 import { asTry } from './support/failure-rules.js';
 import { cancelledOnce } from './support/message-rules.js';
 import type { GrpcClient, Service, Services } from './support/services.js';
@@ -17,7 +18,7 @@ interface Call {
 
 const fail = () => Promise.reject(new Error('no address'));
 
-describe.each([10, 11, 12])('on Nest %i', (major) => {
+describeEachNest([10, 11, 12].map((major) => [major] as const))('on Nest %i', (major) => {
   const kit = servicesOnNest(major);
   const { job, reserve, decorated } = kit;
   const grpcJs = loaderOf(major)('@grpc/grpc-js') as { readonly Metadata: new () => Metadata };

@@ -1,7 +1,7 @@
 /** The writes that the method of a global transaction sends through TypeORM. */
 import { outsideHandler } from '@assent/participant';
 import { type OpenedDatabase, openOn } from '../../libs/participant/test/support/data-sources.js';
-import { allServers, describeOn, sqlites } from '../support/databases.js';
+import { describeOn, postgresFirst, sqlites } from '../support/databases.js';
 import { type CheckoutApp, Order, startCheckout } from './support/checkout-app.js';
 
 let shop: CheckoutApp;
@@ -29,7 +29,7 @@ async function writeInEveryWay(): Promise<void> {
 
 afterEach(() => jest.restoreAllMocks());
 
-describeOn([sqlites, allServers], "a method's own writes", (dbms) => {
+describeOn([sqlites, postgresFirst], "a method's own writes", (dbms) => {
   const open = openOn(dbms);
 
   function useShop(options: Parameters<typeof startCheckout>[1] = {}): void {

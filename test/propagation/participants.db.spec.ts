@@ -4,7 +4,7 @@ import { ClientProxyFactory } from '@nestjs/microservices';
 import { concatMap, lastValueFrom } from 'rxjs';
 import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../libs/participant/test/support/scripted-service.js';
-import { describeOn, mainServers, sqlites } from '../support/databases.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { job, reserve, type Service, Services } from './support/services.js';
@@ -29,7 +29,7 @@ class Prices {
   }
 }
 
-describeOn([sqlites, mainServers], 'a service with transactional repositories', (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], 'a service with transactional repositories', (dbms) => {
   const service = useScriptedService(openOn(dbms), TRANSACTIONAL, { providers: [Prices] });
 
   it("keeps a write after a reply in the handler's transaction, even without propagation", async () => {

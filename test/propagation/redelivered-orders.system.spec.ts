@@ -3,8 +3,8 @@ import type { AssentClient, AssentError } from '@assent/client';
 import { type RmqContext, Transport } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { brokerKinds } from '../support/brokers.js';
-import { describeInMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
+import { describeEachNest } from './support/each-nest.js';
 import { createTopics, type Kit, servicesOnNest } from './support/versions.js';
 
 const kits = [10, 11, 12].map((major) => [major, servicesOnNest(major)] as const);
@@ -76,8 +76,7 @@ async function expectOnePurchaseEach({ Services, job }: Kit, listens: object, se
 });
 
 (kafka.isInstalled() ? describe : describe.skip)('Kafka', () => {
-  describeInMatrix.each(kits.slice(0, -1))('on Nest %i', rules);
-  describe.each(kits.slice(-1))('on Nest %i', rules);
+  describeEachNest(kits)('on Nest %i', rules);
 
   function rules(_major: number, kit: Kit): void {
     let broker: Awaited<ReturnType<typeof kafka.start>>;

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { Checkout, isHarmless, type Reply, type Step, stepsOf, type Variety } from './support/call-trees.js';
+import { describeEachNest } from './support/each-nest.js';
 import type * as OrderRows from './support/order-rows.js';
 import type { Service, Services } from './support/services.js';
 import { loadOnNest, useNest } from './support/versions.js';
@@ -47,7 +48,7 @@ function hideResumption({ assent }: Service): void {
 const late = new Error('the mail server is down');
 const ROUTES = ['method', 'axios', 'fetch', 'grpc'] as const;
 
-describe.each<[number, Variety['routes']]>([
+describeEachNest<[number, Variety['routes']]>([
   [12, [...ROUTES, 'message']],
   // Their TCP transport has no metadata.
   [11, ROUTES],

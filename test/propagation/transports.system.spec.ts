@@ -4,11 +4,11 @@ import { headers as natsHeaders } from '@nats-io/transport-node';
 import { type ClientKafka, type KafkaContext, type NatsContext, type RmqContext, type TcpContext, Transport } from '@nestjs/microservices';
 import { catchError, lastValueFrom, NEVER, of, timeout } from 'rxjs';
 import { brokerKinds } from '../support/brokers.js';
-import { describeInMatrix } from '../support/databases.js';
 import { natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { redisIsInstalled, startRedis } from '../support/redis.js';
 import { until } from '../support/until.js';
+import { describeEachNest } from './support/each-nest.js';
 import { expectEachEventBoughtOnce, failureRules } from './support/failure-rules.js';
 import { cancelledOnce, messageRules, type Pair } from './support/message-rules.js';
 import { createTopics, type Kit, servicesOnNest, useNest } from './support/versions.js';
@@ -86,7 +86,7 @@ it.each(kits)(
 (natsIsInstalled() ? describe : describe.skip)('NATS', () => {
   const url = serverOf(startNats);
 
-  describe.each(kits)('on Nest %i', (_major, kit) => {
+  describeEachNest(kits)('on Nest %i', (_major, kit) => {
     const { job, reserve, NatsRecord } = kit;
     const nats = (more = {}) => ({ transport: Transport.NATS, options: { servers: [url().href], ...more } });
 
@@ -146,7 +146,7 @@ interface Channel {
 (rabbitMq.isInstalled() ? describe : describe.skip)('RabbitMQ', () => {
   const url = serverOf(rabbitMq.start);
 
-  describe.each(kits)('on Nest %i', (major, kit) => {
+  describeEachNest(kits)('on Nest %i', (major, kit) => {
     const { job, reserve, RmqRecord } = kit;
     const queue = (name: string, more = {}) => ({
       transport: Transport.RMQ,
@@ -203,8 +203,7 @@ interface Channel {
 
   beforeAll(() => createTopics(url().host, ['run', 'run.reply', 'happened']));
 
-  describeInMatrix.each(kits.slice(0, -1))('on Nest %i', rules);
-  describe.each(kits.slice(-1))('on Nest %i', rules);
+  describeEachNest(kits)('on Nest %i', rules);
 
   function rules(major: number, kit: Kit): void {
     const { job, reserve } = kit;

@@ -1,6 +1,6 @@
 /** One database client on one server, as the suites of this folder use it. */
 import { type DatabaseUnderTest, databaseConformance } from 'assent/testing';
-import { type Choice, describeOn, type TestDatabase, type TestServer } from '../../support/databases.js';
+import { type Choice, describeOn, inMatrix, type TestDatabase, type TestServer } from '../../support/databases.js';
 
 export interface Stack<Tx = unknown, Client = unknown> {
   readonly name: string;
@@ -15,6 +15,14 @@ export const POOL_SIZE = 5;
 /** Checks the types of a stack's members against each other. */
 export function stack<Tx, Client>(members: Stack<Tx, Client>): Stack {
   return members as Stack;
+}
+
+/** Together these have both servers, an ORM, a query builder and a plain driver. */
+const USUAL = ['Prisma on PostgreSQL', 'Drizzle on MariaDB', 'pg on PostgreSQL'];
+
+/** The server of a stack in a suite that repeats its tests for each client. Every run has the conformance tests of the others. */
+export function usuallyOn({ name, server }: Pick<Stack, 'name' | 'server'>): Choice<TestServer> {
+  return USUAL.includes(`${name} on ${server.title}`) ? server : inMatrix(server);
 }
 
 /** Runs a suite with a database of its own on each chosen server. */
