@@ -5,7 +5,7 @@ import { type Alert, type AlertRule, AlertTables } from '../../apps/coordinator/
 import { forgetAlerts } from '../../apps/coordinator/src/admin/retention/retention-task.js';
 import { ApiKeyTable } from '../../apps/coordinator/src/rest/access/api-keys.js';
 import { searchAudit } from '../../apps/coordinator/src/rest/audit-log.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 
 type ApiKey = Parameters<ApiKeyTable['insert']>[1];
@@ -33,7 +33,7 @@ const MONTH_MS = 30 * 86_400_000;
 
 const together = <Result>(work: (n: number) => Promise<Result>) => Promise.all(Array.from({ length: AT_ONCE }, (_, n) => work(n)));
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'administration by several at once', (dbms) => {
+describeOn([sqlite, storeServers], 'administration by several at once', (dbms) => {
   const opened = storeOn(dbms);
 
   it('stores keys of one role per principal', async () => {
@@ -78,7 +78,7 @@ describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'administration by severa
   });
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'housekeeping of alerts', (dbms) => {
+describeOn([sqlite, storeServers], 'housekeeping of alerts', (dbms) => {
   const opened = storeOn(dbms);
 
   it('deletes alerts a month after they were resolved, and resolves those without an enabled rule', async () => {

@@ -4,7 +4,7 @@ import { DataSource } from 'typeorm';
 import { v7 as uuidv7 } from 'uuid';
 import { AuditChain, previewAudit, purgeAudit } from '../../apps/coordinator/src/admin/audit/audit-chain.js';
 import { recordAudit, searchAudit } from '../../apps/coordinator/src/rest/audit-log.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, type TestServer } from '../support/databases.js';
+import { describeOn, storeServers, type TestServer } from '../support/databases.js';
 import { emptyStore, type Ground } from '../support/empty-store.js';
 
 const START_MS = 1_000;
@@ -242,7 +242,7 @@ function suite(ground: Ground): void {
 
 describe('the audit log on SQLite', () => suite('SQLite'));
 
-describeOn([mainServers, inMatrix(pgbouncer)], 'the audit', onServer);
+describeOn(storeServers, 'the audit', onServer);
 
 function onServer(server: TestServer): void {
   suite(server);

@@ -1,10 +1,10 @@
 /** The `LockStore` of each database. */
 
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, Node } from './support/rows.js';
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'a lock', (dbms) => {
+describeOn([sqlite, storeServers], 'a lock', (dbms) => {
   const opened = storeOn(dbms);
 
   async function arranged() {

@@ -3,7 +3,7 @@ import { shippedPolicies } from '@assent/protocol';
 import { type Job, JobRetention, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { PolicyTable } from '../../apps/coordinator/src/admin/policies/policies.feature.js';
 import { IdempotencyKeys } from '../../apps/coordinator/src/rest/idempotency.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 import { anAudit } from './support/rows.js';
 
@@ -13,7 +13,7 @@ const aJob = (id: string, changes: Partial<Job> = {}): Job => ({
   ...changes,
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], "operators' work", (dbms) => {
+describeOn([sqlite, storeServers], "operators' work", (dbms) => {
   const opened = storeOn(dbms);
 
   it('stores the first of two requests with one key, and its response, until it expires', async () => {

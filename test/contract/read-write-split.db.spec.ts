@@ -1,9 +1,9 @@
 import { openTransactionStore } from '@assent/store';
-import { describeOn, mariadb, mysqlServer } from '../support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../support/databases.js';
 import { startTcpProxy } from '../support/tcp-proxy.js';
 import { aBegin, anUpdate, Node } from './support/rows.js';
 
-describeOn([mariadb, mysqlServer], 'behind a proxy that sends single SELECTs to other servers, a coordinator', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'behind a proxy that sends single SELECTs to other servers, a coordinator', (server) => {
   it('reads what it has written in transactions', async () => {
     const database = await server.createDatabase();
     const proxy = await startTcpProxy(Number(new URL(database.url).port));

@@ -8,7 +8,7 @@ import {
   Runs,
   SqlTransactionHistory,
 } from '../../apps/coordinator/src/admin/reconciliation/runs.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, anAudit, BEGUN_AT_MS, Node } from './support/rows.js';
 
@@ -23,7 +23,7 @@ const lost = (gid: string, changes: Partial<SeenDifference> = {}): SeenDifferenc
   ...changes,
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'the history of transactions', (dbms) => {
+describeOn([sqlite, storeServers], 'the history of transactions', (dbms) => {
   const opened = storeOn(dbms);
   const history = () => new SqlTransactionHistory(opened().dataSource, opened().store);
 
@@ -64,7 +64,7 @@ describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'the history of transacti
   });
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'a reconciliation', (dbms) => {
+describeOn([sqlite, storeServers], 'a reconciliation', (dbms) => {
   const opened = storeOn(dbms);
   let runs: Runs;
   let findings: Findings;

@@ -1,6 +1,6 @@
 /** Which announcements are new, on every dialect: two nodes may hear one at the same time. */
 import { type ReceivedAnnouncement, SqlRegistryStore } from '../../apps/coordinator/src/calling/registry-store.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite, storeServers } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, BEGUN_AT_MS, Node } from './support/rows.js';
 
@@ -81,7 +81,7 @@ describeOn([sqlite, storeServers], 'received announcements', (dbms) => {
   });
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'branches whose contract no instance serves', (dbms) => {
+describeOn([sqlite, storeServers], 'branches whose contract no instance serves', (dbms) => {
   const opened = storeOn(dbms);
 
   it('are counted while they wait, also after the circuit breaker has opened', async () => {

@@ -7,7 +7,7 @@ import { eraseTagInJobs } from '../../apps/coordinator/src/admin/erasure/erase-t
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
 import { findPage } from '../../apps/coordinator/src/admin/search/find-page.js';
 import { termOf } from '../../apps/coordinator/src/admin/search/list-query.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 import { aBegin, anAttention, Node } from './support/rows.js';
 import { describeEveryStore } from './support/stores.js';
@@ -99,7 +99,7 @@ describeEveryStore('a search by tag', (under) => {
   });
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'the rows of tags', (dbms) => {
+describeOn([sqlite, storeServers], 'the rows of tags', (dbms) => {
   const opened = storeOn(dbms);
   let node: Node;
   beforeEach(async () => {

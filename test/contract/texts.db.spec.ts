@@ -2,7 +2,7 @@
 import { childGidOf } from '@assent/protocol';
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
 import { withTexts } from '../../libs/store/src/texts.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../support/databases.js';
+import { describeOn, sqlite, storeServers } from '../support/databases.js';
 import { storeOn } from './support/opened.js';
 import { aBegin, anImage, anUpdate, Node } from './support/rows.js';
 import { describeEveryStore } from './support/stores.js';
@@ -45,7 +45,7 @@ it('reads a row again if retention has removed its texts between the two queries
   expect(await withTexts([row], { textsOf: async () => [], rowOf: async () => undefined })).toEqual([]);
 });
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'retention of sagas as code', (dbms) => {
+describeOn([sqlite, storeServers], 'retention of sagas as code', (dbms) => {
   const opened = storeOn(dbms);
   const DAY_MS = 86_400_000;
   const createdAtMs = Date.now() - 40 * DAY_MS;

@@ -3,10 +3,10 @@ import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { atOnce, groupedShelves } from '../../libs/participant/test/support/grouped-shelves.js';
 import { runService } from '../../libs/participant/test/support/running-service.js';
 import { Note, Shelf } from '../../libs/participant/test/support/scripted-service.js';
-import { allServers, describeOn, sqlites } from '../support/databases.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../support/databases.js';
 import { ForgetfulTheatre } from './support/forgetful-theatre.js';
 
-describeOn([sqlites, allServers], 'calls that have shared a commit', (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], 'calls that have shared a commit', (dbms) => {
   const open = openOn(dbms);
   let theatre: ForgetfulTheatre;
 

@@ -14,7 +14,7 @@ it(
   COMMAND_WITHIN_MS,
 );
 
-describeOn([mariadb, inMatrix(mysqlServer)], 'the example', (server) => {
+describeOn(inMatrix(mariadb, mysqlServer), 'the example', (server) => {
   it(
     'does the same at each start, and keeps the earlier rows',
     async () => {

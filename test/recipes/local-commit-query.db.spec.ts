@@ -3,10 +3,10 @@ import { commitBranch } from '@assent/protocol';
 import { store, useCheckout } from '../../libs/participant/test/support/checkout.js';
 import { openOn } from '../../libs/participant/test/support/data-sources.js';
 import { newGid } from '../../libs/participant/test/support/running-service.js';
-import { allServers, describeOn, sqlites } from '../support/databases.js';
+import { describeOn, mainServers, sqlites } from '../support/databases.js';
 import { localCommitQuery } from './local-commit-query.js';
 
-describeOn([sqlites, allServers], 'the query for the outcome of a local transaction', (dbms) => {
+describeOn([sqlites, mainServers], 'the query for the outcome of a local transaction', (dbms) => {
   const { order, service } = useCheckout(openOn(dbms), { defaults: '0.9' });
   const outcomeOf = async (gid: string) => (await service.dataSource.query<object[]>(localCommitQuery(gid))).flatMap(Object.values);
 

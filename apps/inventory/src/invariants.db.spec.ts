@@ -5,7 +5,7 @@ import { inventoryOf, openOn, RunningInventory } from '../test/running-inventory
 
 const lines = [{ sku: 'tea', quantity: 2 }];
 
-describeOn([sqlite, mariadb, inMatrix(mysqlServer)], 'the invariants of the inventory', (dbms) => {
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'the invariants of the inventory', (dbms) => {
   const inventory = inventoryOf(openOn(dbms));
   const violations = async () => {
     const { body } = await inventory().branch('inventory.reconcile', {}).call('invariants');

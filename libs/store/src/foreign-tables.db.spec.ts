@@ -2,7 +2,7 @@
 import { sqliteOptions } from '@assent/database/sqlite';
 import { createSqliteDatabase } from '@assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOn, mariadb, mysqlServer } from '../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { openTransactionStore, sqliteFile } from './open.js';
 import { entities } from './schema/index.js';
 
@@ -44,6 +44,6 @@ function suite(createDatabase: () => Promise<{ readonly url: string; drop(): Pro
 }
 
 describe('a coordinator in the database of another application on SQLite', () => suite(createSqliteDatabase));
-describeOn([mariadb, mysqlServer], 'a coordinator in the database of another application', (server) =>
+describeOn([mariadb, inMatrix(mysqlServer)], 'a coordinator in the database of another application', (server) =>
   suite(() => server.createDatabase()),
 );

@@ -1,6 +1,6 @@
 import { storeOn } from '../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../test/contract/support/rows.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../test/support/databases.js';
+import { describeOn, sqlite, storeServers } from '../../../test/support/databases.js';
 import { inTransaction } from './data-source.js';
 import type { OpenedStore } from './open.js';
 import { readStoreStats } from './stats.js';
@@ -21,7 +21,7 @@ function costOf({ dataSource, dialect }: OpenedStore, sql: string): Promise<numb
   });
 }
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'several nodes', (dbms) => {
+describeOn([sqlite, storeServers], 'several nodes', (dbms) => {
   const opened = storeOn(dbms);
 
   it('are found without reading the history of starts', async () => {

@@ -1,10 +1,10 @@
 import { storeOn } from '../../../test/contract/support/opened.js';
 import { aBegin, anAttention, BEGUN_AT_MS, Node } from '../../../test/contract/support/rows.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../test/support/databases.js';
+import { describeOn, sqlite, storeServers } from '../../../test/support/databases.js';
 import { dialectOf } from './dialect.js';
 import { readEndedBefore, readStoreStats, statsStatements } from './stats.js';
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'how everything stands', (dbms) => {
+describeOn([sqlite, storeServers], 'how everything stands', (dbms) => {
   const opened = storeOn(dbms);
 
   it('are zero in an empty database', async () => {

@@ -1,6 +1,6 @@
 import { openTransactionStore } from '@assent/store';
 import { aBegin, anImage, anUpdate, BEGUN_AT_MS, Node } from '../../contract/support/rows.js';
-import { describeOn, mainServers, type TestDatabase, type TestServer } from '../../support/databases.js';
+import { allServers, describeOn, inMatrix, type TestDatabase, type TestServer } from '../../support/databases.js';
 import { connectTo, type SqlConnection } from '../../support/sql-connection.js';
 import { copyRow, untilWritten } from './copied-rows.js';
 
@@ -72,4 +72,4 @@ function copies(server: TestServer): void {
   });
 }
 
-describeOn(mainServers, 'copies of a row', copies);
+describeOn(inMatrix(allServers), 'copies of a row', copies);

@@ -2,7 +2,7 @@ import { DataSource } from 'typeorm';
 import { describeOn, inMatrix, mariadb, mysqlServer, sqlite } from '../../../../test/support/databases.js';
 import { inventoryOf, openOn } from '../../test/running-inventory.js';
 
-describeOn([sqlite, mariadb, inMatrix(mysqlServer)], 'a rebuild of the stock', (dbms) => {
+describeOn([sqlite, inMatrix(mariadb, mysqlServer)], 'a rebuild of the stock', (dbms) => {
   const inventory = inventoryOf(openOn(dbms));
   const rebuild = () => inventory().send('POST', '/stock/rebuild');
   const byHand = (sql: string) => inventory().app.get(DataSource).query(sql);

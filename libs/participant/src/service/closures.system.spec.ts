@@ -1,6 +1,6 @@
 /** The application's own work with TypeORM in Nest, beside real conflicts and locks. */
 import { DataSource, type EntityManager } from 'typeorm';
-import { allServers, describeOn, mainServers } from '../../../../test/support/databases.js';
+import { describeOn, mainServers } from '../../../../test/support/databases.js';
 import { until } from '../../../../test/support/until.js';
 import { COMMITTED, store, UNDONE, useCheckout } from '../../test/support/checkout.js';
 import { conflictFunction, LOSE_CONFLICT, lockRow, ONCE, SELL, testClosures } from '../../test/support/closure-suite.js';
@@ -20,7 +20,7 @@ function useObserver(service: ScriptedService): () => DataSource {
   return () => observer;
 }
 
-describeOn(allServers, "the application's work under SERIALIZABLE", (dbms) => {
+describeOn(mainServers, "the application's work under SERIALIZABLE", (dbms) => {
   const { order, ends, service, coordinator } = useCheckout(openOn(dbms), STRICT, { source: { poolSize: 5 } });
   const observer = useObserver(service);
   const isPostgres = dbms.type === 'postgres';
@@ -139,7 +139,7 @@ describeOn(allServers, "the application's work under SERIALIZABLE", (dbms) => {
     });
 });
 
-describeOn(allServers, 'work with a short workMs on a pool of one', (dbms) => {
+describeOn(mainServers, 'work with a short workMs on a pool of one', (dbms) => {
   const { order, ends, service } = useCheckout(
     openOn(dbms),
     { defaults: '0.9', workMs: 2_000, lockWaitMs: 200 },
@@ -196,7 +196,7 @@ describeOn(mainServers, 'orders on a pool of three', (dbms) => {
   });
 });
 
-describeOn(allServers, "the application's work under older defaults", (dbms) => {
+describeOn(mainServers, "the application's work under older defaults", (dbms) => {
   const { order, service } = useCheckout(openOn(dbms), { isolationLevel: 'SERIALIZABLE' });
   const calls = {
     commitWith: (work: typeof sell, options?: object) => order(work, {}, options),

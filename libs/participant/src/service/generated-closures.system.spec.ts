@@ -5,8 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AssentClient } from '@assent/client';
 import type { EntityManager } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../test/support/databases.js';
+import { describeOn, mariadbFirst, sqlites } from '../../../../test/support/databases.js';
 import { SeededRandom } from '../../../../test/support/random.js';
+import { itForSeeds } from '../../../../test/support/seeds.js';
 import { useCheckout } from '../../test/support/checkout.js';
 import { conflictFunction, LOSE_CONFLICT } from '../../test/support/closure-suite.js';
 import { type OpenDatabase, openOn } from '../../test/support/data-sources.js';
@@ -132,20 +133,24 @@ function usePrograms(open: OpenDatabase, database: string, defaults: '0.8' | '0.
   };
 }
 
-describeOn([sqlites, allServers], 'generated programs', (dbms) => {
+describeOn([sqlites, mariadbFirst], 'generated programs', (dbms) => {
   const play = usePrograms(openOn(dbms), dbms.type, '0.9');
 
-  it.each(SEEDS)('give the same tables with and without conflicts, or an error (seed %i)', async (seed) => {
-    const program = generate(seed);
-    const calm = await play({ ...program, conflicts: [] });
-    const disturbed = await play(program);
-    const runsOnce = (program.form === 'commitWith' || program.form === 'run') && program.retry === undefined;
-    expect(calm.status).toBe('fulfilled');
-    expect({ program, ...disturbed }).toEqual({ program, ...(runsOnce ? { status: 'rejected', units: 10, notes: [] } : calm) });
-  });
+  itForSeeds(
+    { always: 20, inMatrix: SEEDS.length },
+    'give the same tables with and without conflicts, or an error (seed %i)',
+    async (seed) => {
+      const program = generate(seed);
+      const calm = await play({ ...program, conflicts: [] });
+      const disturbed = await play(program);
+      const runsOnce = (program.form === 'commitWith' || program.form === 'run') && program.retry === undefined;
+      expect(calm.status).toBe('fulfilled');
+      expect({ program, ...disturbed }).toEqual({ program, ...(runsOnce ? { status: 'rejected', units: 10, notes: [] } : calm) });
+    },
+  );
 });
 
-describeOn([sqlites, allServers], 'generated programs with unasked reruns', (dbms) => {
+describeOn([sqlites, mariadbFirst], 'generated programs with unasked reruns', (dbms) => {
   const play = usePrograms(openOn(dbms), dbms.type, '0.8');
 
   it('can show wrong tables without an error', async () => {

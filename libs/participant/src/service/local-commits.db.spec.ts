@@ -1,7 +1,7 @@
 /** `commitWith` with TypeORM on real databases: its rows commit if and only if the branches are confirmed. */
 import { AssentClient, AssentUnavailableError } from '@assent/client';
 import { defer } from 'rxjs';
-import { allServers, describeOn, mainServers, sqlites } from '../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../test/support/databases.js';
 import { until } from '../../../../test/support/until.js';
 import { COMMITTED, store, UNDONE, useCheckout } from '../../test/support/checkout.js';
 import { type OpenDatabase, openOn } from '../../test/support/data-sources.js';
@@ -150,7 +150,7 @@ describeOn([sqlites, mainServers], 'commitWith', (dbms) => {
     });
 });
 
-describeOn(allServers, 'the connection of commitWith', (dbms) => {
+describeOn(mainServers, 'the connection of commitWith', (dbms) => {
   const open = openOn(dbms);
   let network: FaultyNetwork;
   const behindNetwork: OpenDatabase = async (more) => {

@@ -2,7 +2,7 @@
 import { everyTransaction, type SearchFilter, type SearchPosition, type SearchRequest } from '@assent/engine';
 import mysql from 'mysql2/promise';
 import { aBegin, bits63 } from '../../../../test/contract/support/rows.js';
-import { describeOn, mariadb, mysqlServer, type TestDatabase } from '../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer, type TestDatabase } from '../../../../test/support/databases.js';
 import { mysqlDialect } from '../dialect.js';
 import { begin, tags } from '../mysql/sql/transactions.js';
 import { openTransactionStore } from '../open.js';
@@ -69,7 +69,7 @@ const statements: readonly (readonly [string, Statement, Readonly<Record<string,
   ['the attention of a page', readAttentionOf(['tx-00003', 'tx-00004'], mysqlDialect, 100), { a: 'PRIMARY' }],
 ];
 
-describeOn([mariadb, mysqlServer], 'the indexes of a search on 20,000 transactions', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'the indexes of a search on 20,000 transactions', (server) => {
   let database: TestDatabase;
   let connection: mysql.Connection;
 

@@ -1,9 +1,9 @@
 import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { aBegin, anAttention, BEGUN_AT_MS, Node } from '../../../../../test/contract/support/rows.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
+import { describeOn, sqlite, storeServers } from '../../../../../test/support/databases.js';
 import { AlertCandidates } from './alert-tables.js';
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'what is unfinished for too long', (dbms) => {
+describeOn([sqlite, storeServers], 'what is unfinished for too long', (dbms) => {
   const opened = storeOn(dbms);
 
   it('excludes sagas that sleep', async () => {

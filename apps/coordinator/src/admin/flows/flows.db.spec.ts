@@ -2,7 +2,7 @@
 import type { Refusal } from '@assent/protocol';
 import { aBranch, aCall, aView, monitorAt } from '../../../../../libs/observability/test/views.js';
 import { storeOn } from '../../../../../test/contract/support/opened.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
+import { describeOn, sqlite, storeServers } from '../../../../../test/support/databases.js';
 import type { EngineHandle, Observers, StoreHandle } from '../../rest/handles.js';
 import { MINUTE_MS, Minutes } from '../participants/node-reports.js';
 import { flowsBody } from './flow-body.js';
@@ -64,7 +64,7 @@ async function shown(period: 'recent' | 'day' = 'recent') {
 
 const state = async () => (await shown()).items[0]?.state;
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'A flow', (dbms) => {
+describeOn([sqlite, storeServers], 'A flow', (dbms) => {
   const opened = storeOn(dbms);
 
   beforeEach(() => {

@@ -1,7 +1,7 @@
 /** A job runs on the transactions that its dry run has counted. */
 import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { aBegin, anAudit, Node } from '../../../../../test/contract/support/rows.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
+import { describeOn, sqlite, storeServers } from '../../../../../test/support/databases.js';
 import type { Principal } from '../../rest/access/index.js';
 import { StoreHandle } from '../../rest/handles.js';
 import type { JobBody } from './job.schema.js';
@@ -11,7 +11,7 @@ import { JobSelections } from './selection.js';
 const ada: Principal = { name: 'ada', role: 'operator' };
 const body: JobBody = { action: 'abort', query: { name: 'gift' }, reason: 'tests' };
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'The dry run of a job', (dbms) => {
+describeOn([sqlite, storeServers], 'The dry run of a job', (dbms) => {
   const opened = storeOn(dbms);
 
   it('keeps what it has counted, for one job of the same principal with the same request', async () => {

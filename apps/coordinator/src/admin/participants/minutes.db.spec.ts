@@ -1,11 +1,11 @@
 import { storeOn } from '../../../../../test/contract/support/opened.js';
 import { aBegin, Node } from '../../../../../test/contract/support/rows.js';
-import { describeOn, inMatrix, mainServers, pgbouncer, sqlite } from '../../../../../test/support/databases.js';
+import { describeOn, sqlite, storeServers } from '../../../../../test/support/databases.js';
 import { drivingNodes, latestOfOthers, Minutes, readDrivingNodes } from './node-reports.js';
 
 const MINUTE_MS = 60_000;
 
-describeOn([sqlite, mainServers, inMatrix(pgbouncer)], 'what nodes do by the minute', (dbms) => {
+describeOn([sqlite, storeServers], 'what nodes do by the minute', (dbms) => {
   const opened = storeOn(dbms);
 
   it('is replaced within a minute, and forgotten', async () => {

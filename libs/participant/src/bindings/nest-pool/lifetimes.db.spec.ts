@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { refuseInRepeatableWork } from '@assent/context';
 import { type INestApplication, type LoggerService } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
-import { describeOn, storeServers } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, pgbouncer, postgresFirst } from '../../../../../test/support/databases.js';
 import { Latch } from '../../../test/support/latch.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';
@@ -28,7 +28,7 @@ class Step {
   }
 }
 
-describeOn(storeServers, 'a Nest application', (server) => {
+describeOn([postgresFirst, inMatrix(pgbouncer)], 'a Nest application', (server) => {
   let plain: PlainPool;
   let app: INestApplication;
   let url: string;

@@ -2,7 +2,7 @@
 import { type INestApplication, Injectable, type ModuleMetadata } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { z } from 'zod';
-import { describeOn, storeServers } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadbFirst, pgbouncer } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../../../test/support/until.js';
 import { answeredBy, callAt, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
@@ -79,7 +79,7 @@ async function start(metadata: ModuleMetadata): Promise<INestApplication> {
 }
 
 describeOnNats('Nest without TypeORM', () => {
-  describeOn(storeServers, 'an application', (server) => {
+  describeOn([mariadbFirst, inMatrix(pgbouncer)], 'an application', (server) => {
     let nats: NatsServer;
     let plain: PlainPool;
     let app: INestApplication;

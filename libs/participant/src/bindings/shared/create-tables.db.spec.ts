@@ -6,7 +6,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { DataSource, type DataSourceOptions } from 'typeorm';
-import { allServers, describeOn, sqlites, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites, type TestServer } from '../../../../../test/support/databases.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { keptLog, type Sql } from '../../../test/support/plain-pools.js';
 import { OutboxModule, OutcomesModule, ParticipantModule, type ParticipantSetup } from '../../index.js';
@@ -41,7 +41,7 @@ function onPool(server: TestServer): void {
   });
 }
 
-describeOn(allServers, 'createTables on a pool', onPool);
+describeOn(mainServers, 'createTables on a pool', onPool);
 
 async function startAndStop(options: DataSourceOptions, more: Pick<ParticipantSetup, 'defaults'> = {}): Promise<void> {
   const ours = [
@@ -57,7 +57,7 @@ async function startAndStop(options: DataSourceOptions, more: Pick<ParticipantSe
   await app.close();
 }
 
-describeOn([sqlites, allServers], 'createTables with TypeORM', (dbms) => {
+describeOn([sqlites, mainServers], 'createTables with TypeORM', (dbms) => {
   const open = openOn(dbms);
 
   it("runs and records the library's migrations, and none of the application's", async () => {

@@ -5,7 +5,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { DataSource } from 'typeorm';
-import { describeOn, mainServers, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, mariadbFirst, postgresFirst, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { keptLog, type Sql } from '../../../test/support/plain-pools.js';
 import { OutboxModule, OutcomesModule, ParticipantModule } from '../../index.js';
@@ -81,5 +81,5 @@ function starts(server: TestServer, live: Life): void {
   });
 }
 
-describeOn(mainServers, 'a start on a pool', (server) => starts(server, onPool));
-describeOn(mainServers, 'a start with TypeORM', (server) => starts(server, withTypeOrm));
+describeOn(postgresFirst, 'a start on a pool', (server) => starts(server, onPool));
+describeOn(mariadbFirst, 'a start with TypeORM', (server) => starts(server, withTypeOrm));

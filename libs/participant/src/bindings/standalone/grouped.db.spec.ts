@@ -1,7 +1,7 @@
 /** Grouped handlers of a standalone participant, and the cases in which their calls stay single. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { z } from 'zod';
-import { allServers, describeOn, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, postgresFirst, type TestServer } from '../../../../../test/support/databases.js';
 import { atOnce } from '../../../test/support/grouped-shelves.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';
@@ -86,4 +86,4 @@ function suite(server: TestServer): void {
   });
 }
 
-describeOn(allServers, 'a grouped step without Nest', suite);
+describeOn(postgresFirst, 'a grouped step without Nest', suite);

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { connect } from '@nats-io/transport-node';
 import { Registry } from 'prom-client';
-import { describeOn, pgbouncer, storeServers } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, pgbouncer, postgresFirst } from '../../../../../test/support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../../../test/support/until.js';
 import { ask } from '../../../test/support/nats-service.js';
@@ -35,7 +35,7 @@ describeOnNats('the messages of a standalone participant', () => {
     await nats.stop();
   });
 
-  describeOn(storeServers, 'a participant', (server) => {
+  describeOn([postgresFirst, inMatrix(pgbouncer)], 'a participant', (server) => {
     // Each database has its own service and topic, because all of them share the NATS server.
     const kind = server === pgbouncer ? 'pgbouncer' : server.type;
     const name = `shop-${kind}`;

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { fastify } from 'fastify';
 import { z } from 'zod';
-import { describeOn, storeServers } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadbFirst, pgbouncer } from '../../../../../test/support/databases.js';
 import { answeredBy, callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { type CallWords, KEY, newGid } from '../../../test/support/running-service.js';
 import { BusinessRejection, createParticipant, type Participant } from './index.js';
@@ -43,7 +43,7 @@ const servers: Readonly<Record<string, (shop: Pick<Participant, 'listener' | 'fe
   'fetch under a path prefix': async (shop) => ({ base: 'http://localhost/api/v2', send: shop.fetch, close: async () => undefined }),
 };
 
-describeOn(storeServers, 'a standalone participant', (server) => {
+describeOn([mariadbFirst, inMatrix(pgbouncer)], 'a standalone participant', (server) => {
   const logger = keptLog();
   let plain: PlainPool;
   let shop: Participant<Sql>;

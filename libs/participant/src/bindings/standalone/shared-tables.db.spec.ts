@@ -1,7 +1,7 @@
 /** Two strict participants in one process, on plain pools: which of them may use the other's transactions and consumer names. */
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
-import { allServers, describeOn, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, type TestServer } from '../../../../../test/support/databases.js';
 import { describeOnNats, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../../../test/support/until.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../../test/support/plain-pools.js';
@@ -52,4 +52,4 @@ function onServer(server: TestServer): void {
   });
 }
 
-describeOn(allServers, 'two strict participants', onServer);
+describeOn(mainServers, 'two strict participants', onServer);

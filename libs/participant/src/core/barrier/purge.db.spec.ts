@@ -1,5 +1,5 @@
 import type { DataSource } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { BusinessRejection, LocalTransactions } from '../../index.js';
@@ -7,7 +7,7 @@ import { recentAt } from '../coordinator/recent-transactions.js';
 import { readBarrierLagMs } from '../sql/index.js';
 import { purgeRows } from './purge.js';
 
-describeOn([sqlites, allServers], 'the purge beside a saga that has run for longer than the retention', (dbms) => {
+describeOn([sqlites, mainServers], 'the purge beside a saga that has run for longer than the retention', (dbms) => {
   const open = openOn(dbms);
   const begunAtMs = NOW_MS - 40 * DAY_MS;
   let dataSource: DataSource;

@@ -1,7 +1,7 @@
 /** A pool whose connections are all in use for longer than the library waits for one. */
 
 import type { DataSource, DataSourceOptions, QueryRunner } from 'typeorm';
-import { allServers, describeOn } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureConsole } from '../../../../../test/support/warnings.js';
 import { openOn } from '../../../test/support/data-sources.js';
@@ -23,7 +23,7 @@ async function occupy(dataSource: DataSource): Promise<QueryRunner[]> {
 
 const release = (runners: readonly QueryRunner[]) => Promise.all(runners.map((runner) => runner.release()));
 
-describeOn(allServers, 'a busy pool', (dbms) => {
+describeOn(mainServers, 'a busy pool', (dbms) => {
   const open = openOn(dbms);
 
   it('has all its connections after declared confirms have waited for it in vain', async () => {

@@ -1,11 +1,11 @@
 import type { DataSource } from 'typeorm';
-import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { LocalTransactions, WorkTooLongError } from '../../index.js';
 
-describeOn([mariadb, mysqlServer], 'a read in one snapshot', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'a read in one snapshot', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource, EntitySchema } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { migrations, openOn } from '../../../test/support/data-sources.js';
 import { OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
 import { Inbox, type OutcomeContext, OutcomesModule, outcomeMigrations } from '../../index.js';
@@ -26,7 +26,7 @@ class Seats {
   }
 }
 
-describeOn([sqlites, allServers], "an event handler with defaults: '0.6'", (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], "an event handler with defaults: '0.6'", (dbms) => {
   const open = openOn(dbms);
 
   it('is rolled back and retried if it does not await a save', async () => {

@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { DataSource } from 'typeorm';
-import { describeOn, postgres, storeServers, type TestServer } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, pgbouncer, postgres, type TestServer } from '../../../../../test/support/databases.js';
 import * as entry from '../../index.js';
 import { guardPool, openPool, poolDatabase } from '../pool/index.js';
 import { SCHEMA_VERSION, type SchemaOptions, schemaScript, schemaStatements } from './index.js';
@@ -37,7 +37,7 @@ async function catalogAfter(server: TestServer, count: number, statements: reado
   return catalog;
 }
 
-describeOn(storeServers, 'the SQL of the schema', (server) => {
+describeOn([allServers, inMatrix(pgbouncer)], 'the SQL of the schema', (server) => {
   const database = server.type === 'postgres' ? 'postgres' : 'mysql';
 
   it('yields the same catalog as the migrations, from an empty database and from earlier versions', async () => {

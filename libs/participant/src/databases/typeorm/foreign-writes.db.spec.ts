@@ -1,6 +1,6 @@
 /** Handlers with transactional repositories that share a lock of the application. */
 import { AsyncResource } from 'node:async_hooks';
-import { allServers, describeOn } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
@@ -75,7 +75,7 @@ async function writeUnderLock(wrap: (work: Work) => Work): Promise<string[]> {
   return names.filter((_, at) => outcomes[at] === 'succeeded').sort();
 }
 
-describeOn(allServers, 'a write whose handler has returned', (dbms) => {
+describeOn(mainServers, 'a write whose handler has returned', (dbms) => {
   const open = openOn(dbms);
 
   describe("with defaults: '0.7'", () => {

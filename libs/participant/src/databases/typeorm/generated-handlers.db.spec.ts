@@ -1,5 +1,5 @@
 import { DataSource, type DataSourceOptions, type EntityManager } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { aCall, DAY_MS, NOW_MS } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import {
@@ -37,7 +37,7 @@ function targetOn(dataSource: DataSource, lockWaitMs: number): Omit<HandlerTarge
   };
 }
 
-describeOn([sqlites, allServers], 'generated handlers with TypeORM', (dbms) => {
+describeOn([sqlites, mainServers], 'generated handlers with TypeORM', (dbms) => {
   const open = openOn(dbms);
 
   it('write exactly once if they succeed, otherwise not at all, and never reject because the database fails', async () => {

@@ -1,7 +1,7 @@
 /** With `ownConnections`, the application's sessions behave as without the library, and handlers still get the application's settings. */
 import type { EventEmitter } from 'node:events';
 import type { DataSource, EntityManager } from 'typeorm';
-import { allServers, describeOn } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { allMigrations, participant, useApplications } from '../../../test/support/own-pool.js';
@@ -43,7 +43,7 @@ const readInHandler = (dataSource: DataSource, sql: string) => LocalTransactions
 const onInit = (onModuleInit: () => unknown) => [{ provide: 'hook', useValue: { onModuleInit } }];
 const outbox = () => OutboxModule.forRoot({ publish: async () => undefined });
 
-describeOn(allServers, 'a service with its own connections', (dbms) => {
+describeOn(mainServers, 'a service with its own connections', (dbms) => {
   const open = openOn(dbms);
   const sql = dialects[dbms.type === 'postgres' ? dbms.type : 'mysql'];
   const { connect, start, stop } = useApplications(open);

@@ -4,7 +4,7 @@ import type { Pool } from 'pg';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { BetterSqlite3QueryRunner } from 'typeorm/driver/better-sqlite3/BetterSqlite3QueryRunner.js';
 import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
-import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { captureConsole } from '../../../../../test/support/warnings.js';
 import { effectsOf } from '../../../test/support/barriers.js';
 import { openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
@@ -25,7 +25,7 @@ function addHook(owner: Pick<DataSource['driver'], 'createQueryRunner'>, hook: H
   };
 }
 
-describeOn([sqlites, allServers], 'a hook in createQueryRunner', (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], 'a hook in createQueryRunner', (dbms) => {
   const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;
@@ -70,7 +70,7 @@ describeOn([sqlites, allServers], 'a hook in createQueryRunner', (dbms) => {
   });
 });
 
-describeOn(allServers, 'the tenant of a session', (dbms) => {
+describeOn(mainServers, 'the tenant of a session', (dbms) => {
   const open = openOn(dbms);
   const [choose, reset, read] =
     dbms.type === 'postgres'

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { BusinessRejection, outsideHandler } from '@assent/context';
 import { type DataSource, type EntityManager, EntitySchema } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, answer, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
@@ -14,7 +14,7 @@ const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name:
 
 const reject = () => Promise.reject(new BusinessRejection('NO', 'no'));
 
-describeOn([sqlites, allServers], 'a handler with TypeORM', (dbms) => {
+describeOn([sqlites, mainServers], 'a handler with TypeORM', (dbms) => {
   const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;

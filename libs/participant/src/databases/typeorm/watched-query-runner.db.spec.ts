@@ -1,10 +1,10 @@
 import type { DataSource, EntitySubscriberInterface } from 'typeorm';
-import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { LocalTransactions } from '../../index.js';
 
-describeOn([mariadb, mysqlServer], 'a statement', (server) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'a statement', (server) => {
   let dataSource: DataSource;
   let close: () => Promise<void>;
 

@@ -1,13 +1,13 @@
 /** `Movements.make` makes all moves or none, whatever its caller does with the error and with the transaction meanwhile. */
 import type { EntityManager } from 'typeorm';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { available, journal, runTeaShop, StockItem, StockMovement, sold, type TeaShop } from '../../../test/support/tea-shop.js';
 import { BusinessRejection, move } from '../../index.js';
 
-describeOn([sqlites, mainServers], 'moves in a handler', (dbms) => {
+describeOn([sqlites, postgresFirst], 'moves in a handler', (dbms) => {
   const open = openOn(dbms);
   let shop: TeaShop;
   let gid: string;

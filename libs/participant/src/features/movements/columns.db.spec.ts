@@ -1,7 +1,7 @@
 /** Each type and attribute of a column either works exactly, or is refused at the start or in the first operation. */
 import { createPool } from 'mysql2/promise';
 import { Pool } from 'pg';
-import { allServers, describeOn, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, type TestDatabase, type TestServer } from '../../../../../test/support/databases.js';
 import { callAt, keptLog, type Sql } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';
 import { createParticipant, guardPool, type Move, move, placesOf, poolDatabase } from '../../bindings/standalone/index.js';
@@ -114,7 +114,7 @@ function refused({ type }: TestServer): void {
   });
 }
 
-describeOn(allServers, 'declared movements', (server) => {
+describeOn(mainServers, 'declared movements', (server) => {
   beforeAll(async () => {
     database = await server.createDatabase();
     pool = poolOn(database.url);

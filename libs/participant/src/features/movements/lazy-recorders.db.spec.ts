@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { defer } from 'rxjs';
 import type { EntityManager } from 'typeorm';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { Note, type ScriptedService, Shelf, useScriptedService } from '../../../test/support/scripted-service.js';
 import { type Movement, Movements, move, OnMovement, placesOf } from '../../index.js';
@@ -23,7 +23,7 @@ function restock({ app, dataSource }: ScriptedService): Promise<void> {
   return dataSource.transaction((manager) => app.get(Movements).make({ ...cause, manager }, move(5, null, units('tea'))));
 }
 
-describeOn([sqlites, mainServers], "a recorder's Observable in the application's own transaction", (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], "a recorder's Observable in the application's own transaction", (dbms) => {
   const open = openOn(dbms);
 
   describe('with the recommended defaults', () => {

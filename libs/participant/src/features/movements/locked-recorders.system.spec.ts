@@ -1,7 +1,7 @@
 /** A recorder that waits for a row of its own, which another program keeps locked. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Registry } from 'prom-client';
-import { describeOn, mainServers } from '../../../../../test/support/databases.js';
+import { describeOn, postgresFirst } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
@@ -16,7 +16,7 @@ const totals: [string, (movement: Recorded) => readonly string[]][] = [
   ['the payload', ({ payload }) => payload.lines.map(({ quantity }) => (quantity === 2 ? 'cup' : 'tea'))],
 ];
 
-describeOn(mainServers, 'a locked row that a recorder writes', (dbms) => {
+describeOn(postgresFirst, 'a locked row that a recorder writes', (dbms) => {
   const open = openOn(dbms);
   let shop: TeaShop;
 

@@ -5,7 +5,7 @@
  */
 import type { DataSourceOptions } from 'typeorm';
 import { type ClusterDatabase, createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, inMatrix, mariadbFirst, sqlites } from '../../../../../test/support/databases.js';
 import { seededRandom } from '../../../../../test/support/random.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { migrations, type OpenDatabase, openOn } from '../../../test/support/data-sources.js';
@@ -101,9 +101,9 @@ function endRight(open: OpenDatabase, urlOfSecond: ((first: string) => string) |
   it('end in one way, and move exactly what that end says', test, 300_000 + BRANCHES * MAX_DURATION_MS);
 }
 
-describeOn([sqlites, mainServers], 'random branches', (dbms) => endRight(openOn(dbms), dbms.type === 'sqlite' ? null : (url) => url));
+describeOn([sqlites, mariadbFirst], 'random branches', (dbms) => endRight(openOn(dbms), dbms.type === 'sqlite' ? null : (url) => url));
 
-describeOn(galera, 'random branches at two nodes of a database cluster', () => {
+describeOn(inMatrix(galera), 'random branches at two nodes of a database cluster', () => {
   let urls: ClusterDatabase['urls'];
   const open: OpenDatabase = async (more = {}) => {
     const database = await createClusterDatabase();

@@ -12,7 +12,7 @@ import {
   TableInheritance,
   VirtualColumn,
 } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../../test/support/running-service.js';
 import { LocalTransactions, type Move, type Movement, Movements, move, OnMovement, placesOf, TccBranch } from '../../index.js';
@@ -96,7 +96,7 @@ class Log {
   }
 }
 
-describeOn([sqlites, allServers], 'movements on other schemas', (dbms) => {
+describeOn([sqlites, mainServers], 'movements on other schemas', (dbms) => {
   const open = openOn(dbms);
   const isMysql = dbms.type === 'mysql' || dbms.type === 'mariadb';
   const itOnPostgres = dbms.type === 'postgres' ? it : it.skip;

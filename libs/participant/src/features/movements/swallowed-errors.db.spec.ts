@@ -1,6 +1,6 @@
 /** An `@OnMovement` method gets the movements of many calls, so what it swallows for one call must not cost the others their rows. */
 import { z } from 'zod';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
 import { ignore, Note, Shelf, useScriptedService } from '../../../test/support/scripted-service.js';
@@ -23,7 +23,7 @@ class Sell {
   }
 }
 
-describeOn([sqlites, mainServers], 'an @OnMovement method', (dbms) => {
+describeOn([sqlites, postgresFirst], 'an @OnMovement method', (dbms) => {
   const service = useScriptedService(openOn(dbms), {}, { providers: [...groupedShelves, Sell] });
   const { together } = useGroupedShelves(service);
 

@@ -4,7 +4,7 @@
 
 import { noFailpoints } from '@assent/protocol';
 import type { DataSource } from 'typeorm';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import type { CoordinatorAnswer, CoordinatorLink } from '../../core/coordinator/link.js';
@@ -44,7 +44,7 @@ const start = (gid: string, lock: unknown = 'account/7') => ({
   transaction: { request: () => ({ gid, key: KEY, lock, code: { contract: `shop.${gid}` } }) },
 });
 
-describeOn([sqlites, mainServers], 'starts with a lock', (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
   const open = openOn(dbms);
   let dataSource: DataSource;
   let close: () => Promise<void>;

@@ -1,9 +1,9 @@
 /** The order of events on the database servers. Only the full matrix repeats every rule there. */
-import { allServers, describeInMatrix, describeOn } from '../../../../../test/support/databases.js';
+import { describeInMatrix, describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { describeFaults, describeRules } from '../../../test/event-order/index.js';
 import { openOn } from '../../../test/support/data-sources.js';
 
-describeOn(allServers, 'the order of events', (dbms) => {
+describeOn(mainServers, 'the order of events', (dbms) => {
   const open = openOn(dbms);
 
   describeFaults(open, 'server');

@@ -5,7 +5,7 @@ import { Test } from '@nestjs/testing';
 import { getDataSourceToken } from '@nestjs/typeorm';
 import { Registry } from 'prom-client';
 import { of } from 'rxjs';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { DeadLetterService, OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
@@ -47,7 +47,7 @@ const failOn =
   ({ id }: ServiceEvent) =>
     id === bad ? Promise.reject(new Error('closed')) : undefined;
 
-describeOn([sqlites, mainServers], 'events on any broker', (dbms) => {
+describeOn([sqlites, postgresFirst], 'events on any broker', (dbms) => {
   const open = openOn(dbms);
   let database: Awaited<ReturnType<typeof openDataSource>>;
   let app: INestApplication;

@@ -1,6 +1,6 @@
 /** Handlers that take their concurrent calls as a list. `grouped-calls.system.spec.ts` has locks, generated traffic and the test kit. */
 import { currentContext, type HandlePayload } from '@assent/context';
-import { allServers, describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, mainServers, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, type HoldUnits, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
@@ -13,7 +13,7 @@ const taking = (units: number) => ({ gid: newGid(), payload: { sku: 'tea', units
 // @ts-expect-error The class as a handle has the payload type of one call.
 ({ sku: 7, units: 1 }) satisfies HandlePayload<typeof HoldUnits>;
 
-describeOn([sqlites, allServers], 'a grouped handler', (dbms) => {
+describeOn([sqlites, mainServers], 'a grouped handler', (dbms) => {
   const service = useScriptedService(openOn(dbms), {}, { providers: groupedShelves });
   const { shelves, call, together } = useGroupedShelves(service);
 
@@ -97,7 +97,7 @@ describeOn([sqlites, allServers], 'a grouped handler', (dbms) => {
     });
 });
 
-describeOn([sqlites, mainServers], 'a grouped handler with other features', (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], 'a grouped handler with other features', (dbms) => {
   const published: string[] = [];
   const imports = [OutboxModule.forRoot({ publish: async ({ body }) => void published.push((JSON.parse(body) as { id: string }).id) })];
   const toRejection = (error: unknown) => (error instanceof RangeError ? new BusinessRejection('TOO_MANY', error.message) : undefined);

@@ -2,7 +2,7 @@
 import { AssentClient } from '@assent/client';
 import { BranchCaller, conformance, TestCoordinator, unreliable } from '@assent/testing';
 import { DataSource } from 'typeorm';
-import { allServers, describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, mariadbFirst, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { SeededRandom } from '../../../../../test/support/random.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
@@ -12,7 +12,7 @@ import { Latch } from '../../../test/support/latch.js';
 import { KEY, newGid, readersOf } from '../../../test/support/running-service.js';
 import { useScriptedService } from '../../../test/support/scripted-service.js';
 
-describeOn([sqlites, allServers], 'grouped handlers', (dbms) => {
+describeOn([sqlites, postgresFirst], 'grouped handlers', (dbms) => {
   const service = useScriptedService(openOn(dbms), { defaults: '0.7' }, { providers: groupedShelves });
   const { shelves, call } = useGroupedShelves(service);
   let caller: BranchCaller;
@@ -55,7 +55,7 @@ describeOn([sqlites, allServers], 'grouped handlers', (dbms) => {
   });
 });
 
-describeOn([sqlites, allServers], 'grouped handlers in the test kit', (dbms) => {
+describeOn([sqlites, postgresFirst], 'grouped handlers in the test kit', (dbms) => {
   const coordinator = new TestCoordinator();
   const service = useScriptedService(openOn(dbms), { defaults: '0.7', coordinator }, { providers: groupedShelves });
   const line = { sku: 'tea', units: 1 };
@@ -91,7 +91,7 @@ describeOn([sqlites, allServers], 'grouped handlers in the test kit', (dbms) => 
   });
 });
 
-describeOn(mainServers, 'a grouped handler that has to wait', (dbms) => {
+describeOn(mariadbFirst, 'a grouped handler that has to wait', (dbms) => {
   const service = useScriptedService(openOn(dbms), {}, { providers: groupedShelves });
   const { shelves, call, callOnce, together } = useGroupedShelves(service);
   const cup = () => ({ gid: newGid(), payload: { sku: 'cup' } });

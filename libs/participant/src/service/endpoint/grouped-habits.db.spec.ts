@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { pino } from 'pino';
 import { DataSource } from 'typeorm';
 import { z } from 'zod';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { describeOn, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { groupedShelves, useGroupedShelves } from '../../../test/support/grouped-shelves.js';
@@ -47,7 +47,7 @@ class BookLines {
 const namesUpTo = (count: number) => Array.from({ length: count }, (_, index) => `order-${index}`);
 const rowsOf = (calls: Calls) => calls.map(({ payload }) => ({ name: payload.name }));
 
-describeOn([sqlites, mainServers], 'a grouped handler', (dbms) => {
+describeOn([sqlites, postgresFirst], 'a grouped handler', (dbms) => {
   const open = openOn(dbms);
 
   describe.each([

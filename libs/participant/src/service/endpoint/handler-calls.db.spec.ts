@@ -1,7 +1,7 @@
 /** Handlers that are ordinary Nest code: they return Observables, throw 4xx exceptions, and wrap the errors that they catch. */
 import { BadRequestException, Logger, NotFoundException } from '@nestjs/common';
 import { defer, map, throwError } from 'rxjs';
-import { describeOn, mainServers, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { writeEffect } from '../../../test/support/plain-pools.js';
@@ -60,7 +60,7 @@ const LATER_OPS = [
   ['compensate', 'action'],
 ];
 
-describeOn([sqlites, mainServers], "a handler under defaults: '0.6'", (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], "a handler under defaults: '0.6'", (dbms) => {
   const open = openOn(dbms);
   let service: RunningService;
   let gid: string;

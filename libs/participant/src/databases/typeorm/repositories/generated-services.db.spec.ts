@@ -3,7 +3,7 @@
  * HANDLERS and HANDLER_SEED choose a larger or different sample.
  */
 import fc from 'fast-check';
-import { allServers, describeOn, sqlites } from '../../../../../../test/support/databases.js';
+import { describeOn, postgresFirst, sqlites } from '../../../../../../test/support/databases.js';
 import { heldRows } from '../../../../test/support/barriers.js';
 import { openOn } from '../../../../test/support/data-sources.js';
 import { type Program, programs, ServiceRun } from '../../../../test/support/generated-services.js';
@@ -49,7 +49,7 @@ async function check(service: ScriptedService, program: Program): Promise<string
   return outcome;
 }
 
-describeOn([sqlites, allServers], 'generated services with transactional repositories', (dbms) => {
+describeOn([sqlites, postgresFirst], 'generated services with transactional repositories', (dbms) => {
   const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, lockWaitMs: 100 });
 
   it('commit exactly what they believe to have written, or nothing', async () => {

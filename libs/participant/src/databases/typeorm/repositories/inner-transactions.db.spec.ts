@@ -1,12 +1,12 @@
 /** The transactions that existing services open inside a handler under `repositories: 'transactional'`. */
 import type { EntityManager } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../../../test/support/databases.js';
 import { openOn } from '../../../../test/support/data-sources.js';
 import { type Block, inRunner } from '../../../../test/support/generated-services.js';
 import { Latch } from '../../../../test/support/latch.js';
 import { fail, ignore, Note, reject, Shelf, TRANSACTIONAL, useScriptedService } from '../../../../test/support/scripted-service.js';
 
-describeOn([sqlites, allServers], 'inner transactions', (dbms) => {
+describeOn([sqlites, mainServers], 'inner transactions', (dbms) => {
   const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, lockWaitMs: 30_000 });
   const lock = dbms.type === 'sqlite' ? undefined : ({ mode: 'pessimistic_write' } as const);
   const lockShelf = (manager: EntityManager, sku = 'tea') => manager.findOneOrFail(Shelf, { where: { sku }, lock });
@@ -120,7 +120,7 @@ describeOn([sqlites, allServers], 'inner transactions', (dbms) => {
   });
 });
 
-describeOn([sqlites, allServers], 'an idle inner transaction', (dbms) => {
+describeOn([sqlites, mainServers], 'an idle inner transaction', (dbms) => {
   const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, lockWaitMs: 100 });
 
   it.each<[string, () => Promise<unknown>]>([

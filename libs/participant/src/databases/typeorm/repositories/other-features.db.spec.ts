@@ -1,7 +1,7 @@
 /** Transactional repositories together with the outbox, event handlers, movements, XA and the application's hooks. */
 import { Injectable, NotFoundException } from '@nestjs/common';
 import { DataSource, type EntityManager, type QueryRunner } from 'typeorm';
-import { describeOn, mainServers, mysqlServer, sqlites } from '../../../../../../test/support/databases.js';
+import { describeOn, mysqlServer, postgresFirst, sqlites } from '../../../../../../test/support/databases.js';
 import { until } from '../../../../../../test/support/until.js';
 import { openOn } from '../../../../test/support/data-sources.js';
 import { newGid } from '../../../../test/support/running-service.js';
@@ -41,7 +41,7 @@ class Sales {
   }
 }
 
-describeOn([sqlites, mainServers], 'transactional repositories with the recommended defaults', (dbms) => {
+describeOn([sqlites, postgresFirst], 'transactional repositories with the recommended defaults', (dbms) => {
   const published: string[] = [];
   const imports = [
     OutboxModule.forRoot({ publish: async ({ body }) => void published.push((JSON.parse(body) as ServiceEvent).id) }),

@@ -3,7 +3,7 @@ import { outsideHandler } from '@assent/context';
 import { sqliteOptions } from '@assent/database/sqlite';
 import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import type { DataSource, EntitySubscriberInterface } from 'typeorm';
-import { allServers, describeOn, sqlites } from '../../../../../../test/support/databases.js';
+import { describeOn, mainServers, sqlites } from '../../../../../../test/support/databases.js';
 import { openOn, openSqlite } from '../../../../test/support/data-sources.js';
 import { Latch } from '../../../../test/support/latch.js';
 import { newGid } from '../../../../test/support/running-service.js';
@@ -20,7 +20,7 @@ import {
 
 const imports = [TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), name: 'archive', entities: [Shelf, Note], synchronize: true })];
 
-describeOn([sqlites, allServers], 'transactional repositories', (dbms) => {
+describeOn([sqlites, mainServers], 'transactional repositories', (dbms) => {
   const service = useScriptedService(openOn(dbms), { ...TRANSACTIONAL, defaults: '0.6', lockWaitMs: 30_000 }, { imports });
   const archive = () => service.app.get<DataSource>(getDataSourceToken('archive')).getRepository(Note);
   const takeOne = () => service.shelves.decrement({ sku: 'tea' }, 'units', 1);
