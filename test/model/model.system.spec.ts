@@ -1,6 +1,6 @@
 /** Explores every order of events for two and three branches. See `explore.ts`. */
 import { imageOf, load, planFor, step } from '@assent/protocol';
-import { describeInMatrix } from '../support/databases.js';
+import { describeInMatrix, itInMatrix } from '../support/databases.js';
 import { type Exploration, explore } from './explore.js';
 import { mutants } from './mutants.js';
 import { scenarios } from './scenarios.js';
@@ -8,6 +8,19 @@ import type { Machine } from './world.js';
 
 const machine: Machine = { step, planFor, imageOf, load };
 const counts: string[] = [];
+
+/** These take more than half of the time, and combine what smaller scenarios explore separately. */
+const LARGEST = [
+  'code: two steps at once, then a third',
+  'code: two steps, some of it pending, paused at any time',
+  'code: a refused step is replaced by another',
+  'journal: a step times out, and a second provider is the pivot',
+  'journal: a step between two others runs out of attempts',
+  'journal: a timeout, calls that never leave, flushes that take time',
+  'journal: a child that may time out, and a pivot',
+  'journal: a function that responds with anything',
+  'a TCC of both kinds',
+];
 
 function storyOf({ broken, stuck }: Exploration): string {
   return [...broken, ...stuck.map((story) => `no end can be reached from here:\n${story}`)].join('\n\n');
@@ -19,7 +32,7 @@ describe('every order of events', () => {
   });
 
   for (const scenario of scenarios) {
-    it(`keeps the promises and can always end: ${scenario.name}`, () => {
+    (LARGEST.includes(scenario.name) ? itInMatrix : it)(`keeps the promises and can always end: ${scenario.name}`, () => {
       const found = explore(machine, scenario);
       counts.push(`${scenario.name}: ${found.worlds} worlds, ${found.moves} moves, ${found.ends} ends`);
       expect(storyOf(found)).toBe('');
