@@ -39,7 +39,8 @@ export async function run(given) {
 async function provideFor(suites, used) {
   const isUsed = (file) => used.has(join(root, file));
   const hasSystemSuite = suites.some(isSystemSuite);
-  const hasClients = suites.some((suite) => suite.startsWith(join(root, 'test/clients'))) || isUsed('test/clients/support/stack.ts');
+  const hasSuiteIn = (folder) => suites.some((suite) => suite.startsWith(join(root, folder)));
+  const hasClients = hasSuiteIn('test/clients') || isUsed('test/clients/support/stack.ts');
   const databases = process.env.ASSENT_TEST_DATABASES;
   // Only `main` does not download MongoDB.
   const hasMongo = isUsed('test/support/mongodb.ts') && (databases !== 'main' || pathOf('mongodb') !== null);
@@ -50,7 +51,7 @@ async function provideFor(suites, used) {
     latestClients: hasClients && databases === 'all',
     brokerClients: isUsed('test/support/brokers.ts'),
     classValidator: isUsed('test/dtos/dto-schema.system.spec.ts'),
-    stripe: isUsed('test/stripe/imitation.ts') || isUsed('test/tooling/code-blocks.ts'),
+    stripe: hasSuiteIn('test/stripe') || isUsed('test/stripe/imitation.ts') || isUsed('test/tooling/code-blocks.ts'),
     versionsOfNest: isUsed('test/propagation/support/versions.ts'),
     mongoose: hasMongo,
     olderMongoose: hasMongo && databases !== 'main',
