@@ -1,7 +1,9 @@
 /** The billing service on the real engine and a virtual clock. */
+
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TestCoordinator } from 'assent/testing';
+import { itAgainInMatrix, runsAllDatabases } from '../../../test/support/databases.js';
 import { BillingController, billingModule } from './billing.js';
 import { MockPayments } from './payments.js';
 
@@ -98,17 +100,19 @@ it('applies a command once, whenever it arrives', async () => {
   expect(report.warnings).toEqual([]);
 });
 
-it('bills each month once for 100 years, and its stored row does not grow', async () => {
+const YEARS = runsAllDatabases ? 100 : 5;
+
+itAgainInMatrix(`bills each month once for ${YEARS} years, and its stored row does not grow`, async () => {
   // The stored rows are not part of the public API.
   const { transactions } = Reflect.get(coordinator, 'database') as { transactions: Map<string, { finishedAtMs: number | null }> };
   const keptBytes = () => JSON.stringify([...transactions].filter(([gid, row]) => gid === 'ada' || row.finishedAtMs === null)).length;
   await subscribe();
   await advanceTo(`${year}-12-31`);
   const afterOneYear = keptBytes();
-  await advanceTo(`${year + 99}-12-31`);
-  const months = Array.from({ length: 1_200 }, (_, month) => new Date(Date.UTC(year, month)).toISOString().slice(0, 7));
+  await advanceTo(`${year + YEARS - 1}-12-31`);
+  const months = Array.from({ length: 12 * YEARS }, (_, month) => new Date(Date.UTC(year, month)).toISOString().slice(0, 7));
   expect(charges()).toEqual(months.map((month) => `${month} 900`));
-  expect(await billing.show('ada')).toMatchObject({ state: { month: 1_200 } });
+  expect(await billing.show('ada')).toMatchObject({ state: { month: 12 * YEARS } });
   // Only counters gain digits.
   expect(keptBytes()).toBeLessThan(afterOneYear + 50);
 });
