@@ -61,7 +61,6 @@ describeInBrowser('An operator who resolves an operation', () => {
     expect(await page.locator('main').innerText()).not.toContain('if the payment exists');
     await page.goto(stage.assent.url);
     await page.getByText('needs an operator to undo').first().waitFor();
-    await shot('now');
     await page.getByRole('button', { name: /^Resolve a parked/ }).click();
     await dialog().getByText(UNDO).waitFor();
     expect(await dialog().innerText()).not.toContain('taken effect');
