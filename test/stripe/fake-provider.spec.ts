@@ -7,7 +7,7 @@ import { captureWarnings } from '../support/warnings.js';
 import { Stripe } from './imitation.js';
 import { classesOfGuide, GUIDE, moduleWith } from './samples.js';
 
-captureWarnings('These handlers never ran in the scenario');
+captureWarnings('These handlers never ran in the scenario', 'These runs end with an order that waits for an operator');
 
 /** Each injected failure of a handler would log an error. */
 const QuietTest = {
