@@ -45,7 +45,7 @@ export function standaloneHost(database: () => Database<never> | Database<unknow
 /** An instance with this coordinator has the short leases of a test, so it takes the runs of an ordinary instance for dead. */
 const impatient: LocalCoordinator = {
   async start(participant) {
-    participant.adaptToTests?.();
+    participant.adaptToTests?.(Date.now);
     return KEY;
   },
   send: async () => ({ status: 204, headers: {}, body: '' }),

@@ -182,5 +182,20 @@ it.each<[Mistake, string, FaultKind, string]>([
 
 it('fails with the error of a handler that needs an operator without any fault', async () => {
   const running = underEveryFault('pay.careless', 'declined');
-  await expect(running).rejects.toThrow(/without any fault.*pay.careless action fails with CardDeclined: declined.*throw a BusinessRejection/s);
+  await expect(running).rejects.toThrow(
+    /without any fault.*pay.careless action fails with CardDeclined: declined.*throw a BusinessRejection/s,
+  );
+});
+
+it('repeats a try for an hour of virtual time, and then parks its order', async () => {
+  await coordinator.reset();
+  provider = unreliable(new Provider());
+  coordinator.inject({ kind: 'provider_down', contract: 'pay.keyed', forMs: Number.POSITIVE_INFINITY });
+  const assent = app.get(AssentClient);
+  const startedAt = coordinator.now;
+  await assent.globalTransaction('checkout', () => assent.try('pay.keyed', { card: 'good' })).catch(() => undefined);
+  await expect(coordinator.settle()).rejects.toThrow(/is parked.*external_outcome_unknown/);
+  const minutes = (coordinator.now.getTime() - startedAt.getTime()) / 60_000;
+  expect(minutes).toBeGreaterThan(59);
+  expect(minutes).toBeLessThan(65);
 });
