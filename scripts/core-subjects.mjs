@@ -4,7 +4,7 @@
  */
 const SUBJECTS = {
   'the state machine': ['libs/protocol/src/step/', 'test/golden/'],
-  'storing and taking over': ['libs/engine/src/writer/', 'libs/engine/src/ownership/'],
+  'storing and taking over': ['libs/engine/src/writer/', 'libs/engine/src/ownership/ownership.spec.ts'],
   'the replay of saga functions': ['libs/saga/src/replay.spec.ts', 'libs/saga/src/run/'],
   'global transactions, their keys and their propagation': [
     'libs/client/src/global/idempotency.spec.ts',

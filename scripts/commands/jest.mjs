@@ -30,7 +30,8 @@ export async function run(given) {
     giveUp('test', 'ASSENT_TEST_DATABASES must be main, each or all');
 
   await provideFor(chosen, withImports(withServers));
-  if (withServers.length > 0 && !args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
+  // Each worker must first load the packages, which a few waiting suites do not repay.
+  if (withServers.length > WAITING_WORKERS && !args.some((arg) => /^(?:-[iw]|--runInBand|--maxWorkers)/.test(arg)))
     process.argv.push(`--maxWorkers=${testWorkers(availableCores() + WAITING_WORKERS)}`);
   await import(pathToFileURL(jest).href);
 }
