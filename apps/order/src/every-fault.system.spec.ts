@@ -6,7 +6,7 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import { Test } from '@nestjs/testing';
 import { COORDINATOR, createSqliteDatabase, FakeCoordinator, type TemporaryDatabase, TestCoordinator } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOn, mysqlServer } from '../../../test/support/databases.js';
+import { describeInMatrix, describeOn, mysqlServer } from '../../../test/support/databases.js';
 import { freePortsInARow } from '../../../test/support/ports.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { inventoryWith } from '../../inventory/src/inventory.module.js';
@@ -86,5 +86,6 @@ function theCheckout(openDatabase: () => Promise<TemporaryDatabase>, modes: read
   });
 }
 
-describe('the checkout under every fault on SQLite', () => theCheckout(createSqliteDatabase, ['tcc', 'saga', 'code', 'rpc']));
+describe('the checkout under every fault on SQLite', () => theCheckout(createSqliteDatabase, ['tcc', 'code']));
+describeInMatrix('the other modes under every fault on SQLite', () => theCheckout(createSqliteDatabase, ['saga', 'rpc']));
 describeOn(mysqlServer, 'the checkout under every fault', (server) => theCheckout(server.reuseDatabase, ['xa']));
