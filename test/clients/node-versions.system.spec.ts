@@ -2,7 +2,8 @@
 
 import { allLinesOf, batchRequest, callThat } from '../../libs/participant/test/support/batches.js';
 import { callAt } from '../../libs/participant/test/support/plain-pools.js';
-import { describeInMatrix, runsAllDatabases } from '../support/databases.js';
+import { describeInMatrix } from '../support/databases.js';
+import { markedFor } from '../support/left-out.js';
 import { findProgram } from '../support/programs.js';
 import { Tenants, WITH_CONTEXT } from './support/tenants.js';
 
@@ -31,10 +32,11 @@ async function expectSingleCalls(url: string): Promise<void> {
 for (const runtime of [...RUNTIMES, ...FURTHER_RUNTIMES]) {
   const [name = '', ...flags] = runtime.split(' ');
   const node = name === 'node' ? process.execPath : findProgram(name);
-  const describeAtHand = node === null ? describe.skip : describe;
-  const isLeftOut = FURTHER_RUNTIMES.includes(runtime) && (node !== null || !runsAllDatabases);
+  const isFurther = FURTHER_RUNTIMES.includes(runtime);
+  const describeAtHand = isFurther ? describeInMatrix : describe;
+  const describeWithout = isFurther ? markedFor('all', describe.skip) : describe.skip;
 
-  (isLeftOut ? describeInMatrix : describeAtHand)(`on ${runtime}`, () => {
+  (node === null ? describeWithout : describeAtHand)(`on ${runtime}`, () => {
     let tenants: Tenants;
     beforeAll(() => {
       tenants = new Tenants([...WITH_CONTEXT, ...WITHOUT_CONTEXT], node!, flags);

@@ -1,5 +1,5 @@
 /** The Go client of dtm, unchanged, with a barrier on MySQL. It takes minutes to compile, so other runs have the Python client. */
-import { describeOn, inMatrix, mysqlServer, runsAllDatabases } from '../support/databases.js';
+import { describeOn, inMatrix, mysqlServer } from '../support/databases.js';
 import { canRunGo, prepareGoBank } from './support/bank.js';
 import { bankSuite, pay, SUCCESS } from './support/bank-suite.js';
 
@@ -13,7 +13,7 @@ const patterns = {
   'a workflow': { pattern: 'workflow' },
 };
 
-if (!canRunGo && runsAllDatabases) it.skip('the Go client of dtm needs Go', () => undefined);
+if (!canRunGo) it.skip('the Go client of dtm needs Go', () => undefined);
 else {
   describeOn(inMatrix(mysqlServer), 'the Go client of dtm', (server) =>
     bankSuite(
