@@ -9,10 +9,9 @@ const NEWEST = 12;
 /** Like `describe.each`, for rows that begin with the major version. The title shows that as `%i`. */
 export function describeEachNest<Row extends readonly [number, ...unknown[]]>(rows: readonly Row[]) {
   return (title: string, suite: (...row: Row) => void): void => {
-    for (const row of rows) describeOfNest(row[0])(title.replace('%i', String(row[0])), () => suite(...row));
+    for (const row of rows) {
+      const [major] = row;
+      (major === NEWEST ? describe : describeInMatrix)(title.replace('%i', String(major)), () => suite(...row));
+    }
   };
-}
-
-export function describeOfNest(major: number): jest.Describe {
-  return major === NEWEST ? describe : describeInMatrix;
 }
