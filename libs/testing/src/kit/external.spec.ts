@@ -1,5 +1,5 @@
 /** `underEveryFault` with external branches: it passes the correct ones, and finds the mistakes that teams make with a provider. */
-import { AssentClient } from '@assent/client';
+import { AssentClient, BranchUndecidedError } from '@assent/client';
 import { sqliteOptions } from '@assent/database/sqlite';
 import {
   Action,
@@ -198,4 +198,14 @@ it('repeats a try for an hour of virtual time, and then parks its order', async 
   const minutes = (coordinator.now.getTime() - startedAt.getTime()) / 60_000;
   expect(minutes).toBeGreaterThan(59);
   expect(minutes).toBeLessThan(65);
+});
+
+it('does not tell the checkout that a payment of unknown outcome was refused', async () => {
+  await coordinator.reset();
+  provider = unreliable(new Provider());
+  coordinator.inject({ kind: 'provider_timeout', contract: 'pay.once' });
+  const assent = app.get(AssentClient);
+  const checkout = assent.globalTransaction('checkout', () => assent.try('pay.once', { card: 'good' }));
+  await expect(checkout).rejects.toThrow(BranchUndecidedError);
+  await expect(checkout).rejects.toThrow('an operator must look it up');
 });
