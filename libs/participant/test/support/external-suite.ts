@@ -23,14 +23,14 @@ export interface Instance {
 
 export type Host<Started = Instance> = (play: Play, options?: InstanceOptions) => Promise<Started>;
 
-export function standaloneHost(database: () => Database<never> | Database<unknown>): Host {
+export function standaloneHost(database: () => Database<unknown>): Host {
   return async (play, options) => {
     const logger = keptLog();
     const pay = createParticipant({
       name: 'pay',
       defaults: '0.9',
       keys: KEY,
-      database: database() as Database<unknown>,
+      database: database(),
       logger,
       ...options,
     });

@@ -59,8 +59,8 @@ it.each([
 it.each([
   ['customer:', 'no value'],
   ['tenant:7:customer:', 'no value'],
-  [`customer:${{ id: 7 }}`, '"[object"'],
-  [`day:${new Date(Number.NaN)}`, '"Invalid Date"'],
+  ['customer:[object Object]', '"[object"'],
+  ['day:Invalid Date', '"Invalid Date"'],
   ['customer:undefined-ada', '"undefined"'],
   ['tenant:7:customer:null', '"null"'],
   ['customer:ada ', 'a space'],
