@@ -236,4 +236,17 @@ export function externalSuite(host: Host): void {
     expect(answers).toMatchObject(Array(2).fill({ status: 409, body: { code: ASKED } }));
     expect(script.ops).toEqual([]);
   });
+
+  it('lets a repair repeat a cancel only while the provider remembers its key', async () => {
+    const begun = { begunAtMs: Date.now() };
+    for (const branch of ['once', 'keyed']) await call(branch, 'try', one, { ...begun, branch });
+    const repair = (branch: string) => call(branch, 'repeat-cancel', one, { ...begun, branch });
+    const withoutKeys = await repair('once');
+    aheadMs = 3_700_000;
+    const forgotten = await repair('keyed');
+    aheadMs = 0;
+    const remembered = await repair('keyed');
+    expect([withoutKeys, forgotten, remembered]).toMatchObject([{ body: { code: ASKED } }, { body: { code: ASKED } }, { status: 200 }]);
+    expect(script.ops).toEqual(['try', 'try', 'cancel']);
+  });
 }

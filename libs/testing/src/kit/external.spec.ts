@@ -86,6 +86,9 @@ class PlainCard extends Card {}
 @SagaStep('pay.pivot', { external: true, pivot: true })
 class PivotCard extends Card {}
 
+@SagaStep('pay.keyedPivot', { external: true, idempotent: true, pivot: true })
+class KeyedPivot extends Card {}
+
 @SagaStep('pay.careless', { external: true, pivot: true })
 class CarelessCard {
   @Action()
@@ -114,7 +117,7 @@ beforeAll(async () => {
       TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
       ParticipantModule.forRoot({ name: 'pay', defaults: '0.9', coordinator }),
     ],
-    providers: [KeyedCard, PlainCard, PivotCard, CarelessCard],
+    providers: [KeyedCard, PlainCard, PivotCard, KeyedPivot, CarelessCard],
   }).compile();
   app = await module.createNestApplication(new FastifyAdapter(), { logger: false }).init();
 });
@@ -149,7 +152,7 @@ function underEveryFault(contract: string, card: string, without: readonly Fault
 it('passes an idempotent branch with a good card, and never needs an operator', async () => {
   const report = await underEveryFault('pay.keyed', 'good');
   expect(report.waitingForOperator).toBeUndefined();
-  expect(report.neverRan).not.toContainEqual(expect.stringContaining('pay.keyed'));
+  expect(report.neverRan).not.toContainEqual(expect.stringContaining('pay.keyed '));
 });
 
 it.each([
@@ -208,4 +211,17 @@ it('does not tell the checkout that a payment of unknown outcome was refused', a
   const checkout = assent.globalTransaction('checkout', () => assent.try('pay.once', { card: 'good' }));
   await expect(checkout).rejects.toThrow(BranchUndecidedError);
   await expect(checkout).rejects.toThrow('an operator must look it up');
+});
+
+it.each([
+  [30, 'committed'],
+  [90, 'parked'],
+])('repeats a pivot beyond the attempts of its policy, so that after %i minutes without its provider it is %s', async (minutes, end) => {
+  await coordinator.reset();
+  provider = unreliable(new Provider());
+  coordinator.inject({ kind: 'provider_timeout', contract: 'pay.keyedPivot', forMs: minutes * 60_000 });
+  await app.get(AssentClient).saga('checkout').step('pay.keyedPivot', { card: 'good' }, { pivot: true }).run();
+  const settled = await coordinator.settle().then(() => 'committed', String);
+  expect(settled).toMatch(end === 'parked' ? /is parked.*external_outcome_unknown.*Find the key/ : /^committed$/);
+  expect(provider.books.held).toBe(1);
 });

@@ -10,7 +10,8 @@ describeOn([postgres], 'a standalone participant with external branches', () => 
     const plain = await openPlainPool(postgres);
     const logger = keptLog();
     const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
-    const shop = createParticipant({ name: 'shop', defaults: '0.9', strict: true, coordinator, database: plain.database, logger });
+    const database = { ...plain.database, isolationLevel: 'SERIALIZABLE' } as const;
+    const shop = createParticipant({ name: 'shop', defaults: '0.9', strict: true, coordinator, database, logger });
     const record = (gid: string, op: string) => writeEffect(plain.pool, { gid, op });
     const hold = shop.tcc('hold', {
       external: true,

@@ -150,7 +150,8 @@ export class ExternalRecords {
 
   /** Claims the first run of an op, whose record `Barrier` has just inserted. */
   private async start(rows: Rows, call: BarrierCall, forward: ForwardEnd, terms: ClaimTerms): Promise<Ending<Found>> {
-    if (call.isRepair !== true || followsForward(call.op)) return this.claimRun(rows, call, forward, terms, null);
+    if (followsForward(call.op)) return this.claimEnd(rows, call, forward, terms);
+    if (call.isRepair !== true) return this.claimRun(rows, call, forward, terms, null);
     // A restore has lost the record, but not the effect at the provider. Without a record, a later rollback would count as empty.
     await rows.update(call, phaseOf(call.op), pendingWith(FOR_OPERATOR));
     return commit(UNSETTLED);
@@ -165,7 +166,7 @@ export class ExternalRecords {
     }
     const progress = progressOf(row);
     const own = { ...call, op: row.op };
-    if (followsForward(row.op)) return this.claimRun(rows, own, forwardEnd(first), terms, null);
+    if (followsForward(row.op)) return this.claimEnd(rows, own, forwardEnd(first), terms);
     if (call.isRepair === true) return leave(UNSETTLED);
     if (progress.hadNoEffect) return this.claimRun(rows, own, noForward, terms, null);
     if (terms.isIdempotent && this.now() < progress.repeatsUntilMs) return this.claimRun(rows, own, noForward, terms, progress);
@@ -173,6 +174,12 @@ export class ExternalRecords {
     // An instance whose clock is behind must not repeat the op while an operator is looking at it.
     await rows.update(call, phaseOf(row.op), pendingWith({ ...progress, ...FOR_OPERATOR }));
     return commit(UNSETTLED);
+  }
+
+  /** A repair repeats a confirm or rollback that has already reached the provider, which is safe only while its key is remembered. */
+  private async claimEnd(rows: Rows, call: BarrierCall, forward: ForwardEnd, terms: ClaimTerms): Promise<Ending<Found>> {
+    const isRemembered = terms.isIdempotent && this.now() < call.begunAtMs + REPEATED_FOR_MS;
+    return call.isRepair === true && !isRemembered ? leave(UNSETTLED) : this.claimRun(rows, call, forward, terms, null);
   }
 
   /** The first run decides whether the op may be repeated, because only a version that is `idempotent` has passed the key on. */
