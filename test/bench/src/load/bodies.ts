@@ -25,6 +25,11 @@ const charge = { id: 'charge', contract: 'noop.charge' };
 /** Two steps, one after the other: two calls. */
 export const twoStepSaga = transaction('saga', [deduct, charge], untilFinal);
 
+/** One branch, whose try and confirm the coordinator calls. */
+export function tccOf(contract: string): string {
+  return transaction('tcc', [{ id: 'branch', contract }], untilFinal);
+}
+
 /** A function of `saga-service.ts`. */
 export function serviceSaga(name: string): string {
   return JSON.stringify({ name: 'bench', pattern: 'saga', code: { contract: `sagas.${name}`, payload: branchPayload }, ...untilFinal });

@@ -2,6 +2,7 @@
 export {
   sagaOf,
   serviceSaga,
+  tccOf,
   twoStepSaga,
   unwatchedCodeSaga,
   unwatchedSaga,

@@ -7,6 +7,7 @@ import { brokers } from './brokers.js';
 import { checkoutByPattern } from './checkout-by-pattern.js';
 import { cleanup } from './cleanup.js';
 import { embedded } from './embedded.js';
+import { externalBranch } from './external.js';
 import { growth } from './growth.js';
 import { longSagas } from './long-sagas.js';
 import { memory } from './memory.js';
@@ -43,6 +44,7 @@ export const scenarios: readonly Scenario[] = [
   overload,
   checkoutByPattern,
   mongodb,
+  externalBranch,
   orderOverload,
   atRest,
   growth,
