@@ -11,6 +11,7 @@ import { duplicateDeliveries } from './deliveries.js';
 import { diskFull } from './disk-full.js';
 import { editedBooks } from './edited-books.js';
 import { embeddedScenarios } from './embedded.js';
+import { externalPaymentScenarios } from './external-payments.js';
 import { flashSaleScenarios } from './flash-sale.js';
 import { galeraServiceScenarios } from './galera-services.js';
 import { greedyCallers } from './greedy-callers.js';
@@ -77,6 +78,7 @@ export const scenarios: readonly Scenario[] = [
   ...mixedWorkloadScenarios,
   groupedOrders,
   repeatedOrders,
+  ...externalPaymentScenarios,
   ...ownWritesScenarios,
   ownWritesOldNode,
   mongodb,
