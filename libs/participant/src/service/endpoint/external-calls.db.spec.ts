@@ -162,6 +162,32 @@ describe('the handlers of an external branch', () => {
     expect(surplus.status).toBe(425);
   });
 
+  it('keep no call waiting while several of their contract are overdue, so that other branches get the slots', async () => {
+    const patient = { headers: { 'assent-timeout-ms': '3600000' } };
+    await call('keyed', 'try');
+    const gids = Array.from({ length: 5 }, () => newGid());
+    const latches = gids.map(() => script.hold());
+    for (const gid of gids.slice(1)) await call('keyed', 'try', { gid, ...hasty });
+    await until('four handlers are running', () => script.runs.length === 5);
+    // This call outlasts the waits of those four.
+    await call('keyed', 'try', { gid: gids[1], headers: { 'assent-timeout-ms': '50' } });
+
+    const waiting = [
+      await call('keyed', 'try', { gid: gids[0], ...patient }),
+      await call('keyed', 'try', { gid: gids[1], ...patient }),
+      await call('keyed', 'cancel', { gid: gids[1], ...patient }),
+    ];
+    await until('the fifth handler is running', () => script.runs.length === 6);
+    const unaffected = [await call('keyed', 'try', patient), await call('once', 'try', { gid: newGid(), ...patient })];
+    for (const latch of latches) latch.open();
+    expect(waiting.map(({ status }) => status)).toEqual([202, 202, 202]);
+    expect(unaffected.map(({ status }) => status)).toEqual([200, 200]);
+
+    for (const gid of gids) await until('the try has ended', async () => (await call('keyed', 'try', { gid })).status === 200);
+    const afterwards = await call('keyed', 'confirm', patient);
+    expect(afterwards.status).toBe(200);
+  });
+
   it('end and are stored before the hooks of a shutdown run', async () => {
     const events: string[] = [];
     @Injectable()
