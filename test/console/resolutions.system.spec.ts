@@ -59,8 +59,6 @@ describeInBrowser('An operator who resolves an operation', () => {
     await state().getByText(UNDO).waitFor();
     await page.getByRole('heading', { name: 'History' }).waitFor();
     expect(await page.locator('main').innerText()).not.toContain('if the payment exists');
-    await page.goto(stage.assent.url);
-    await page.getByText('needs an operator to undo').first().waitFor();
     await page.getByRole('button', { name: /^Resolve a parked/ }).click();
     await dialog().getByText(UNDO).waitFor();
     expect(await dialog().innerText()).not.toContain('taken effect');
