@@ -1,18 +1,19 @@
 /** External branches with every shipped adapter and driver. Their records use the same SQL, so `.ci/run` checks only the first client. */
-import { openDataSource, openOn } from '../../libs/participant/test/support/data-sources.js';
 import { externalSuite, standaloneHost } from '../../libs/participant/test/support/external-suite.js';
+import { openPlainPool, type PlainPool } from '../../libs/participant/test/support/plain-pools.js';
 import { describeOn, inMatrix } from '../support/databases.js';
 import { adapters, drivers } from './support/adapters.js';
 
 for (const [index, stack] of [...adapters, ...drivers].entries()) {
-  describeOn([index === 0 ? stack.server : inMatrix(stack.server)], `an external branch with ${stack.name}`, () => {
-    let tables: Awaited<ReturnType<typeof openDataSource>>;
+  describeOn(index === 0 ? stack.server : inMatrix(stack.server), `an external branch with ${stack.name}`, () => {
+    let tables: PlainPool;
     let client: Awaited<ReturnType<typeof stack.open>>;
     beforeAll(async () => {
-      tables = await openDataSource(openOn(stack.server));
-      client = await stack.open((tables.dataSource.options as { readonly url: string }).url);
+      tables = await openPlainPool(stack.server);
+      client = await stack.open(tables.url);
     });
-    describe('on three instances', () => externalSuite(standaloneHost(() => client.database)));
+    describe('on three instances', () =>
+      externalSuite(standaloneHost(() => ({ ...client.database, isolationLevel: client.database.isolationLevel ?? 'SERIALIZABLE' }))));
     afterAll(async () => {
       await client.close();
       await tables.close();
