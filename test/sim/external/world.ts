@@ -78,7 +78,8 @@ class World {
       open.add(payment.gid);
       timeline.after(random.between(0, withinMs), () => void this.follow(payment).then(() => open.delete(payment.gid)));
     }
-    await timeline.run(3 * HOUR_MS, () => open.size === 0);
+    // Orders that are polled without end exhaust the timeline's events.
+    await timeline.run(3 * HOUR_MS, () => open.size === 0).catch((error: unknown) => this.findings.push(String(error)));
     return [...this.findings, ...[...open].map((gid) => `${gid} has neither ended nor reached an operator (${this.weather})`)];
   }
 
