@@ -24,6 +24,7 @@ function tccOrder({ status, payments = [], requests = 1, hasDeclined = false, na
     order: orderOf(0),
     view: { status, mixed: false, createdAtMs: 1_000, branches: status === 'aborting' ? [parked] : [] },
     account: { forwards, payments: new Map(payments.map((ops, index) => [String(index), ops])), lostAnswers: new Set(), hasDeclined },
+    runs: requests,
     isConfirmed: false,
   };
 }

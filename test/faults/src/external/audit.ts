@@ -9,6 +9,8 @@ export interface Evidence {
   readonly order: Order;
   readonly view: Pick<TransactionView, 'status' | 'mixed' | 'createdAtMs' | 'branches'>;
   readonly account: Account;
+  /** How often its try or action has started, even if the request has not reached the provider. */
+  readonly runs: number;
   /** Whether its customer was told that it has committed. */
   readonly isConfirmed: boolean;
 }
@@ -44,7 +46,7 @@ export function violationsOf(evidence: Evidence, circumstances: Circumstances): 
     end === 'parked' &&
       circumstances.isIdempotent &&
       !isLateDecline(evidence, circumstances) &&
-      'no decline has followed an unknown outcome',
+      `no decline has followed an unknown outcome (${evidence.runs} runs, ${requests} requests, declined: ${account.hasDeclined})`,
   ];
   return faults.flatMap((fault) => (fault === false ? [] : `${order.id} is ${end}, but ${fault}`));
 }
@@ -57,11 +59,11 @@ function namesKey({ view, account }: Evidence): boolean {
 }
 
 /**
- * If the provider has seen only one request, an outage must have stopped an earlier run before its request. The other reason to park an
+ * If the handler has run only once, an outage must have stopped an earlier run before its handler. The other reason to park an
  * idempotent branch, an outcome that stays unknown for an hour, cannot arise in a run of minutes.
  */
-function isLateDecline({ view, account }: Evidence, { outages }: Circumstances): boolean {
-  const [first, second] = account.forwards;
+function isLateDecline({ view, account, runs }: Evidence, { outages }: Circumstances): boolean {
+  const [first] = account.forwards;
   if (first === undefined || !account.hasDeclined) return false;
-  return second !== undefined || outages.some(({ fromMs, untilMs }) => fromMs <= first.atMs && view.createdAtMs <= untilMs);
+  return runs > 1 || outages.some(({ fromMs, untilMs }) => fromMs <= first.atMs && view.createdAtMs <= untilMs);
 }

@@ -1,4 +1,5 @@
 /** A payment service with an external branch and an external step, written as the guide says. */
+import { appendFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { BusinessRejection, createParticipant, guardPool, poolDatabase } from 'assent/participant/standalone';
 import mysql from 'mysql2/promise';
@@ -6,10 +7,14 @@ import { z } from 'zod';
 import { DECLINED_STATUS, type Order, type ProviderRequest } from './orders.js';
 
 const addresses = { PORT: z.coerce.number(), COORDINATOR_URL: z.string(), DATABASE_URL: z.string(), PROVIDER_URL: z.string() };
-const env = z.object({ ...addresses, KEY: z.string(), INSTANCE: z.coerce.number(), IDEMPOTENT: z.stringbool() }).parse(process.env);
+const env = z
+  .object({ ...addresses, KEY: z.string(), RUNS_FILE: z.string(), INSTANCE: z.coerce.number(), IDEMPOTENT: z.stringbool() })
+  .parse(process.env);
 const PROVIDER_TIMEOUT_MS = 60_000;
 
 async function ask(op: ProviderRequest['op'], order: Order, key: string, paymentId?: string): Promise<{ id: string }> {
+  // The audit must also know of a run whose request never reaches the provider.
+  if (paymentId === undefined) appendFileSync(env.RUNS_FILE, `${order.id}\n`);
   const body = JSON.stringify({ op, order, key, paymentId, instance: env.INSTANCE } satisfies ProviderRequest);
   const response = await fetch(env.PROVIDER_URL, { method: 'POST', body, signal: AbortSignal.timeout(PROVIDER_TIMEOUT_MS) });
   const payment = (await response.json()) as { id: string };

@@ -1,6 +1,6 @@
 /** A coordinator, an order service, two instances of a payment service behind a load balancer, their database server and the provider. */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TransactionView } from '@assent/protocol';
@@ -21,6 +21,8 @@ export interface PaymentStack {
   readonly coordinator: ServiceProcess;
   readonly order: ServiceProcess;
   readonly payments: readonly ServiceProcess[];
+  /** How often the try or action of an order has started. */
+  runsOf(orderId: string): number;
 }
 
 const urlOf = (port: number) => `http://127.0.0.1:${port}`;
@@ -38,7 +40,12 @@ async function assemble(home: string, database: Mariadb, { isIdempotent }: Pick<
   const COORDINATOR_URL = urlOf(port);
   const order = await serviceOf('order', home, { COORDINATOR_URL });
   const DATABASE_URL = new URL('/shop_payment', database.url).href;
-  const shared = { COORDINATOR_URL, DATABASE_URL, PROVIDER_URL: provider.url, IDEMPOTENT: String(isIdempotent) };
+  const RUNS_FILE = join(home, 'runs.txt');
+  const runsOf = (orderId: string) =>
+    readFileSync(RUNS_FILE, 'utf8')
+      .split('\n')
+      .filter((line) => line === orderId).length;
+  const shared = { COORDINATOR_URL, DATABASE_URL, RUNS_FILE, PROVIDER_URL: provider.url, IDEMPOTENT: String(isIdempotent) };
   const payments: ServiceProcess[] = [];
   for (const INSTANCE of ['0', '1']) payments.push(await serviceOf('payment', home, { ...shared, INSTANCE }));
   const balancer = await Balancer.open(0);
@@ -51,7 +58,7 @@ async function assemble(home: string, database: Mariadb, { isIdempotent }: Pick<
   };
   const place = { home, baseUrl: COORDINATOR_URL, readyPath: '/health/ready' };
   const coordinator = new ServiceProcess({ app: 'coordinator', label: 'coordinator', env, ...place });
-  return { isIdempotent, database, provider, balancer, coordinator, order, payments };
+  return { isIdempotent, database, provider, balancer, coordinator, order, payments, runsOf };
 }
 
 export async function withPaymentStack<T>(

@@ -66,7 +66,8 @@ async function gather(stack: PaymentStack, orders: readonly Order[], confirmed: 
     for (const order of open) {
       const view = await settledView(stack, order.id);
       if (view === null) continue;
-      evidence.push({ order, view, account: stack.provider.accountOf(order.id), isConfirmed: confirmed.has(order.id) });
+      const account = stack.provider.accountOf(order.id);
+      evidence.push({ order, view, account, runs: stack.runsOf(order.id), isConfirmed: confirmed.has(order.id) });
       open.delete(order);
     }
     return open.size === 0;
