@@ -88,8 +88,10 @@ export async function withPaymentStack<T>(
 /** Returns the transaction once it has ended or waits for an operator, and otherwise `null`. */
 export async function settledView({ coordinator }: PaymentStack, gid: string): Promise<TransactionView | null> {
   const response = await fetch(`${coordinator.baseUrl}/v1/transactions/${gid}`);
-  const view = (await response.json()) as TransactionView;
+  const body = (await response.json()) as TransactionView & { readonly createdAt: string };
   if (!response.ok) return null;
+  // The REST API shows times as text.
+  const view = { ...body, createdAtMs: Date.parse(body.createdAt) };
   const isParked = view.branches.some(({ attention }) => attention === 'parked');
   return isParked || view.status === 'committed' || view.status === 'aborted' ? view : null;
 }
