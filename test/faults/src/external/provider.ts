@@ -87,7 +87,7 @@ export class Provider {
       this.trap = null;
       await trap.strike(request);
     }
-    // A reused connection that the server has just closed would be a fault that nobody has planned.
+    // A reused connection that the server has just closed would be an unplanned fault.
     response.writeHead(status, { connection: 'close' }).end(JSON.stringify(body));
   }
 
