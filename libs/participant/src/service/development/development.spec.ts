@@ -83,6 +83,22 @@ describe('a connection', () => {
     expect(requests.at(-1)).toMatchObject({ port: 1234, isStopping: true });
   });
 
+  const timedOut = () => AbortSignal.abort(new DOMException('The time is up', 'TimeoutError'));
+
+  it('does not blame the coordinator for one timeout, which a pause of this process can cause', async () => {
+    respond = () => ({ serves: true });
+    jest.spyOn(AbortSignal, 'timeout').mockImplementationOnce(timedOut);
+    await connection.start(1234);
+    expect(connection.whyNotCalled).toBeUndefined();
+    expect(logger.warn).not.toHaveBeenCalled();
+  });
+
+  it('reports a coordinator that times out twice', async () => {
+    jest.spyOn(AbortSignal, 'timeout').mockImplementation(timedOut);
+    await connection.start(1234);
+    expect(logger.warn.mock.calls).toEqual([[expect.stringContaining('No coordinator responds')]]);
+  });
+
   it('never offers its port again if another process keeps running', async () => {
     respond = ({ port }) => ({ serves: false, other: port === undefined ? undefined : { pid: 7, isStopping: false } });
     await connection.start(1234);
