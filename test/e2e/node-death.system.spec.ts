@@ -20,7 +20,7 @@ describeOn(coordinatorServer, 'A coordinator beside another', () => {
   let database: SharedDatabase;
   let running: readonly CoordinatorProcess[];
 
-  beforeEach(async () => {
+  beforeAll(async () => {
     folder = testFolder();
     participant = await ScriptedParticipant.start();
     database = await SharedDatabase.create();
@@ -28,7 +28,7 @@ describeOn(coordinatorServer, 'A coordinator beside another', () => {
     await Promise.all(running.map((node) => node.ready()));
     participant.key = (JSON.parse(readFileSync(join(folder.path, 'keys.json'), 'utf8')) as { inventory: string }).inventory;
   });
-  afterEach(async () => {
+  afterAll(async () => {
     for (const node of running) {
       node.signal('SIGKILL');
       await node.ended;
@@ -66,18 +66,6 @@ describeOn(coordinatorServer, 'A coordinator beside another', () => {
     return (await database.rows(gids)).every((row) => row.owner !== owner);
   }
 
-  it('continues the transactions of a killed node within 1.25 leases and a second', async () => {
-    const [a, b] = running as [CoordinatorProcess, CoordinatorProcess];
-    const { gids, release } = await inFlight(a, 40);
-    const owner = (await database.rows(gids))[0]!.owner;
-    a.signal('SIGKILL');
-    await until('another node drives them', () => isOwnerOfNone(owner, gids), { withinMs: TAKEOVER_MS.killed });
-    release();
-    await until('all are committed', () => database.areAll('committed', gids));
-    expect((await b.get(`/v1/transactions/${gids[0]}/wait`)).body.status).toBe('committed');
-    for (const gid of gids) expect(new Set(participant.heard(gid))).toEqual(new Set(['inventory.deduct action']));
-  });
-
   it('loses nothing to a node that was stopped beyond its lease and continues, which changes nothing', async () => {
     const [a] = running as [CoordinatorProcess, CoordinatorProcess];
     const { gids, release } = await inFlight(a, 20);
@@ -96,5 +84,18 @@ describeOn(coordinatorServer, 'A coordinator beside another', () => {
     expect(await database.rows(gids)).toEqual(before);
     const { body } = await a.post('/v1/transactions', { ...saga(randomUUID()), wait: 'final' });
     expect(body.status).toBe('committed');
+  });
+
+  // This comes last, because the tests share their nodes.
+  it('continues the transactions of a killed node within 1.25 leases and a second', async () => {
+    const [a, b] = running as [CoordinatorProcess, CoordinatorProcess];
+    const { gids, release } = await inFlight(a, 40);
+    const owner = (await database.rows(gids))[0]!.owner;
+    a.signal('SIGKILL');
+    await until('another node drives them', () => isOwnerOfNone(owner, gids), { withinMs: TAKEOVER_MS.killed });
+    release();
+    await until('all are committed', () => database.areAll('committed', gids));
+    expect((await b.get(`/v1/transactions/${gids[0]}/wait`)).body.status).toBe('committed');
+    for (const gid of gids) expect(new Set(participant.heard(gid))).toEqual(new Set(['inventory.deduct action']));
   });
 });

@@ -2,10 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { openTransactionStore } from '@assent/store';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { type TestFolder, testFolder } from './support/coordinators.js';
+import { startCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 describe('A coordinator process', () => {
@@ -39,6 +40,13 @@ describe('A coordinator process', () => {
     await process.ready();
     participant.key = (JSON.parse(readFileSync(join(folder.path, 'keys.json'), 'utf8')) as { inventory: string }).inventory;
     return process;
+  }
+
+  /** Returns how a transaction ends at the next coordinator. That one runs in this process, where a start costs far less. */
+  async function endAfterRestart(gid: string): Promise<unknown> {
+    const next = await startCoordinator(folder, { ASSENT_PARTICIPANTS: `inventory=${participant.url}` });
+    const { body } = await next.get(`/v1/transactions/${gid}/wait`).finally(() => next.stop());
+    return body.status;
   }
 
   const saga = (gid: string) => ({ gid, pattern: 'saga', branches: [{ contract: 'inventory.deduct' }] });
@@ -79,9 +87,7 @@ describe('A coordinator process', () => {
     expect([refused.status, refused.body.code, refused.headers['retry-after']]).toEqual([503, 'draining', '1']);
     release();
     expect(await process.ended).toBe(0);
-    const next = await startReady();
-    const { body } = await next.get(`/v1/transactions/${gid}/wait`);
-    expect(body.status).toBe('committed');
+    expect(await endAfterRestart(gid)).toBe('committed');
     expect(participant.heard(gid)).toEqual(['inventory.deduct action']);
   });
 
@@ -111,9 +117,7 @@ describe('A coordinator process', () => {
     process.signal('SIGKILL');
     await process.ended;
     release();
-    const next = await startReady();
-    const { body } = await next.get(`/v1/transactions/${gid}/wait`);
-    expect(body.status).toBe('committed');
+    expect(await endAfterRestart(gid)).toBe('committed');
   });
 
   it('reports all problems of its configuration, and does not start', async () => {
@@ -124,17 +128,17 @@ describe('A coordinator process', () => {
   });
 
   it('reports in one line that its port is in use', async () => {
-    await startReady();
-    const second = start({ ASSENT_DATABASE_URL: `sqlite:${join(folder.path, 'other.sqlite')}` });
+    port = Number(new URL(participant.url).port);
+    const second = start();
     expect(await second.ended).toBe(1);
     expect(second.stderr).toBe(`assent coordinator: Port ${port} is in use. Stop the other process, or set ASSENT_HTTP_PORT.\n`);
   });
 
   it('reports in one line that another coordinator uses its SQLite file', async () => {
-    const file = { ASSENT_DATABASE_URL: `sqlite:${join(folder.path, 'shared.sqlite')}` };
-    await startReady(file);
-    const second = start({ ...file, ASSENT_HTTP_PORT: '0' });
-    expect(await second.ended).toBe(1);
+    const url = `sqlite:${join(folder.path, 'shared.sqlite')}`;
+    const { store } = await openTransactionStore({ url, leaseMs: 30_000 });
+    const second = start({ ASSENT_DATABASE_URL: url });
+    expect(await second.ended.finally(() => store.close())).toBe(1);
     expect(second.stderr).toMatch(/^assent coordinator: Another coordinator is using .*\n$/);
   });
 

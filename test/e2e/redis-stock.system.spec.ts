@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AssentClient } from '@assent/client';
+import type { INestApplication } from '@nestjs/common';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { RedisLog } from '../lab/src/schemes/redis-log.js';
 import { createTestDatabase, mariadb, type TestDatabase } from '../support/databases.js';
@@ -11,8 +12,9 @@ import { freePort } from '../support/ports.js';
 import { type RedisServer, redisIsInstalled, startRedis } from '../support/redis.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
+import { startWarehouse } from './support/redis-warehouse.js';
 
-const warehouse = fileURLToPath(new URL('./support/redis-warehouse.ts', import.meta.url));
+const warehouse = fileURLToPath(new URL('./support/dying-warehouse.ts', import.meta.url));
 const typescript = new URL('./support/typescript.mjs', import.meta.url).href;
 
 (mariadb.url !== null && redisIsInstalled() ? describe : describe.skip)('A saga that takes units from a stock in Redis', () => {
@@ -23,6 +25,7 @@ const typescript = new URL('./support/typescript.mjs', import.meta.url).href;
   let stock: RedisLog;
   let port: number;
   let service: ChildProcess;
+  let successor: INestApplication | undefined;
   let assent: AssentClient;
 
   beforeAll(async () => {
@@ -40,14 +43,17 @@ const typescript = new URL('./support/typescript.mjs', import.meta.url).href;
     service.kill('SIGKILL');
     await assent.close();
     await coordinator.stop();
+    await successor?.close();
     await stock.close();
     await redis.stop();
     await database.drop();
     folder.remove();
   });
 
-  async function startService(dies: 'yes' | 'no'): Promise<void> {
-    const env = { SQLITE: join(folder.path, 'warehouse.sqlite'), LOG: database.url, REDIS: redis.url, PORT: String(port), DIES: dies };
+  const file = () => join(folder.path, 'warehouse.sqlite');
+
+  async function startDyingService(): Promise<void> {
+    const env = { SQLITE: file(), LOG: database.url, REDIS: redis.url, PORT: String(port) };
     service = fork(warehouse, { execArgv: ['--import', typescript], env: { PATH: process.env.PATH ?? '', ...env } });
     const ended = once(service, 'exit').then(() => Promise.reject(new Error('the service did not start')));
     await Promise.race([once(service, 'message'), ended]);
@@ -57,7 +63,7 @@ const typescript = new URL('./support/typescript.mjs', import.meta.url).href;
   const cups = (quantity: number) => ({ lines: [{ sku: 'cup', quantity }] });
 
   it('gets the units back after the service was killed, and after a refusal', async () => {
-    await startService('yes');
+    await startDyingService();
     const { gid } = (
       await coordinator.post('/v1/transactions', {
         pattern: 'saga',
@@ -67,7 +73,7 @@ const typescript = new URL('./support/typescript.mjs', import.meta.url).href;
     expect(await once(service, 'exit')).toEqual([null, 'SIGKILL']);
     expect(await stock.left('cup')).toBe(2);
     await coordinator.post(`/v1/transactions/${gid}/abort`, {});
-    await startService('no');
+    successor = await startWarehouse({ file: file(), port }, stock, async () => undefined);
     await until('the saga is aborted', async () => (await coordinator.get(`/v1/transactions/${gid}`)).body.status === ('aborted' as never));
     await stock.repair();
     expect(await stock.left('cup')).toBe(5);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
-import { send, type TestFolder, testFolder } from './support/coordinators.js';
+import { send, startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const TRACE = '0af7651916cd43dd8448eb211c80319c';
@@ -58,6 +58,7 @@ describe('A traced coordinator process', () => {
   let participant: ScriptedParticipant;
   let collector: RecoveryScanner;
   let running: CoordinatorProcess | undefined;
+  let local: TestCoordinator | undefined;
 
   beforeEach(async () => {
     folder = testFolder();
@@ -68,6 +69,8 @@ describe('A traced coordinator process', () => {
     running?.signal('SIGKILL');
     await running?.ended;
     running = undefined;
+    await local?.stop();
+    local = undefined;
     await participant.stop();
     collector.close();
     folder.remove();
@@ -78,6 +81,13 @@ describe('A traced coordinator process', () => {
     await running.ready();
     participant.key = (JSON.parse(readFileSync(join(folder.path, 'keys.json'), 'utf8')) as { inventory: string }).inventory;
     return running;
+  }
+
+  /** A coordinator that exports nothing needs no process of its own. */
+  async function startLocal(): Promise<TestCoordinator> {
+    local = await startCoordinator(folder, { ASSENT_PARTICIPANTS: `inventory=${participant.url}` });
+    participant.key = local.key('inventory');
+    return local;
   }
 
   const exporting = async () => ({
@@ -95,8 +105,8 @@ describe('A traced coordinator process', () => {
     timeoutMs: 10_000,
   });
 
-  const begin = (process: CoordinatorProcess, gid: string, headers: Record<string, string>) =>
-    send(process.url, 'POST', '/v1/transactions', checkout(gid), headers);
+  const begin = ({ url }: { readonly url: string }, gid: string, headers: Record<string, string>) =>
+    send(url, 'POST', '/v1/transactions', checkout(gid), headers);
 
   const spanOf = (name: string) => collector.spans.find((span) => span.name === name);
 
@@ -139,16 +149,15 @@ describe('A traced coordinator process', () => {
   });
 
   it('passes on the trace of its caller unchanged if it exports nothing itself', async () => {
-    const process = await start();
-    await begin(process, randomUUID(), { traceparent });
+    await begin(await startLocal(), randomUUID(), { traceparent });
     expect(participant.calls.map((call) => call.traceparent)).toEqual([traceparent, traceparent]);
   });
 
   it('accepts a repeat with another trace as the same transaction', async () => {
-    const process = await start();
+    const coordinator = await startLocal();
     const gid = randomUUID();
-    await begin(process, gid, { traceparent });
-    const { status } = await begin(process, gid, { traceparent: `00-${'1'.repeat(32)}-${CALLER}-01` });
+    await begin(coordinator, gid, { traceparent });
+    const { status } = await begin(coordinator, gid, { traceparent: `00-${'1'.repeat(32)}-${CALLER}-01` });
     expect(status).toBe(200);
     expect(participant.calls).toHaveLength(2);
   });

@@ -1,4 +1,4 @@
-/** Two-phase messages whose initiators are killed in each window, and then the coordinator (docs/internals/machine.md#check-back). */
+/** Two-phase messages whose initiator is killed with one message in each window, and then the coordinator (docs/internals/machine.md#check-back). */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,6 @@ import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
 import { type TestFolder, testFolder } from './support/coordinators.js';
-import type { Window } from './support/message-sender.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const sender = fileURLToPath(new URL('./support/message-sender.ts', import.meta.url));
@@ -22,7 +21,7 @@ interface Message {
 describe('A two-phase message', () => {
   let folder: TestFolder;
   let mail: ScriptedParticipant;
-  /** An instance of the initiators' service that survives them, and answers for them. */
+  /** An instance of the initiator's service that survives it, and answers for it. */
   let shop: RunningService;
   let coordinator: CoordinatorProcess;
   let port: number;
@@ -52,13 +51,12 @@ describe('A two-phase message', () => {
   }
 
   /** Sends messages until the initiator has killed itself. */
-  async function sendUntil(window: Window): Promise<void> {
+  async function sendUntilKilled(): Promise<void> {
     const child = spawn(process.execPath, ['--import', typescript, sender], {
       env: {
         PATH: process.env.PATH ?? '',
         DATABASE: String(shop.dataSource.options.database),
         COORDINATOR: coordinator.url,
-        WINDOW: window,
       },
       stdio: ['ignore', 'ignore', 'inherit'],
     });
@@ -68,12 +66,12 @@ describe('A two-phase message', () => {
   const messages = async () => (await coordinator.get('/v1/transactions?limit=100')).body.items as unknown as readonly Message[];
 
   it('is delivered if and only if its local transaction committed, wherever its initiator was killed', async () => {
-    for (const window of ['begun', 'written', 'committed'] as const) await sendUntil(window);
+    await sendUntilKilled();
     coordinator.signal('SIGKILL');
     await coordinator.ended;
     await startCoordinator();
     const isOver = ({ status }: Message) => ['committed', 'aborted'].includes(status);
-    await until('all messages have ended', async () => (await messages()).every(isOver), { withinMs: 120_000 });
+    await until('all messages have ended', async () => (await messages()).every(isOver), { withinMs: 120_000, everyMs: 1_000 });
     const ended = await messages();
     for (const { gid, status } of ended) {
       const isSold = (await shop.effects(gid)).length > 0;
