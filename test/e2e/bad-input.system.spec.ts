@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { request } from 'undici';
 import { routes } from '../../apps/coordinator/src/features.js';
 import { allErrors } from '../documents/errors.js';
-import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
+import { itAgainInMatrix, itInMatrix, runsAllDatabases } from '../support/databases.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { storedVersions } from './support/stored.js';
 
@@ -201,7 +201,7 @@ describe('Bad input', () => {
     expect((await storedVersions(folder)).size).toBe(before + accepted);
   });
 
-  it.each(namesAndPaths)('to %s that is not JSON: 4xx with a code', async (_name, path) => {
+  async function refusesWhatIsNotJson(_name: string, path: string): Promise<void> {
     const before = (await storedVersions(folder)).size;
     const bodies: (string | Buffer)[] = [
       '',
@@ -230,7 +230,12 @@ describe('Bad input', () => {
     expect(await judge('POST', pathOf(path), '{}', { 'content-type': 'text/plain' })).toBe('unsupported_media_type');
     expect(await judge('POST', pathOf(path), '{}', { 'content-type': 'multipart/form-data; boundary=x' })).toBe('unsupported_media_type');
     expect((await storedVersions(folder)).size).toBe(before);
-  });
+  }
+
+  // The routes share their parser, so every run tries only those with a legal body above.
+  const notJson = 'to %s that is not JSON: 4xx with a code';
+  it.each(namesAndPaths.filter(([name]) => name in legal))(notJson, refusesWhatIsNotJson);
+  itInMatrix.each(namesAndPaths.filter(([name]) => !(name in legal)))(notJson, refusesWhatIsNotJson);
 
   it('to an open transaction: 4xx with a code, and an unchanged image', async () => {
     const gid = 'open-transaction';

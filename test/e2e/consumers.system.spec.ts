@@ -9,7 +9,7 @@ import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import type { DataSource, MigrationInterface, QueryRunner } from 'typeorm';
-import { createTestDatabase, describeOn, mariadb } from '../support/databases.js';
+import { createTestDatabase, describeInMatrix, describeOn, mariadb } from '../support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
@@ -122,6 +122,6 @@ function countedOnce(openDatabase: () => Promise<TemporaryDatabase>, instances: 
 }
 
 describeOnNats('A service that counts transactions', () => {
-  describe('on SQLite', () => countedOnce(createSqliteDatabase, 1));
+  describeInMatrix('on SQLite', () => countedOnce(createSqliteDatabase, 1));
   describeOn(mariadb, 'with two instances, one of which is killed', () => countedOnce(() => createTestDatabase('assent_books'), 2));
 });

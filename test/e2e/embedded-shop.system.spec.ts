@@ -13,7 +13,7 @@ import { TestCoordinator } from 'assent/testing';
 import pg from 'pg';
 import { z } from 'zod';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOn, inMatrix, pgbouncer, postgres, type TestDatabase, type TestServer } from '../support/databases.js';
+import { describeOn, inMatrix, itInMatrix, pgbouncer, postgres, type TestDatabase, type TestServer } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { captureWarnings } from '../support/warnings.js';
 import { type TestFolder, testFolder } from './support/coordinators.js';
@@ -149,10 +149,7 @@ function underFaults(): void {
   afterAll(() => app.close());
   captureWarnings('These handlers never ran in the scenario: shop.charge compensate');
 
-  it.each([
-    ['sells an order completely or not at all', 2, ['aborted', 'committed']],
-    ['undoes an order whose payment is rejected', 4, ['aborted']],
-  ])('%s', async (_, quantity, expected) => {
+  async function expectOutcomes(quantity: number, expected: readonly string[]): Promise<void> {
     const outcomes = new Set<string>();
     await coordinator.underEveryFault({
       before: () => app.pool.query(RESET),
@@ -163,7 +160,10 @@ function underFaults(): void {
       },
     });
     expect([...outcomes].sort()).toEqual(expected);
-  });
+  }
+
+  it('sells an order completely or not at all', () => expectOutcomes(2, ['aborted', 'committed']));
+  itInMatrix('undoes an order whose payment is rejected', () => expectOutcomes(4, ['aborted']));
 }
 
 function shopOn(server: TestServer): void {

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { TransactionEvent } from '@assent/protocol';
 import { AckPolicy, type JetStreamManager, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { coordinatorServer, describeOn } from '../support/databases.js';
+import { coordinatorServer, describeOn, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
@@ -109,15 +109,15 @@ describeOnNats('Events of a coordinator', () => {
     await connection.close();
   }
 
-  it('report every beginning and every end once, while the broker is killed three times', async () => {
+  itAgainInMatrix('report every beginning and every end once, while the broker is killed three times', async () => {
     const node = await start();
     const refused = new Set<string>();
     participant.on('inventory.points', 'action', ({ gid }) => (refused.has(gid) ? refusal('NO_POINTS', 'none are left') : { status: 204 }));
     const gids: string[] = [];
     for (let round = 0; round < 4; round += 1) {
-      const batch = Array.from({ length: 60 }, () => randomUUID());
+      const batch = Array.from({ length: runsAllDatabases ? 60 : 21 }, () => randomUUID());
       gids.push(...batch);
-      for (const gid of batch.slice(0, 20)) refused.add(gid);
+      for (const gid of batch.slice(0, batch.length / 3)) refused.add(gid);
       const answers = Promise.all(batch.map((gid) => node.post('/v1/transactions', saga(gid))));
       if (round < 3) {
         await server.kill('SIGKILL');

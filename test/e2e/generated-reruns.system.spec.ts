@@ -3,14 +3,14 @@
  * promise of docs/operations/repairs.md#run-aborted-sagas-again, checked against what the shop has received.
  */
 
-import { coordinatorServer, describeOn, inMatrix, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
+import { coordinatorServer, describeOn, inMatrix, itAgainInMatrix, itInMatrix, runsAllDatabases } from '../support/databases.js';
 import { SeededRandom } from '../support/random.js';
 import { BrokenShop, type Order, type Report, type Start } from './support/broken-shop.js';
 import { coordinatorSqlite, groundOn } from './support/databases.js';
 
 const CUSTOMERS = Number(process.env.RERUN_CUSTOMERS ?? (runsAllDatabases ? 50 : 6));
 const SEED = Number(process.env.RERUN_SEED ?? 1);
-const ORDERS_PER_CUSTOMER = 10;
+const ORDERS_PER_CUSTOMER = runsAllDatabases ? 10 : 6;
 const LASTING_STEPS = { mail: 'step:mail', voucher: 'step:shop.gift/voucher' };
 
 type Placed = Start & { readonly gid: string; readonly order: Order };
@@ -60,32 +60,32 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'After a bad deploy
   });
   afterAll(() => shop.stop());
 
-  itAgainInMatrix.each([
-    ['nothing', []],
+  async function keepsPromises(name: string, accepted: readonly string[]): Promise<void> {
+    const random = new SeededRandom(SEED * 100 + name.length);
+    const customers = Array.from({ length: CUSTOMERS }, (_, customer) => sagasOf(name, customer, random));
+    shop.isBroken = true;
+    shop.service.calls.length = 0;
+    const placing = customers.map(async (sagas) => {
+      for (const { order, ...start } of sagas) await shop.place(order, start);
+    });
+    await Promise.all(placing);
+    shop.isBroken = false;
+    const paid = [...shop.effectsOf('pay')];
+    for (const accept of [accepted, ['key', 'lock', ...Object.values(LASTING_STEPS)]]) {
+      shop.service.calls.length = 0;
+      const job = await shop.rerun(name, accept);
+      expect(violationsOf(shop, customers.flat(), paid, accept, job)).toEqual([]);
+      expect(job.state).toBe('finished');
+      paid.push(...shop.effectsOf('pay'));
+    }
+    expect(paid).toHaveLength(CUSTOMERS * ORDERS_PER_CUSTOMER);
+  }
+
+  const title = 'a job that accepts %s runs each order once or lists it, and a second job finishes the rest';
+  // Each doubt is accepted by one of the other two jobs and refused by the other.
+  itInMatrix.each<[string, string[]]>([['nothing', []]])(title, keepsPromises, 600_000);
+  itAgainInMatrix.each<[string, string[]]>([
     ['keys', ['key', 'step:mail']],
     ['locks', ['lock', 'step:shop.gift/voucher']],
-  ])(
-    'a job that accepts %s runs each order once or lists it, and a second job finishes the rest',
-    async (name, accepted) => {
-      const random = new SeededRandom(SEED * 100 + name.length);
-      const customers = Array.from({ length: CUSTOMERS }, (_, customer) => sagasOf(name, customer, random));
-      shop.isBroken = true;
-      shop.service.calls.length = 0;
-      const placing = customers.map(async (sagas) => {
-        for (const { order, ...start } of sagas) await shop.place(order, start);
-      });
-      await Promise.all(placing);
-      shop.isBroken = false;
-      const paid = [...shop.effectsOf('pay')];
-      for (const accept of [accepted, ['key', 'lock', ...Object.values(LASTING_STEPS)]]) {
-        shop.service.calls.length = 0;
-        const job = await shop.rerun(name, accept);
-        expect(violationsOf(shop, customers.flat(), paid, accept, job)).toEqual([]);
-        expect(job.state).toBe('finished');
-        paid.push(...shop.effectsOf('pay'));
-      }
-      expect(paid).toHaveLength(CUSTOMERS * ORDERS_PER_CUSTOMER);
-    },
-    600_000,
-  );
+  ])(title, keepsPromises, 600_000);
 });

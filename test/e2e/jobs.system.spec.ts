@@ -3,7 +3,7 @@ import { openTransactionStore } from '@assent/store';
 import { v7 as uuidv7 } from 'uuid';
 import { type Job, JobTable } from '../../apps/coordinator/src/admin/jobs/job-table.js';
 import { anAudit } from '../contract/support/rows.js';
-import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
+import { coordinatorServer, describeOn, inMatrix, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CoordinatorProcess } from './support/coordinator-process.js';
@@ -177,8 +177,11 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'a job', (dbms) => 
   });
 });
 
-describeOn(coordinatorServer, 'a job of a thousand transactions whose coordinator is killed while it runs', () => {
-  it('is continued by the next node, and each transaction is handled once', async () => {
+/** Both sizes exceed a page of 200. The smaller job is slower, so that it still runs when the kill comes. */
+const large = runsAllDatabases ? { count: 1_000, perSecond: 1_000, killedAfter: 200 } : { count: 250, perSecond: 50, killedAfter: 20 };
+
+describeOn(coordinatorServer, 'a job of hundreds of transactions whose coordinator is killed while it runs', () => {
+  itAgainInMatrix('is continued by the next node, and each transaction is handled once', async () => {
     const ground = await Ground.onServer();
     const port = await freePort();
     const environment = { ...ground.environment, ASSENT_LOG_LEVEL: 'silent', ASSENT_LEASE_MS: '2000' };
@@ -186,25 +189,25 @@ describeOn(coordinatorServer, 'a job of a thousand transactions whose coordinato
     await first.ready();
     // The deadline must not end them while a slow machine works through them.
     expect((await first.post('/v1/policies', { name: 'slow', reason: 'tests', deadlineMs: 3_600_000 })).status).toBe(201);
-    const gids = await rest(first, 'thousand', 1_000, 'slow');
-    const query = { name: 'thousand' };
-    const { body } = await first.post('/v1/jobs', { action: 'pause', query, reason: 'a storm', perSecond: 1_000 });
+    const gids = await rest(first, 'hundreds', large.count, 'slow');
+    const query = { name: 'hundreds' };
+    const { body } = await first.post('/v1/jobs', { action: 'pause', query, reason: 'a storm', perSecond: large.perSecond });
     const id = String(body.id);
-    await until('some are done', async () => ((await countsOf(first, id)).done ?? 0) > 200);
+    await until('some are done', async () => ((await countsOf(first, id)).done ?? 0) > large.killedAfter);
     first.signal('SIGKILL');
     await first.ended;
     const second = CoordinatorProcess.spawn(ground.folder, port, environment);
     await second.ready();
     expect((await countsOf(second, id)).pending).toBeGreaterThan(0);
     await until('it has finished', async () => (await stateOf(second, id)) === 'finished', { withinMs: 240_000 });
-    expect(await countsOf(second, id)).toMatchObject({ pending: 0, done: 1_000, repeated: 0, failed: 0 });
+    expect(await countsOf(second, id)).toMatchObject({ pending: 0, done: large.count, repeated: 0, failed: 0 });
     const ends = new Map<string, number>();
     for (const gid of gids) {
       const { body: shown } = await second.get(`/v1/transactions/${gid}?include=audit`);
       const end = `version ${shown.version}, paused ${shown.paused}, audited ${(shown.audit as unknown as unknown[]).length}`;
       ends.set(end, (ends.get(end) ?? 0) + 1);
     }
-    expect([...ends]).toEqual([['version 2, paused true, audited 1', 1_000]]);
+    expect([...ends]).toEqual([['version 2, paused true, audited 1', large.count]]);
     second.signal('SIGTERM');
     expect(await second.ended).toBe(0);
     await ground.clear();

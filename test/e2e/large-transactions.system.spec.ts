@@ -49,7 +49,8 @@ function twentyLargeSteps(server: TestServer): void {
   });
 }
 
-const servers = runsOnPostgres ? postgres : [mariadb, inMatrix(mysqlServer)];
+/** The small packet limit below reaches the limit of a row with far less data. */
+const servers = runsOnPostgres ? postgres : inMatrix(mariadb, mysqlServer);
 describeOn(servers, 'a saga of 20 steps that answer nearly 1 MB each', twentyLargeSteps);
 
 describeOn(runsOnPostgres ? [] : mariadb, 'a packet limit of 1 MiB', () => {

@@ -2,10 +2,10 @@
 import { type OpenDatabase, openOn, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
 import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
-import { itAgainInMatrix, itInMatrix, mariadb, postgres } from '../support/databases.js';
+import { itAgainInMatrix, itInMatrix, mariadb, postgres, runsAllDatabases } from '../support/databases.js';
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 
-const BRANCHES = 150;
+const BRANCHES = runsAllDatabases ? 150 : 50;
 const SEED = 1;
 
 interface Outcome {
@@ -115,7 +115,7 @@ describe('mixed calls', () => {
     expect(outcome.wrong).toEqual([]);
     expect(fixed(outcome)).toEqual(seen.sqlite);
   });
-  (postgresIsInstalled() ? it : it.skip)('have the same if PostgreSQL is killed in the middle', async () => {
+  (postgresIsInstalled() ? itAgainInMatrix : it.skip)('have the same if PostgreSQL is killed in the middle', async () => {
     let server: PostgresServer = await startPostgres({ settings: [] });
     const open: OpenDatabase = async (more = {}) => {
       const { options } = await openOn({

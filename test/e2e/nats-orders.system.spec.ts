@@ -12,17 +12,25 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { inventoryWith } from '../../apps/inventory/src/inventory.module.js';
 import { paymentWith } from '../../apps/payment/src/payment.module.js';
 import { AppProcess, shopVariables } from '../support/app-process.js';
-import { coordinatorServer, createTestDatabase, describeOn, mariadb, type TestDatabase } from '../support/databases.js';
+import {
+  coordinatorServer,
+  createTestDatabase,
+  describeOn,
+  itAgainInMatrix,
+  mariadb,
+  runsAllDatabases,
+  type TestDatabase,
+} from '../support/databases.js';
 import { describeOnNats, type NatsServer, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { EventCounter } from './support/event-counter.js';
 
-const ORDERS = Number(process.env.ASSENT_NATS_ORDERS ?? '240');
+const ORDERS = Number(process.env.ASSENT_NATS_ORDERS ?? (runsAllDatabases ? 240 : 96));
 const AT_ONCE = 24;
 const KILLS = 3;
-const STOCK = ORDERS;
+const STOCK = Math.max(ORDERS, 240);
 const WALLET = 1_000_000_000;
 const PRICE = 100;
 /** Fifteen minutes for the long run. */
@@ -174,7 +182,7 @@ function orders(): void {
     frozen: 0,
   });
 
-  it(
+  itAgainInMatrix(
     'have exact totals, with each event counted once, although the broker is killed three times',
     async () => {
       let kills = 0;
@@ -199,17 +207,18 @@ function orders(): void {
     WITHIN_MS,
   );
 
-  it(
-    'do not fail if one of two instances of each participant is killed',
+  itAgainInMatrix(
+    'do not fail if one of two instances of a participant is killed',
     async () => {
-      const seconds = [await spawnSecond('inventory'), await spawnSecond('payment')];
-      const ends = await placeAll(140, (ended) => {
-        if (ended === 40) for (const second of seconds) second.kill('SIGKILL');
+      const seconds = [await spawnSecond('payment'), ...(runsAllDatabases ? [await spawnSecond('inventory')] : [])];
+      const count = runsAllDatabases ? 140 : 70;
+      const ends = await placeAll(count, (ended) => {
+        if (ended === (count * 2) / 7) for (const second of seconds) second.kill('SIGKILL');
       });
-      expect(seconds.map(({ signalCode }) => signalCode)).toEqual(['SIGKILL', 'SIGKILL']);
+      expect(seconds.map(({ signalCode }) => signalCode)).toEqual(seconds.map(() => 'SIGKILL'));
       const committed = ends.filter((end) => end === 'committed').length;
       // Every seventh order asks for what is not there; nothing else fails.
-      expect(committed).toBe(120);
+      expect(committed).toBe((count * 6) / 7);
       expect(await totals()).toEqual(expectedAfter(committed));
     },
     WITHIN_MS,

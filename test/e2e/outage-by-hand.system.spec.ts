@@ -1,12 +1,13 @@
 /** An outage as an operator sees it who has nothing but HTTP: the cause in two calls, one job after the repair, and what became of each order. */
 import { v7 as uuidv7 } from 'uuid';
-import { coordinatorServer, describeOn } from '../support/databases.js';
+import { coordinatorServer, describeOn, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { until } from '../support/until.js';
 import type { TestCoordinator } from './support/coordinators.js';
 import { Ground } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 
-const ORDERS = 500;
+/** More than a job's page of 200. */
+const ORDERS = runsAllDatabases ? 500 : 210;
 
 interface Found {
   readonly items: readonly { readonly gid: string }[];
@@ -23,7 +24,7 @@ interface ItemPage {
   readonly next: number | null;
 }
 
-describeOn(coordinatorServer, 'a participant that is down while 500 orders wait', () => {
+describeOn(coordinatorServer, `a participant that is down while ${ORDERS} orders wait`, () => {
   let ground: Ground;
   let bank: ScriptedParticipant;
   let assent: TestCoordinator;
@@ -48,7 +49,7 @@ describeOn(coordinatorServer, 'a participant that is down while 500 orders wait'
     await ground.clear();
   });
 
-  it('is found in two calls: the blocking participant with its count, then the reason', async () => {
+  itAgainInMatrix('is found in two calls: the blocking participant with its count, then the reason', async () => {
     const { counts, items } = await find('attention=any&limit=1');
     expect(counts.attention).toMatchObject([{ kind: 'waiting', participant: 'payment', code: 'breaker_open', count: ORDERS }]);
     const { body } = await assent.get('/v1/participants/payment');
@@ -66,7 +67,7 @@ describeOn(coordinatorServer, 'a participant that is down while 500 orders wait'
     expect(sample[0]).toMatchObject({ legal: false, why: { code: 'not_parked', detail: why } });
   });
 
-  it('is retried for all transactions by one job after the repair, with each result', async () => {
+  itAgainInMatrix('is retried for all transactions by one job after the repair, with each result', async () => {
     const query = { attention: 'any', participant: 'payment' };
     const { body } = await assent.post('/v1/jobs', { action: 'retry', query, reason: 'the bank is back', perSecond: 1_000 });
     const job = `/v1/jobs/${String(body.id)}`;

@@ -1,6 +1,6 @@
 /** Participants that fail, hang, are paused and come back: what is sent to them, what an operator sees and orders, and that nobody else is slowed down. */
 import { randomUUID } from 'node:crypto';
-import { coordinatorServer, describeOn } from '../support/databases.js';
+import { coordinatorServer, describeOn, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { type ScriptedAnswer, ScriptedParticipant } from './support/scripted-participant.js';
@@ -117,12 +117,12 @@ describe('A failing participant', () => {
     expect(payment.calls.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1, 1]);
   });
 
-  it('is identified as the cause in one call, and its waiting calls can be expedited', async () => {
+  itAgainInMatrix('is identified as the cause in one call, and its waiting calls can be expedited', async () => {
     await start();
     answer = { status: 503, headers: { 'retry-after': '250' } };
-    const gids = ids(500);
+    const gids = ids(runsAllDatabases ? 500 : 100);
     await Promise.all(gids.map((gid) => node.post('/v1/transactions', charge(gid))));
-    await until('all wait', async () => (await shown()).waiting.some(({ kind, count }) => kind === 'retrying' && count === 500));
+    await until('all wait', async () => (await shown()).waiting.some(({ kind, count }) => kind === 'retrying' && count === gids.length));
     const { items } = (await node.get('/v1/participants')).body as unknown as {
       readonly items: readonly (Shown & { readonly name: string })[];
     };
@@ -134,7 +134,7 @@ describe('A failing participant', () => {
     expect((await node.post('/v1/participants/payment/wake', { reason: 'it is back' })).status).toBe(200);
     // Without the command they would wait for 250 seconds.
     await until('all are committed', () => areFinal(gids));
-    expect(payment.calls.filter(({ attempt }) => attempt === 2)).toHaveLength(500);
+    expect(payment.calls.filter(({ attempt }) => attempt === 2)).toHaveLength(gids.length);
   });
 
   it('does not slow other transactions, even if it never responds', async () => {

@@ -10,7 +10,7 @@ import { openTransactionStore } from '@assent/store';
 import pg from 'pg';
 import { certificate, renewedCertificate } from '../support/certificate.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { describeOn, itInMatrix, mariadb, postgres } from '../support/databases.js';
+import { describeOn, itInMatrix, mariadb, postgres, type TestServer } from '../support/databases.js';
 import { RentedDatabase } from '../support/rented-database.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
@@ -49,7 +49,7 @@ async function untilWorking(node: TestCoordinator): Promise<void> {
   await until('the node reads', async () => (await node.get('/v1/transactions')).status === 200);
 }
 
-function passwords(): void {
+function passwords(type: TestServer['type']): void {
   it('follows a rotation without a restart, also in its commands, and shows no password', async () => {
     const node = await startNode();
     await database.rotatePassword();
@@ -76,7 +76,8 @@ function passwords(): void {
     }
   });
 
-  it("asks an application's function for the password, and survives its failure", async () => {
+  // On PostgreSQL, the coordinators that are embedded beside a pool use a password function too.
+  (type === 'postgres' ? itInMatrix : it)("asks an application's function for the password, and survives its failure", async () => {
     const instances = new Instances(folder);
     stops.push(() => instances.stopAll());
     const password = jest.fn(() => Promise.resolve(database.password)).mockRejectedValueOnce(new Error('the vault is sealed'));
@@ -151,35 +152,41 @@ function connectorSocket(): Socket {
   return Object.assign(socket, { connect: () => socket });
 }
 
+async function embedsBesidePool(_title: string, options: pg.PoolConfig): Promise<void> {
+  const address = { host: 'localhost', port: database.server.port, user: 'tenant', database: 'rented' };
+  const pool = new pg.Pool({ ...address, password: () => database.password, ...options }).on('error', () => undefined);
+  const logger = { info: jest.fn(), warn: jest.fn(), error: jest.fn() };
+  const shop = createParticipant({
+    name: 'shop',
+    database: poolDatabase(guardPool(pool)),
+    createTables: true,
+    coordinator: { variables: variablesIn(folder) },
+    logger,
+  });
+  stops.push(() => shop.stop().then(() => pool.end()));
+  const echo = shop.saga('echo', {}, () => Promise.resolve('x'.repeat(50_000)));
+  await shop.start();
+  await database.rotatePassword();
+  await database.cutConnections();
+  const { result } = await echo.run({}, { timeoutMs: 120_000 });
+  expect(result).toHaveLength(50_000);
+  const sessions = await queryOnce(
+    database.adminUrl,
+    "SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = 'assent'",
+  );
+  expect(sessions).toEqual([{ ssl: options.ssl !== undefined }]);
+}
+
 function postgresServer(): void {
+  const besidePool = 'is embedded beside a pool with a password function and %s';
   it.each<[string, pg.PoolConfig]>([
-    ['a private authority', { ssl: { ca: Buffer.from(certificate) } }],
     ['TLS options with code', { ssl: { secureContext: createSecureContext({ ca: certificate }), checkServerIdentity: () => undefined } }],
     ["a connector's stream", { stream: connectorSocket, host: folder.path }],
-  ])('is embedded beside a pool with a password function and %s', async (_, options) => {
-    const address = { host: 'localhost', port: database.server.port, user: 'tenant', database: 'rented' };
-    const pool = new pg.Pool({ ...address, password: () => database.password, ...options }).on('error', () => undefined);
-    const logger = { info: jest.fn(), warn: jest.fn(), error: jest.fn() };
-    const shop = createParticipant({
-      name: 'shop',
-      database: poolDatabase(guardPool(pool)),
-      createTables: true,
-      coordinator: { variables: variablesIn(folder) },
-      logger,
-    });
-    stops.push(() => shop.stop().then(() => pool.end()));
-    const echo = shop.saga('echo', {}, () => Promise.resolve('x'.repeat(50_000)));
-    await shop.start();
-    await database.rotatePassword();
-    await database.cutConnections();
-    const { result } = await echo.run({}, { timeoutMs: 120_000 });
-    expect(result).toHaveLength(50_000);
-    const sessions = await queryOnce(
-      database.adminUrl,
-      "SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = 'assent'",
-    );
-    expect(sessions).toEqual([{ ssl: options.ssl !== undefined }]);
-  });
+  ])(besidePool, embedsBesidePool);
+  itInMatrix.each<[string, pg.PoolConfig]>([['a private authority', { ssl: { ca: Buffer.from(certificate) } }]])(
+    besidePool,
+    embedsBesidePool,
+  );
 
   it('accepts fsync=off only on Neon', async () => {
     const elsewhere = await runCommand(access(), 'doctor');
@@ -195,7 +202,7 @@ describeOn([mariadb, postgres], 'a coordinator on a rented database', ({ type })
     database = await RentedDatabase.start(type);
   });
   afterAll(() => database.stop());
-  passwords();
+  passwords(type);
   limits();
   if (type === 'postgres') postgresServer();
   else mysqlServer();

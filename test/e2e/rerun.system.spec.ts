@@ -1,13 +1,13 @@
 /** Repair after a bad deployment through a whole coordinator: finding the sagas that a bug has aborted, and running each of them once more. */
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
+import { coordinatorServer, describeOn, inMatrix, itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { send, type TestCoordinator } from './support/coordinators.js';
 import { coordinatorSqlite, groundOn } from './support/databases.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
 
-const ORDERS = Number(process.env.RERUN_ORDERS ?? 40);
+const ORDERS = Number(process.env.RERUN_ORDERS ?? (runsAllDatabases ? 40 : 20));
 const roles = { root: 'admin', ada: 'operator', order: 'service' } as const;
 const keys = { root: makeApiKey(), ada: makeApiKey(), order: makeApiKey() };
 type Who = keyof typeof keys;
@@ -57,7 +57,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Rerunning aborted 
     return get(path);
   }
 
-  it('charges each order once although two jobs run at the same time, and leaves the rejected ones alone', async () => {
+  itAgainInMatrix('charges each order once although two jobs run at the same time, and leaves the rejected ones alone', async () => {
     const orders = Array.from({ length: ORDERS }, (_, index) => `order-${index}`);
     for (let from = 0; from < ORDERS; from += 20) await Promise.all(orders.slice(from, from + 20).map((key) => place('checkout', key)));
     for (const [key, gid] of [['order-0', 'placed-twice'], ['poor'], ['erased']]) await place('checkout', key!, gid);

@@ -1,9 +1,11 @@
 /** A rolling deployment of a service whose saga is a function: two instances, of which one runs the next version of it (docs/guides/code-sagas.md#change-the-code-while-sagas-are-running-versioning). */
+
 import { randomUUID } from 'node:crypto';
 import { Saga, type SagaContext } from '@assent/participant';
 import { Injectable, type Provider } from '@nestjs/common';
 import { openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { KEY, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
+import { itInMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
 import { announce, announcementOf } from './support/announcer.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
@@ -115,14 +117,7 @@ describe('During a rolling deployment', () => {
   /** What was done for a transaction; after a restart a call may come again. */
   const doneFor = (gid: string) => [...new Set(participant.heard(gid))].sort().join(', ');
 
-  it.each([
-    [
-      'one step more',
-      ['inventory.deduct action, payment.charge action', 'inventory.deduct action, mail.thank action, payment.charge action'],
-    ],
-    ['another order of the steps', ['inventory.deduct action, payment.charge action']],
-    ['another choice', ['inventory.deduct action, payment.charge action', 'inventory.deduct action, payment.invoice action']],
-  ] as const)('to a version with %s, all sagas commit by one version, although everything restarts', async (change, allowed) => {
+  async function commitsByOneVersion(change: keyof typeof next, allowed: readonly string[]): Promise<void> {
     const beginSome = () => Promise.all(Array.from({ length: 8 }, () => begin('busy')));
     const gids = await beginSome();
     await deploy('2.0.0', next[change]);
@@ -133,8 +128,16 @@ describe('During a rolling deployment', () => {
     await remove('1.0.0');
     await deploy('1.0.0', current);
     for (const gid of gids) await untilStatus(gid, 'committed');
-    expect(gids.map(doneFor).filter((done) => !(allowed as readonly string[]).includes(done))).toEqual([]);
-  });
+    expect(gids.map(doneFor).filter((done) => !allowed.includes(done))).toEqual([]);
+  }
+
+  const restarts = 'to a version with %s, all sagas commit by one version, although everything restarts';
+  const charged = 'inventory.deduct action, payment.charge action';
+  it.each([['another choice', [charged, 'inventory.deduct action, payment.invoice action']]] as const)(restarts, commitsByOneVersion);
+  itInMatrix.each([
+    ['one step more', [charged, 'inventory.deduct action, mail.thank action, payment.charge action']],
+    ['another order of the steps', [charged]],
+  ] as const)(restarts, commitsByOneVersion);
 
   /** A saga that was charged by the earlier version, and continues when only the next one is left. */
   const chargedBefore = async (code: Code) => {

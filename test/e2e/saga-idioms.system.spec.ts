@@ -193,9 +193,6 @@ describe('On a coordinator, a saga function', () => {
     expect(rejection?.code).toBe('handler_invalid');
   });
 
-  itInMatrix('gets the result of an inline step that has outlasted its call', expectLateResult);
-  it('delays the retry of an inline step that asks for it', expectRequestedDelay);
-
   it('may write to the database in an inline step', async () => {
     const write = () => shop.service.transactions.run((manager) => manager.query('DELETE FROM seat')).then(() => 'written');
     expect((await deploy((saga) => saga.run('write', write, { undo: 'none' })).run(final)).result).toBe('written');

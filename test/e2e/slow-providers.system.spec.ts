@@ -3,10 +3,13 @@ import { type OpenedDatabase, openOn } from '../../libs/participant/test/support
 import { endsOf, place, times } from '../propagation/support/card-orders.js';
 import { CardProvider } from '../propagation/support/card-provider.js';
 import { type PaymentService, startPaymentService } from '../propagation/support/payment-service.js';
-import { describeOn, postgres } from '../support/databases.js';
+import { describeOn, itAgainInMatrix, postgres, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
+
+/** More than the 64 calls that a participant gets at once. */
+const HELD = runsAllDatabases ? 100 : 70;
 
 describeOn(postgres, 'a payment service', (server) => {
   const provider = new CardProvider();
@@ -63,9 +66,9 @@ describeOn(postgres, 'a payment service', (server) => {
     for (const gid of gids) expect(await service.paymentsOf(gid)).toEqual(rows);
   });
 
-  it('commits ordinary orders while the provider holds 100 payments, and then those', async () => {
+  itAgainInMatrix(`commits ordinary orders while the provider holds ${HELD} payments, and then those`, async () => {
     provider.hold();
-    const gids = await times(100, () => place(service, ['card']));
+    const gids = await times(HELD, () => place(service, ['card']));
     await provider.untilReached(gids);
     await service.untilPolled(gids.at(-1)!);
     await expectOrdinaryOrdersToCommit();
