@@ -8,6 +8,7 @@ import { SharedRequests } from '../../libs/client/src/http/shared-requests.js';
 import { Places } from '../../libs/engine/test/places.js';
 import { branch, initiatorTcc, saga } from '../../libs/engine/test/requests.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test/troubled-world.js';
+import { itInMatrix } from '../support/databases.js';
 
 /** What a call costs besides its handler's pause. */
 const COMMIT_MS = 3;
@@ -91,14 +92,8 @@ it('holds no customer of a service that never answers for more than ten seconds'
 });
 
 describe.each(['tcc', 'saga'])('a burst as %s', (pattern) => {
-  it.each([
-    [1, 1, 3_300],
-    [40, 40, 200],
-    [100, 100, 200],
-    [150, 150, 80],
-    [220, 600, 80],
-    [200, 600, 92],
-  ])('commits at least %i of %i orders that each hold one row for %i ms', async (least, count, holdMs) => {
+  const title = 'commits at least %i of %i orders that each hold one row for %i ms';
+  const test = async (least: number, count: number, holdMs: number) => {
     const world = aTroubledWorld();
     serveInTurn(world, holdMs);
     const { engine } = await world.start('a');
@@ -108,5 +103,14 @@ describe.each(['tcc', 'saga'])('a burst as %s', (pattern) => {
     await world.clock.advance(DEADLINE_MS);
     await world.clock.settled(orders);
     expect(gids.filter((gid) => world.statusOf(gid)?.startsWith('commit')).length).toBeGreaterThanOrEqual(least);
-  });
+  };
+
+  it.each([
+    [1, 1, 3_300],
+    [40, 40, 200],
+    [100, 100, 200],
+    [150, 150, 80],
+    [220, 600, 80],
+  ])(title, test);
+  itInMatrix.each([[200, 600, 92]])(title, test);
 });

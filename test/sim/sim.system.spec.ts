@@ -19,7 +19,8 @@ import { commandFor, shrink } from './shrink.js';
 import { Totals } from './totals.js';
 import { LOCAL_COMMIT_SEEDS, TRY_SEEDS, trafficOf } from './traffic.js';
 
-const SEEDS = 200;
+const SEEDS = 80;
+const SEEDS_IN_MATRIX = 200;
 
 /** The simulator's SQLite backend needs this driver. */
 const itOnSqlite = defaultSqliteDriver === 'better-sqlite3' ? it : it.skip;
@@ -58,6 +59,16 @@ function brokenIn(report: Report): readonly string[] {
 describe('a simulated installation', () => {
   const totals = new Totals();
 
+  /** Continues the campaign with the seeds of the matrix, or those with this traffic, until something rare has happened. */
+  async function goOnUntil(hasHappened: () => boolean, traffic?: WorldOptions['traffic']): Promise<void> {
+    for (let seed = SEEDS + 1; seed <= SEEDS_IN_MATRIX && !hasHappened(); seed += 1) {
+      if (traffic !== undefined && trafficOf(seed) !== traffic) continue;
+      const report = await runSeed(world(seed, { openBackend: openMemory }));
+      totals.add(report, 'maps');
+      expect(brokenIn(report)).toEqual([]);
+    }
+  }
+
   it(`keeps every promise in ${SEEDS} lives full of faults`, async () => {
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const report = await runSeed(world(seed));
@@ -89,7 +100,8 @@ describe('a simulated installation', () => {
     expect(reached).toBeGreaterThan(0);
   });
 
-  it('has called saga functions before the first write, also for repeated starts', () => {
+  it('has called saga functions before the first write, also for repeated starts', async () => {
+    await goOnUntil(() => !totals.unreached.includes('needless first call'), 'waited');
     for (const mark of ['function called first', 'needless first call']) expect(totals.reached.get(mark)).toBeGreaterThan(0);
   });
 
@@ -99,7 +111,7 @@ describe('a simulated installation', () => {
 
   it('confirms or cancels each try of a saga as that saga was decided, before it goes on', async () => {
     const unreached = () => totals.unreached.filter((mark) => /^(try|tries|went on) /.test(mark));
-    for (let seed = TRY_SEEDS + 1; seed <= TRY_SEEDS + (unreached().length === 0 ? 15 : 60); seed += 1) {
+    for (let seed = TRY_SEEDS + 1; seed <= TRY_SEEDS + (unreached().length === 0 ? 8 : 60); seed += 1) {
       const report = await runSeed(world(seed, { openBackend: openMemory }));
       totals.add(report, 'maps');
       expect(brokenIn(report)).toEqual([]);
@@ -108,16 +120,27 @@ describe('a simulated installation', () => {
   });
 
   it("commits an initiator's rows if and only if its branches are confirmed", async () => {
-    for (let seed = LOCAL_COMMIT_SEEDS + 1; seed <= LOCAL_COMMIT_SEEDS + 30; seed += 1) {
+    const unreached = () => totals.unreached.filter((mark) => mark.startsWith('local commit'));
+    for (let seed = LOCAL_COMMIT_SEEDS + 1; seed <= LOCAL_COMMIT_SEEDS + (unreached().length === 0 ? 10 : 30); seed += 1) {
       const report = await runSeed(world(seed, { openBackend: openMemory }));
       totals.add(report, 'maps');
       expect(brokenIn(report)).toEqual([]);
     }
-    expect(totals.unreached.filter((mark) => mark.startsWith('local commit'))).toEqual([]);
+    expect(unreached()).toEqual([]);
   });
 
-  it('has injected every class of faults, and reached nearly every mark', () => {
-    expect(faultNames.filter((name) => totals.injected.get(name) === 0)).toEqual([]);
+  itInMatrix.each([
+    ['full of faults', SEEDS + 1, SEEDS_IN_MATRIX],
+    ['with tries', TRY_SEEDS + 9, TRY_SEEDS + 30],
+    ['with local commits', LOCAL_COMMIT_SEEDS + 11, LOCAL_COMMIT_SEEDS + 30],
+  ])('keeps every promise in further lives %s', async (_kind, first, last) => {
+    for (let seed = first; seed <= last; seed += 1) expect(brokenIn(await runSeed(world(seed)))).toEqual([]);
+  });
+
+  it('has injected every class of faults, and reached nearly every mark', async () => {
+    const neverInjected = () => faultNames.filter((name) => totals.injected.get(name) === 0);
+    await goOnUntil(() => neverInjected().length === 0);
+    expect(neverInjected()).toEqual([]);
     expect(totals.unreached.length).toBeLessThan(Object.keys(marks).length / 5);
   });
 
@@ -163,7 +186,7 @@ describe('a simulated installation', () => {
 });
 
 async function firstFailing(openBackend: OpenBackend): Promise<{ readonly options: WorldOptions; readonly report: Report }> {
-  for (let seed = 1; seed <= SEEDS * 5; seed += 1) {
+  for (let seed = 1; seed <= 1_000; seed += 1) {
     const options = world(seed, { openBackend });
     const report = await runSeed(options);
     if (report.findings.length > 0) return { options, report };

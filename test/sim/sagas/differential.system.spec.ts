@@ -1,18 +1,25 @@
 /** A small campaign of generated saga programs; `npm run sim` runs a large one. */
 import { answerNext } from '@assent/client';
+import { itAgainInMatrix, runsAllDatabases } from '../../support/databases.js';
 import { Differential } from './differential.js';
 import { releasedLibrary } from './shop.js';
 
-it('runs 200 generated programs like plain JavaScript', async () => {
-  const differential = new Differential(answerNext);
-  for (let seed = 1; seed <= 200; seed += 1) await differential.check(seed);
-  expect(differential.failures).toEqual([]);
-  expect(differential.counts['committed like the reference']).toBeGreaterThan(100);
-  expect(differential.continuations).toBeGreaterThan(100);
-  expect(Object.keys(differential.counts)).toEqual(
-    expect.arrayContaining(['committed like the reference, with crashes', 'ended like the released library', 'reported a change']),
-  );
-}, 300_000);
+const PROGRAMS = runsAllDatabases ? 200 : 80;
+
+itAgainInMatrix(
+  `runs ${PROGRAMS} generated programs like plain JavaScript`,
+  async () => {
+    const differential = new Differential(answerNext);
+    for (let seed = 1; seed <= PROGRAMS; seed += 1) await differential.check(seed);
+    expect(differential.failures).toEqual([]);
+    expect(differential.counts['committed like the reference']).toBeGreaterThan(PROGRAMS / 2);
+    expect(differential.continuations).toBeGreaterThan(PROGRAMS / 2);
+    expect(Object.keys(differential.counts)).toEqual(
+      expect.arrayContaining(['committed like the reference, with crashes', 'ended like the released library', 'reported a change']),
+    );
+  },
+  300_000,
+);
 
 it.each([
   ['a loser that goes on after the return', 410, 'FAILED to stop a loser after the return'],

@@ -1,5 +1,6 @@
 /** Remembering the entries of a long transaction changes neither its rows nor its calls. */
 import { deepStrictEqual } from 'node:assert';
+import { describeAgainInMatrix, runsAllDatabases } from '../../../../test/support/databases.js';
 import { type Driven, saga } from '../../test/driven.js';
 import { KINDS, LongRun } from '../../test/long-runs.js';
 import { referenceImageOf, referenceSegmented, unseen } from '../../test/reference-encoder.js';
@@ -19,7 +20,7 @@ import {
 import { isHistoryTooLarge } from '../step/history.js';
 
 /** Set `ASSENT_TEST_SEEDS` for a longer search. */
-const SEEDS = Array.from({ length: Number(process.env.ASSENT_TEST_SEEDS ?? 3) }, (_, at) => 1_000_003 * (at + 1));
+const SEEDS = Array.from({ length: Number(process.env.ASSENT_TEST_SEEDS ?? (runsAllDatabases ? 3 : 1)) }, (_, at) => 1_000_003 * (at + 1));
 
 /** A change in place would go unnoticed by what is remembered. On a frozen state, it throws. */
 function freeze(value: unknown): void {
@@ -44,7 +45,7 @@ function bodiesOf(tx: Transaction): readonly string[] {
   return [historyOf(tx), ...planFor(tx, tx, Number.MAX_SAFE_INTEGER).invokes.map(({ payload }) => payload)];
 }
 
-describe.each(KINDS)('a generated %s', (kind) => {
+describeAgainInMatrix.each(KINDS)('a generated %s', (kind) => {
   it.each(SEEDS)('has the rows of the reference encoder, and the calls of a node that remembers nothing (seed %i)', (seed) => {
     const run = new LongRun(kind, seed);
     let stored: readonly StoredText[] = [];

@@ -1,7 +1,7 @@
 /** Generated programs that act on each signal, reserve or make a mistake, and the programs of the other invariants beside version 0.4.0. */
 
 import { performance } from 'node:perf_hooks';
-import { itInMatrix } from '../../../support/databases.js';
+import { itAgainInMatrix, itInMatrix, runsAllDatabases } from '../../../support/databases.js';
 import { Books } from './books.js';
 import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { checkEffects } from './effects.js';
@@ -9,7 +9,9 @@ import { Invariants } from './invariants.js';
 import { checkTries } from './tries.js';
 
 const RELEASE = '30150dad';
-const seeds = Array.from({ length: 40 }, (_, index) => index + 1);
+/** The share of the programs that this run tries. The expected counts shrink with it. */
+const SHARE = runsAllDatabases ? 1 : 0.5;
+const seeds = Array.from({ length: 40 * SHARE }, (_, index) => index + 1);
 const describeWithRelease = hasRelease(RELEASE) ? describe : describe.skip;
 
 let released: Build | undefined;
@@ -24,29 +26,29 @@ async function effectsOn(build: Build): Promise<Invariants> {
   return totals;
 }
 
-it('gives every signal its effect, unless the simplest test of the program has warned', async () => {
+itAgainInMatrix('gives every signal its effect, unless the simplest test of the program has warned', async () => {
   const { violations, counts } = await effectsOn(currentBuild);
   expect(violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
-  expect(counts['effects: wrong, with a warning']).toBeGreaterThan(5);
-  expect(counts['effects: right, without a warning']).toBeGreaterThan(5);
+  expect(counts['effects: wrong, with a warning']).toBeGreaterThan(5 * SHARE);
+  expect(counts['effects: right, without a warning']).toBeGreaterThan(5 * SHARE);
 });
 
-it('gives the same result after a mistake has parked the saga and has been corrected', async () => {
+itAgainInMatrix('gives the same result after a mistake has parked the saga and has been corrected', async () => {
   const totals = new Invariants(currentBuild, released);
   for (const seed of seeds) await totals.checkSlip(seed);
   expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
   expect(Object.keys(totals.counts).filter((verdict) => verdict.startsWith('slip: parked'))).toHaveLength(3);
 });
 
-it('confirms or cancels each try as its saga decides, through errors, crashes and downgrades', async () => {
+itAgainInMatrix('confirms or cancels each try as its saga decides, through errors, crashes and downgrades', async () => {
   const totals = new Invariants(currentBuild, undefined);
-  for (const seed of seeds.slice(0, 20)) await checkTries(totals, seed, released);
+  for (const seed of seeds.slice(0, 20 * SHARE)) await checkTries(totals, seed, released);
   const { violations, counts } = totals;
   expect(violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
-  expect(counts['tries: confirmed']).toBeGreaterThan(50);
-  expect(counts['tries: cancelled']).toBeGreaterThan(2);
-  expect(counts['tries: the same result as with steps']).toBeGreaterThan(30);
-  expect(counts['tries: left alone by an older node'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : 10);
+  expect(counts['tries: confirmed']).toBeGreaterThan(50 * SHARE);
+  expect(counts['tries: cancelled']).toBeGreaterThan(2 * SHARE);
+  expect(counts['tries: the same result as with steps']).toBeGreaterThan(30 * SHARE);
+  expect(counts['tries: left alone by an older node'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : 10 * SHARE);
 });
 
 it('lets a successor of the coordinator send its due calls in a tick in which signals arrive', async () => {
@@ -78,10 +80,10 @@ describeWithRelease('version 0.4.0', () => {
     expect(counts['effects: wrong, without a warning']).toBeGreaterThan(5);
   });
 
-  it('gives the same results in any mixture with the current coordinators and services', async () => {
+  itAgainInMatrix('gives the same results in any mixture with the current coordinators and services', async () => {
     const totals = new Invariants(currentBuild, released);
     for (const seed of seeds) await totals.check(seed + 200);
     expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
-    expect(totals.counts['release: the same result']).toBeGreaterThan(15);
+    expect(totals.counts['release: the same result']).toBeGreaterThan(15 * SHARE);
   });
 });

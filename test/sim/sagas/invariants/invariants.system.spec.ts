@@ -1,9 +1,12 @@
 /** A small campaign of generated saga programs on the real engine; `npm run sim` runs a large one. */
+import { itAgainInMatrix, runsAllDatabases } from '../../../support/databases.js';
 import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { Invariants } from './invariants.js';
 
 /** Seeds beyond the first hundred that show a planted bug, or a fault that has been repaired. A change of the generator outdates them. */
 const RARE_SEEDS = [117, 137, 343, 352, 430, 479, 527, 630, 995, 1252, 8626];
+
+const SEEDS = runsAllDatabases ? 100 : 30;
 
 const describeWithRelease = hasRelease() ? describe : describe.skip;
 let released: Build | undefined;
@@ -18,12 +21,12 @@ async function check(build: Build, seeds: readonly number[]): Promise<Invariants
   return invariants;
 }
 
-it('holds the invariants on 111 generated programs', async () => {
-  const { violations, counts } = await check(currentBuild, [...Array.from({ length: 100 }, (_, index) => index + 1), ...RARE_SEEDS]);
+itAgainInMatrix(`holds the invariants on ${SEEDS + RARE_SEEDS.length} generated programs`, async () => {
+  const { violations, counts } = await check(currentBuild, [...Array.from({ length: SEEDS }, (_, index) => index + 1), ...RARE_SEEDS]);
   expect(violations).toEqual([]);
-  expect(counts['error: the same result']).toBeGreaterThan(50);
-  expect(counts['outage: the same result']).toBeGreaterThan(20);
-  expect(counts['release: the same result'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : 50);
+  expect(counts['error: the same result']).toBeGreaterThan(SEEDS / 2);
+  expect(counts['outage: the same result']).toBeGreaterThan(SEEDS / 5);
+  expect(counts['release: the same result'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : SEEDS / 2);
   expect(Object.keys(counts)).toEqual(
     expect.arrayContaining([
       'signals: wrong, with a warning',
