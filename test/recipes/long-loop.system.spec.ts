@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { SagaContext } from 'assent/participant';
 import { playSaga, refuses } from 'assent/testing';
+import { describeAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 
 async function reserveAll({ skus }: { skus: string[] }, saga: SagaContext) {
   for (let at = 0; at < skus.length; at += 100) {
@@ -16,7 +17,9 @@ async function reservePart({ skus }: { skus: string[] }, saga: SagaContext) {
 }
 
 const WITHIN_MS = 120_000;
-const skus = Array.from({ length: 500 }, (_, index) => `sku-${index}`);
+/** Both are more than the 200 entries of one saga. */
+const ITEMS = runsAllDatabases ? 500 : 210;
+const skus = Array.from({ length: ITEMS }, (_, index) => `sku-${index}`);
 const options = { policy: 'patient', strict: true, children: { 'order.reservePart': reservePart } };
 
 const warnings = jest.spyOn(process, 'emitWarning').mockReturnValue();
@@ -29,7 +32,7 @@ async function play(soldOut?: string) {
   return { deducted, ...(await playSaga(reserveAll, { skus }, { 'inventory.deduct': deduct }, options)) };
 }
 
-describe('a loop over 500 items in child sagas of 100', () => {
+describeAgainInMatrix(`a loop over ${ITEMS} items in child sagas of 100`, () => {
   it('handles each item once and in order', async () => {
     const { status, deducted } = await play();
     expect(status).toBe('committed');

@@ -6,7 +6,7 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import { Test } from '@nestjs/testing';
 import { COORDINATOR, createSqliteDatabase, FakeCoordinator, type TemporaryDatabase, TestCoordinator } from 'assent/testing';
 import { DataSource } from 'typeorm';
-import { describeInMatrix, describeOn, mysqlServer } from '../../../test/support/databases.js';
+import { describeInMatrix, describeOn, itInMatrix, mysqlServer } from '../../../test/support/databases.js';
 import { freePortsInARow } from '../../../test/support/ports.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { inventoryWith } from '../../inventory/src/inventory.module.js';
@@ -64,9 +64,9 @@ function theCheckout(openDatabase: () => Promise<TemporaryDatabase>, modes: read
     for (const database of databases) await database.drop();
   });
 
-  // Bob cannot pay, so the compensations get faults in his runs.
+  // Bob cannot pay, so the compensations get faults in his runs. Outside the matrix, one mode stands for all.
   describe.each(['ann', 'bob'])('for %s', (account) => {
-    it.each(modes)('moves goods and money together, or not at all (%s)', async (mode) => {
+    const test = async (mode: string) => {
       const outcomes = new Set<string>();
       const body = { mode, account, lines: [{ sku: 'tea', quantity: 2 }] };
       await coordinator.underEveryFault({
@@ -82,7 +82,11 @@ function theCheckout(openDatabase: () => Promise<TemporaryDatabase>, modes: read
         },
       });
       expect([...outcomes]).toEqual(account === 'ann' ? ['committed', 'aborted'] : ['aborted']);
-    });
+    };
+    for (const mode of modes) {
+      const declare = account === 'ann' || mode === 'code' ? it : itInMatrix;
+      declare(`moves goods and money together, or not at all (${mode})`, () => test(mode));
+    }
   });
 }
 

@@ -1,5 +1,6 @@
 /** The order service with more orders than it admits. */
 import { aProblem, aTransaction, createSqliteDatabase, type ScriptedCoordinator } from 'assent/testing';
+import { itInMatrix } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { RunningOrders } from '../test/support/running-orders.js';
 import { MAX_IN_PROGRESS } from './orders/admission.js';
@@ -45,11 +46,14 @@ describe('the order service', () => {
     expect(await read('/metrics')).toContain('shop_orders_shed_total{service="order"} 1\n');
   });
 
-  it.each(['reset', 'silence'] as const)('accepts any number of orders while the coordinator is down (%s)', async (outage) => {
+  async function expectAllAccepted(outage: 'reset' | 'silence'): Promise<void> {
     // The wait is also the time limit for storing these orders, which a busy machine can exceed at its minimum of five seconds.
     await start(30_000);
     coordinator.willAnswerFromNowOn(outage);
     const answers = await placeMany(MAX_IN_PROGRESS + 20);
     expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([202]));
-  });
+  }
+
+  it('accepts any number of orders while the coordinator is down (silence)', () => expectAllAccepted('silence'));
+  itInMatrix('accepts any number of orders while the coordinator is down (reset)', () => expectAllAccepted('reset'));
 });

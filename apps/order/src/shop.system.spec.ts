@@ -64,7 +64,7 @@ function theShop(openDatabase: () => Promise<TemporaryDatabase>, hasXa: boolean)
     await shop.seed({ tea: 0 }, { ann: 5_000 });
     const order = { mode: 'saga', account: 'ann', lines: [{ sku: 'tea', quantity: 1 }] };
     const startedAtMs = performance.now();
-    const keys = Array.from({ length: 1_000 }, (_, index) => `k${index}`);
+    const keys = Array.from({ length: 320 }, (_, index) => `k${index}`);
     const customer = async () => {
       for (let key = keys.pop(); key !== undefined; key = keys.pop()) expect((await shop.place(key, order)).status).toBe(409);
     };

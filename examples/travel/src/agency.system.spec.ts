@@ -4,6 +4,7 @@ import type { DynamicModule, INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TestCoordinator } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { itInMatrix } from '../../../test/support/databases.js';
 import { AgencyController, agencyModule } from './agency.js';
 import { DAY_MS } from './contracts.js';
 import { MockPaymentProvider } from './providers.js';
@@ -57,10 +58,7 @@ async function available(): Promise<number[]> {
   return lists.flat().map((offer) => offer.available);
 }
 
-it.each([
-  ['visa', ['aborted', 'committed']],
-  ['bouncing', ['aborted']],
-])('books and charges a trip with the card %s completely or not at all', async (card, possible) => {
+async function expectAllOrNothing(card: string, possible: readonly string[]): Promise<void> {
   const seen = new Set<string>();
   await coordinator.underEveryFault({
     before: restore,
@@ -78,6 +76,20 @@ it.each([
   });
   expect(possible).toEqual(expect.arrayContaining([...seen]));
   expect(seen).toContain(possible.at(-1));
+}
+
+it('books and charges a trip with the card visa completely or not at all', () => expectAllOrNothing('visa', ['aborted', 'committed']));
+itInMatrix('books and charges a trip with the card bouncing completely or not at all', () => expectAllOrNothing('bouncing', ['aborted']));
+
+it('releases the seat and the room if the payment bounces', async () => {
+  await coordinator.reset();
+  await restore();
+  await agency.book('bounced', { ...trip, card: 'bouncing' });
+  await agency.approve('bounced', { approved: true });
+  await coordinator.settle();
+  expect(await agency.show('bounced')).toMatchObject({ status: 'aborted' });
+  expect([...payments.charges.values()].filter((charge) => !charge.isRefunded)).toEqual([]);
+  expect(await available()).toEqual([1, 1, 0]);
 });
 
 it('keeps a room that the hotel adds during a booking', async () => {

@@ -5,6 +5,7 @@ import { Engine } from '@assent/engine';
 import { LocalTransactions, Outbox } from '@assent/participant';
 import type { INestApplication } from '@nestjs/common';
 import { DataSource } from 'typeorm';
+import { itInMatrix } from '../../../../test/support/databases.js';
 import { captureWarnings } from '../../../../test/support/warnings.js';
 import { DAY, Provider, Sagas, startStore } from '../../test/store-app.js';
 import { createSqliteDatabase, playSaga, refuses, type TemporaryDatabase, TestCoordinator } from '../index.js';
@@ -57,10 +58,7 @@ describe('underEveryFault with an application', () => {
     expect(runs).toBe(26);
   });
 
-  it.each([
-    ['commits', 5, 'committed'],
-    ['is rejected at its last step', 13, 'aborted'],
-  ])('reports nothing for a saga with a child, a signal, an inline step and a sleep that %s', async (_what, amount, outcome) => {
+  async function expectNoReport(amount: number, outcome: string): Promise<void> {
     const faulted = new Set<string>();
     await coordinator.underEveryFault({
       before,
@@ -72,7 +70,12 @@ describe('underEveryFault with an application', () => {
       },
     });
     expect([...faulted]).toEqual(expect.arrayContaining(['store.split next', 'store.book action', 'store.checkout run']));
-  });
+  }
+
+  // The rejected saga makes every call of the one that commits, and then undoes them.
+  const reportsNothing = 'reports nothing for a saga with a child, a signal, an inline step and a sleep';
+  it(`${reportsNothing} that is rejected at its last step`, () => expectNoReport(13, 'aborted'));
+  itInMatrix(`${reportsNothing} that commits`, () => expectNoReport(5, 'committed'));
 
   it('finds a charge inside an action that is never refunded', async () => {
     const scenario = coordinator.underEveryFault({

@@ -6,6 +6,7 @@ import { branch, codeSaga, initiatorTcc, saga, tcc, twoPhaseMessage, under } fro
 import type { Answer } from '../../../../../libs/engine/test/scripted-branches.js';
 import { World } from '../../../../../libs/engine/test/world.js';
 import { MemoryDatabase, MemoryTransactionStore } from '../../../../../libs/simulator/src/stores/index.js';
+import { describeAgainInMatrix, runsAllDatabases } from '../../../../../test/support/databases.js';
 import { describeAction } from './consequences.js';
 
 const DAY_MS = 86_400_000;
@@ -122,35 +123,44 @@ async function specsOf(engine: Engine): Promise<readonly ActionSpec[]> {
   ];
 }
 
-describe.each([...Object.entries(patterns), ...codeSagas])('%s', (_pattern, request) => {
-  it.each(Object.entries(states))('in the state "%s" does what the preview of each action says', async (_state, state) => {
-    const listed = await arranged(request, state);
-    for (const spec of await listed.world.clock.settled(specsOf(listed.engine))) {
-      const { world, run, preview } = await arranged(request, state);
-      world.database.policies.push({ ...slow, name: 'hasty', deadlineMs: 1 });
-      const { refusal, effect, before } = await preview(spec);
-      const sentBefore = world.branches.sent.length;
-      const refused = await run(spec);
-      const sent = world.branches.sent.slice(sentBefore).filter((line) => line.startsWith('g '));
-      const calls = sent.map((line) => line.split(' ').slice(1, 3).join(' ')).sort();
-      const status = world.statusOf('g');
-      // The calls of a child reach no participant. Its answer may follow at once, and so may what depends on that.
-      if (effect?.calls.some(({ branch: id }) => effect.code?.children.has(id))) {
-        expect([spec, refused, status.slice(0, 5)]).toEqual([spec, null, effect.status.slice(0, 5)]);
-        continue;
+/** Outside the matrix, the variants of these patterns skip the states that resemble another one. */
+const MAIN_PATTERNS = ['saga', 'tcc', 'message', 'saga with a child'];
+const SIMILAR_STATES = ['pending', 'retrying after an abort', 'paused with an abort'];
+
+describeAgainInMatrix.each([...Object.entries(patterns), ...codeSagas])('%s', (pattern, request) => {
+  const isTried = (state: string) => runsAllDatabases || MAIN_PATTERNS.includes(pattern) || !SIMILAR_STATES.includes(state);
+
+  it.each(Object.entries(states).filter(([state]) => isTried(state)))(
+    'in the state "%s" does what the preview of each action says',
+    async (_state, state) => {
+      const listed = await arranged(request, state);
+      for (const spec of await listed.world.clock.settled(specsOf(listed.engine))) {
+        const { world, run, preview } = await arranged(request, state);
+        world.database.policies.push({ ...slow, name: 'hasty', deadlineMs: 1 });
+        const { refusal, effect, before } = await preview(spec);
+        const sentBefore = world.branches.sent.length;
+        const refused = await run(spec);
+        const sent = world.branches.sent.slice(sentBefore).filter((line) => line.startsWith('g '));
+        const calls = sent.map((line) => line.split(' ').slice(1, 3).join(' ')).sort();
+        const status = world.statusOf('g');
+        // The calls of a child reach no participant. Its answer may follow at once, and so may what depends on that.
+        if (effect?.calls.some(({ branch: id }) => effect.code?.children.has(id))) {
+          expect([spec, refused, status.slice(0, 5)]).toEqual([spec, null, effect.status.slice(0, 5)]);
+          continue;
+        }
+        expect({ spec, refused, status, calls }).toEqual({
+          spec,
+          refused: refusal?.code ?? null,
+          status: effect?.status ?? before.status,
+          calls: effect === null || effect.isPaused ? [] : effect.calls.map(({ branch: id, op }) => `${id} ${op}`).sort(),
+        });
+        const { consequence, safety } = describeAction(spec.kind, effect);
+        if (before.status !== 'active' || effect === null) continue;
+        expect([spec, consequence.includes('The transaction aborts, and')]).toEqual([spec, status.startsWith('abort')]);
+        if (status !== 'active') expect([spec, safety]).toEqual([spec, 'final']);
       }
-      expect({ spec, refused, status, calls }).toEqual({
-        spec,
-        refused: refusal?.code ?? null,
-        status: effect?.status ?? before.status,
-        calls: effect === null || effect.isPaused ? [] : effect.calls.map(({ branch: id, op }) => `${id} ${op}`).sort(),
-      });
-      const { consequence, safety } = describeAction(spec.kind, effect);
-      if (before.status !== 'active' || effect === null) continue;
-      expect([spec, consequence.includes('The transaction aborts, and')]).toEqual([spec, status.startsWith('abort')]);
-      if (status !== 'active') expect([spec, safety]).toEqual([spec, 'final']);
-    }
-  });
+    },
+  );
 });
 
 it('offers only the rollback whose turn it is for a forced resolution', async () => {

@@ -101,7 +101,9 @@ function endRight(open: OpenDatabase, urlOfSecond: ((first: string) => string) |
   it('end in one way, and move exactly what that end says', test, 300_000 + BRANCHES * MAX_DURATION_MS);
 }
 
-describeOn([sqlites, mariadbFirst], 'random branches', (dbms) => endRight(openOn(dbms), dbms.type === 'sqlite' ? null : (url) => url));
+describeOn([inMatrix(sqlites), mariadbFirst], 'random branches', (dbms) =>
+  endRight(openOn(dbms), dbms.type === 'sqlite' ? null : (url) => url),
+);
 
 describeOn(inMatrix(galera), 'random branches at two nodes of a database cluster', () => {
   let urls: ClusterDatabase['urls'];

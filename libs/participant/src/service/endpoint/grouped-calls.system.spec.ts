@@ -2,8 +2,9 @@
 import { AssentClient } from '@assent/client';
 import { BranchCaller, conformance, TestCoordinator, unreliable } from '@assent/testing';
 import { DataSource } from 'typeorm';
-import { describeOn, mariadbFirst, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
+import { allServers, describeOn, inMatrix, mariadbFirst, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { SeededRandom } from '../../../../../test/support/random.js';
+import { itForSeeds } from '../../../../../test/support/seeds.js';
 import { until } from '../../../../../test/support/until.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { openOn } from '../../../test/support/data-sources.js';
@@ -25,37 +26,41 @@ describeOn([sqlites, postgresFirst], 'grouped handlers', (dbms) => {
     conformance({ caller: () => caller, contract, payload: { units: 1 }, refused: { units: 5_000 }, observe: () => service.units() }),
   );
 
-  it.each([1, 2])('take effect exactly as their callers are told, in generated traffic with the seed %i', async (seed) => {
-    const random = new SeededRandom(seed);
-    const orders = Array.from({ length: 40 }, () => ({
-      gid: newGid(),
-      units: random.pick([1, 2, 3, 90, 5_000]),
-      first: random.pick([['try'], ['try'], ['try', 'try'], ['try', 'cancel'], ['cancel', 'try']]),
-      wish: random.pick(['confirm', 'cancel']),
-    }));
-    shelves().after = (calls) => {
-      if (calls.length > 1 && random.below(5) === 0) throw new Error('This list fails.');
-    };
-    let sold = 0;
-    const place = async ({ gid, units, first, wish }: (typeof orders)[number]) => {
-      const send = (ops: readonly string[]) => Promise.all(ops.map((op) => call({ gid, op, payload: { units } })));
-      const isHeld = (await send(first))[first.indexOf('try')] === 'succeeded';
-      const end = isHeld && !first.includes('cancel') ? wish : 'cancel';
-      expect(await send([end, end])).toEqual(['succeeded', 'succeeded']);
-      const effects = await readersOf(service.dataSource).effects(gid);
-      expect(effects.sort()).toEqual(isHeld ? [end, 'try'] : []);
-      if (end === 'confirm') sold += units;
-    };
-    await Promise.all(orders.map(place));
-    expect(await service.units()).toBe(1_000 - sold);
-    for (const calls of shelves().lists) {
-      expect(new Set(calls.map(({ op }) => op)).size).toBe(1);
-      expect(new Set(calls.map(({ gid }) => gid)).size).toBe(calls.length);
-    }
-  });
+  itForSeeds(
+    { always: 1, inMatrix: 2 },
+    'take effect exactly as their callers are told, in generated traffic with the seed %i',
+    async (seed) => {
+      const random = new SeededRandom(seed);
+      const orders = Array.from({ length: 40 }, () => ({
+        gid: newGid(),
+        units: random.pick([1, 2, 3, 90, 5_000]),
+        first: random.pick([['try'], ['try'], ['try', 'try'], ['try', 'cancel'], ['cancel', 'try']]),
+        wish: random.pick(['confirm', 'cancel']),
+      }));
+      shelves().after = (calls) => {
+        if (calls.length > 1 && random.below(5) === 0) throw new Error('This list fails.');
+      };
+      let sold = 0;
+      const place = async ({ gid, units, first, wish }: (typeof orders)[number]) => {
+        const send = (ops: readonly string[]) => Promise.all(ops.map((op) => call({ gid, op, payload: { units } })));
+        const isHeld = (await send(first))[first.indexOf('try')] === 'succeeded';
+        const end = isHeld && !first.includes('cancel') ? wish : 'cancel';
+        expect(await send([end, end])).toEqual(['succeeded', 'succeeded']);
+        const effects = await readersOf(service.dataSource).effects(gid);
+        expect(effects.sort()).toEqual(isHeld ? [end, 'try'] : []);
+        if (end === 'confirm') sold += units;
+      };
+      await Promise.all(orders.map(place));
+      expect(await service.units()).toBe(1_000 - sold);
+      for (const calls of shelves().lists) {
+        expect(new Set(calls.map(({ op }) => op)).size).toBe(1);
+        expect(new Set(calls.map(({ gid }) => gid)).size).toBe(calls.length);
+      }
+    },
+  );
 });
 
-describeOn([sqlites, postgresFirst], 'grouped handlers in the test kit', (dbms) => {
+describeOn([sqlites, inMatrix(allServers)], 'grouped handlers in the test kit', (dbms) => {
   const coordinator = new TestCoordinator();
   const service = useScriptedService(openOn(dbms), { defaults: '0.7', coordinator }, { providers: groupedShelves });
   const line = { sku: 'tea', units: 1 };
