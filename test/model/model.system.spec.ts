@@ -9,7 +9,7 @@ import type { Machine } from './world.js';
 const machine: Machine = { step, planFor, imageOf, load };
 const counts: string[] = [];
 
-/** These take more than half of the time, and combine what smaller scenarios explore separately. */
+/** These take most of the time, and combine what smaller scenarios explore separately. */
 const LARGEST = [
   'code: two steps at once, then a third',
   'code: two steps, some of it pending, paused at any time',
@@ -19,6 +19,10 @@ const LARGEST = [
   'journal: a timeout, calls that never leave, flushes that take time',
   'journal: a child that may time out, and a pivot',
   'journal: a function that responds with anything',
+  'tries: the loser of a race is cancelled or kept',
+  'a saga of two steps, paused at any time',
+  'a saga of three steps',
+  'a TCC of two branches',
   'a TCC of both kinds',
 ];
 
