@@ -9,7 +9,7 @@ import { BusinessRejection, createParticipant } from '@assent/participant/standa
 import { replaySaga } from '@assent/testing';
 import { keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { runCommand } from '../support/coordinator/run-command.js';
-import { coordinatorServer, describeOn } from '../support/databases.js';
+import { coordinatorServer, describeOn, itInMatrix } from '../support/databases.js';
 import { describeOnNats, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
@@ -103,7 +103,7 @@ describeOn(coordinatorServer, 'A saga that reserves with a handle and with a typ
     });
   });
 
-  it('confirms or cancels with an embedded coordinator', async () => {
+  itInMatrix('confirms or cancels with an embedded coordinator', async () => {
     const folder = testFolder();
     cleanups.push(() => folder.remove());
     await expectBothOutcomes(await startShop({ coordinator: { database: `sqlite:${folder.path}/coordinator.sqlite` } }));
