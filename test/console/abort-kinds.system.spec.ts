@@ -154,7 +154,9 @@ describeInBrowser('the kind of an abort', () => {
     });
     expect(await found.json()).toMatchObject({ items: [{ gid }] });
     await counted(`assent_flow_aborts_total{flow="${name}",cause="${kind}"} 1`);
-    await seat.page.goto(`${stage.assent.url}/console/transactions/${gid}`);
+    // As a link of the console does, which costs a third of loading the page again.
+    await seat.page.evaluate(`history.pushState(null, '', '/console/transactions/${gid}')`);
+    await seat.page.locator('.head .ids').getByText(gid, { exact: true }).waitFor();
     await seat.page.getByRole('region', { name: 'State' }).getByText(IN_CONSOLE[kind]).waitFor();
   });
 

@@ -41,7 +41,7 @@ describeInBrowser('Sagas that a bug has aborted', () => {
   });
 
   it('lead from Now to the error in two clicks, and show all values for one reason', async () => {
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada);
     const row = page.getByRole('link', { name: /^buggy 1 by an error, 1 by a deadline/ });
     await row.waitFor();
     await row.click();
@@ -54,7 +54,6 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     await page.getByRole('dialog').getByText('"cart": 7').waitFor();
     expect((await stage.shown('late')).audit).toMatchObject([{ action: 'read-payload', reason: 'Debugging in development mode' }]);
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it.each([
@@ -91,10 +90,8 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     await stage.post('/v1/transactions', { gid: 'sold', name: 'booking', pattern: 'saga', branches });
     await aborted('sold');
     expect(await lastErrorOf('sold')).toBeUndefined();
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(`${stage.assent.url}/console/transactions/sold`);
+    const { page } = await stage.visit(stage.keys.ada, 'transactions/sold');
     await page.getByRole('region', { name: 'State' }).filter({ hasText: 'All branches agree' }).getByText('{"left":3}').waitFor();
-    await context.close();
   });
 
   it('leave Now once they are rerun', async () => {

@@ -17,8 +17,7 @@ describeInBrowser('The actions on a transaction', () => {
   });
 
   async function opened(gid: string) {
-    const seat = await stage.signedIn(stage.keys.ada);
-    await seat.page.goto(`${stage.assent.url}/console/transactions/${gid}`);
+    const seat = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     return { ...seat, dialog: seat.page.getByRole('dialog') };
   }
 
@@ -26,12 +25,11 @@ describeInBrowser('The actions on a transaction', () => {
     const gid = randomUUID();
     const branches = [{ id: 'payout', contract: 'payment.payout' }];
     await stage.post('/v1/transactions', { gid, name: 'payout', pattern: 'message', delayMs: 86_400_000, branches });
-    const { page, dialog, context, complaints } = await opened(gid);
+    const { page, dialog, complaints } = await opened(gid);
     await page.getByRole('button', { name: /Send now.*final/ }).click();
     await dialog.getByText('the message is sent 24 h early').waitFor();
     await dialog.getByText('a delivered message cannot be recalled').waitFor();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('resolve by force a compensation that never parks, and say which refund then runs', async () => {
@@ -41,7 +39,8 @@ describeInBrowser('The actions on a transaction', () => {
     await stage.post('/v1/transactions', { gid, name: 'checkout', pattern: 'saga', policy: 'patient', branches });
     await until('it ships', () => stage.payment.heard(gid).includes('payment.ship action'));
     await stage.post(`/v1/transactions/${gid}/actions/abort`, { reason: 'shipping was shut down' });
-    const { page, dialog, context } = await opened(gid);
+    await until('it is being undone', () => stage.payment.heard(gid).includes('payment.ship compensate'));
+    const { page, dialog } = await opened(gid);
     await page.getByRole('button', { name: 'Resolve by force' }).click();
     await dialog.getByRole('radio', { name: 'It succeeded' }).check();
     await dialog.getByRole('checkbox').check();
@@ -50,7 +49,6 @@ describeInBrowser('The actions on a transaction', () => {
     await dialog.getByRole('button', { name: 'Resolve ship' }).click();
     await until('the refund has run', async () => (await stage.shown(gid)).status === 'aborted');
     expect(stage.payment.heard(gid)).toContain('payment.charge compensate');
-    await context.close();
   });
 
   it('include acknowledging its alert, however many others are open', async () => {
@@ -69,8 +67,7 @@ describeInBrowser('The actions on a transaction', () => {
       return last === undefined ? [] : alertsAfter(`&after=${last.id}`);
     };
     await until('the alerts fill more than a page', async () => (await secondPage()).length > 0);
-    const { page, context } = await opened((await secondPage())[0]!.subject);
+    const { page } = await opened((await secondPage())[0]!.subject);
     await page.getByRole('button', { name: 'Acknowledge' }).waitFor();
-    await context.close();
   });
 });

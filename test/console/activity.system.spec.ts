@@ -36,7 +36,7 @@ describeInBrowser('The screen Activity', () => {
 
   it('says why a job has stopped, and which transaction failed', async () => {
     for (const number of [1, 2, 3, 4, 5, 6]) await stage.parked(`job-${number}`);
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     const job = {
       action: 'edit-payload',
       parameters: { branch: 'unknown', payload: {} },
@@ -49,38 +49,32 @@ describeInBrowser('The screen Activity', () => {
     await page.getByRole('link', { name: '1 failed' }).click();
     await page.getByRole('listitem').getByText('unknown_branch').waitFor();
     await page.getByRole('button', { name: 'Retry what failed…' }).waitFor();
-    await context.close();
   });
 
   it('shows the filters of the audit log as the address has them, and keeps the seconds of times', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(`${stage.assent.url}/console/activity?participant=XYZ&from=2026-01-02T03:04:05Z`);
+    const { page } = await stage.visit(stage.keys.ada, 'activity?participant=XYZ&from=2026-01-02T03:04:05Z');
     expect(await page.getByLabel('Participant', { exact: true }).inputValue()).toBe('XYZ');
     expect(await page.getByLabel('From (UTC)').inputValue()).toBe('2026-01-02 03:04:05');
     await page.getByLabel('Until (UTC)').fill('2026-01-02 03:04:06');
     await page.getByRole('button', { name: 'Apply' }).click();
     await page.waitForURL(/to=2026-01-02T03%3A04%3A06.000Z/);
     expect(page.url()).toContain('from=2026-01-02T03%3A04%3A05.000Z');
-    await context.close();
   });
 
   it('does not say that a refused action was done', async () => {
     const gid = await stage.begin('refused');
     const body = { reason: 'too late' };
     expect((await stage.post(`/v1/transactions/${gid}/actions/settle`, body, stage.keys.ada)).status).toBe(409);
-    const { page, context } = await stage.signedIn(stage.keys.eve);
-    await page.goto(`${stage.assent.url}/console/activity?gid=${gid}`);
+    const { page } = await stage.visit(stage.keys.eve, `activity?gid=${gid}`);
     const entry = page.getByRole('listitem').filter({ hasText: 'too late' });
     await entry.getByText('was denied “settle a mixed transaction” for').waitFor();
     await entry.getByText(/No commit or rollback operation of .* has failed\./).waitFor();
-    await context.close();
   });
 
   it('checks whether the audit log was changed', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     await page.getByRole('link', { name: 'Activity' }).click();
     await page.getByRole('button', { name: 'Check the chain' }).click();
     await page.getByText(/^Unchanged: \d+ entries checked\.$/).waitFor();
-    await context.close();
   });
 });

@@ -26,7 +26,7 @@ describeInBrowser('A saga as code in the console', () => {
 
   it('shows its stages, and continues after an operator has sent a signal and ended a sleep', async () => {
     await stage.post('/v1/transactions', stagedSaga('trip', ...everyStage));
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada);
     await until('it waits for the signal', async () => JSON.stringify(await stage.shown('trip')).includes('"name":"approved"'));
     await open(page, '?view=running');
     await page.getByRole('row', { name: /trip.*signal approved/ }).waitFor();
@@ -52,14 +52,13 @@ describeInBrowser('A saga as code in the console', () => {
     await state(page).getByText('6 of 6').waitFor();
     await page.getByRole('row', { name: /approved ada .* Yes/ }).waitFor();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('leads from Now to the error of an inline step, and lets an admin erase the saga once it has finished', async () => {
     const thrown = { name: 'ProviderError', message: 'PSP: 401 the API key has expired' };
     stage.payment.on('payment.staged', 'run', () => ({ status: 500, body: { code: 'internal', thrown } }));
     await stage.post('/v1/transactions', { ...stagedSaga('stuck', { card: { inline: true } }), policy: 'brief' });
-    const { page, context, complaints } = await stage.signedIn(stage.keys.root);
+    const { page, complaints } = await stage.visit(stage.keys.root);
     await page.getByRole('link', { name: /The step card in payment.staged throws an error/ }).click();
     await page.getByRole('region', { name: 'The chosen cause' }).getByText(thrown.message).waitFor();
     await open(page, '/stuck');
@@ -70,7 +69,6 @@ describeInBrowser('A saga as code in the console', () => {
     await page.getByText('Erased by an admin').waitFor();
     await page.getByText(thrown.message).first().waitFor({ state: 'detached' });
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('leads from a saga to its successor, whose version an operator can lower', async () => {
@@ -81,8 +79,7 @@ describeInBrowser('A saga as code in the console', () => {
     });
     const code = { contract: 'payment.monthly' };
     await stage.post('/v1/transactions', { gid: 'monthly', pattern: 'saga', policy: 'patient', code, wait: 'suspended' });
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
-    await open(page, '/monthly');
+    const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions/monthly');
     await page.getByRole('link', { name: /^next-/ }).click();
     await page.getByText('ship: waits for pack').waitFor();
     await page.getByRole('button', { name: 'Lower the version…' }).click();
@@ -92,7 +89,6 @@ describeInBrowser('A saga as code in the console', () => {
     await dialog.getByRole('button', { name: 'Lower the version', exact: true }).click();
     await page.getByText('Version 2 or later').waitFor();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('escapes a character in the progress that would reverse the text', async () => {
@@ -100,10 +96,8 @@ describeInBrowser('A saga as code in the console', () => {
     stage.payment.on('payment.mirrored', 'next', () => ({ status: 202, body }));
     const code = { contract: 'payment.mirrored' };
     await stage.post('/v1/transactions', { gid: 'mirrored', pattern: 'saga', policy: 'patient', code, wait: 'suspended' });
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await open(page, '/mirrored');
+    const { page } = await stage.visit(stage.keys.ada, 'transactions/mirrored');
     expect(await page.getByText('{"refund":').textContent()).toBe('{"refund":"\\u202e001"}');
-    await context.close();
   });
 
   it('does not show a rejection as the cause when the function fails after it', async () => {

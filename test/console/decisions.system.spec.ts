@@ -10,7 +10,6 @@ describeInBrowser('A decision in the console', () => {
   }, START_WITHIN_MS);
   afterAll(() => stage.stop());
 
-  const open = (page: Page, query: string) => page.goto(`${stage.assent.url}/console/transactions?${query}`);
   const statusOf = async (gid: string) => (await stage.shown(gid)).status;
 
   async function confirm(page: Page, verb: string): Promise<void> {
@@ -22,20 +21,17 @@ describeInBrowser('A decision in the console', () => {
   it('about a cause changes only the transactions of the filtered list', async () => {
     const gift = await stage.parked('gift-1');
     const other = await stage.parked('order-1');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await open(page, 'attention=parked&participant=payment&key=gift-1');
+    const { page } = await stage.visit(stage.keys.ada, 'transactions?attention=parked&participant=payment&key=gift-1');
     await page.getByRole('region', { name: 'The chosen cause' }).getByRole('button', { name: 'Abort 1…' }).click();
     await confirm(page, 'Abort 1');
     await until('it is aborted', async () => (await statusOf(gift)) === 'aborted');
     expect(await statusOf(other)).toBe('active');
     expect((await stage.post(`/v1/transactions/${other}/actions/abort`, { reason: 'tests' })).status).toBe(200);
-    await context.close();
   });
 
   it('changes no transaction that matches only after the dialog has counted', async () => {
     const early = await stage.parked('early');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await open(page, 'attention=parked&participant=payment');
+    const { page } = await stage.visit(stage.keys.ada, 'transactions?attention=parked&participant=payment');
     await page.getByRole('region', { name: 'The chosen cause' }).getByRole('button', { name: 'Abort 1…' }).click();
     await page.getByText('one after the other').waitFor();
     const late = await stage.parked('late');
@@ -44,7 +40,6 @@ describeInBrowser('A decision in the console', () => {
     await until('the job has ended', async () => !(await activeJobs()));
     expect(await statusOf(late)).toBe('active');
     expect((await stage.post(`/v1/transactions/${late}/actions/abort`, { reason: 'tests' })).status).toBe(200);
-    await context.close();
   });
 
   async function activeJobs(): Promise<boolean> {
@@ -54,8 +49,7 @@ describeInBrowser('A decision in the console', () => {
 
   it('is not about chosen transactions that have left the list', async () => {
     const gids = [await stage.parked('pick-1'), await stage.parked('pick-2')];
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await open(page, 'attention=parked');
+    const { page } = await stage.visit(stage.keys.ada, 'transactions?attention=parked');
     await page.getByLabel('Choose all loaded transactions').check();
     await page.getByText('2 chosen').waitFor();
     expect((await stage.post(`/v1/transactions/${gids[0]}/actions/abort`, { reason: 'tests' })).status).toBe(200);
@@ -63,7 +57,6 @@ describeInBrowser('A decision in the console', () => {
     await page.getByRole('button', { name: 'Show', exact: true }).click();
     await page.getByRole('button', { name: 'Abort 1…' }).first().waitFor();
     expect((await stage.post(`/v1/transactions/${gids[1]}/actions/abort`, { reason: 'tests' })).status).toBe(200);
-    await context.close();
   });
 
   it('is carried out although a step is called again and again', async () => {
@@ -92,18 +85,17 @@ describeInBrowser('A decision in the console', () => {
   it('finds the transaction with exactly the key that was searched', async () => {
     const keys = ['inv%2F2026%2F7', 'inv/2026/7', 'PAD-77  ', 'PAD-77', '50%25 off'];
     for (const key of keys) await stage.begin(key);
-    const { page, context } = await stage.signedIn(stage.keys.eve);
+    const { page } = await stage.visit(stage.keys.eve);
     for (const key of keys) {
       await page.getByLabel('Find a transaction').fill(key);
       await page.keyboard.press('Enter');
       await page.waitForURL(/transactions\/[0-9a-f-]+$/);
       expect(await page.getByRole('heading', { level: 1 }).textContent()).toBe(key);
     }
-    await context.close();
   });
 
   it('is not misled by old data while the database is away', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.eve);
+    const { page } = await stage.visit(stage.keys.eve);
     const problem = { status: 503, code: 'store_unavailable', title: 'The database is unavailable', detail: 'It is away.' };
     await page.route('**/v1/now', (route) => route.fulfill({ status: 503, contentType: 'application/problem+json', json: problem }));
     await page.getByText('Not live since').waitFor();
@@ -111,7 +103,6 @@ describeInBrowser('A decision in the console', () => {
     await page.getByText('The database is unavailable.').first().waitFor();
     await page.unrouteAll({ behavior: 'wait' });
     await page.getByText('Not live since').waitFor({ state: 'hidden' });
-    await context.close();
   });
 
   it('can stop a job that twenty later ones have followed', async () => {
@@ -121,11 +112,9 @@ describeInBrowser('A decision in the console', () => {
       (await stage.post('/v1/jobs', { action: 'abort', query, reason })).body as unknown as { readonly id: string };
     const { id } = await begin('the linked one', { name: 'none' });
     for (let later = 0; later < 21; later += 1) await begin(`later ${later}`, { name: 'none' });
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(`${stage.assent.url}/console/activity?job=${id}`);
+    const { page } = await stage.visit(stage.keys.ada, `activity?job=${id}`);
     await page.getByText('the linked one').first().waitFor();
     await page.getByRole('link', { name: 'Older' }).first().click();
     await page.getByText('later 0').first().waitFor();
-    await context.close();
   });
 });

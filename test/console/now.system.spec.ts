@@ -11,7 +11,7 @@ describeInBrowser('The screen Now', () => {
   afterAll(() => stage.stop());
 
   it('names a participant that does not respond, and is calm when it responds again, without a reload', async () => {
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada);
     await page.getByText('Nothing needs attention.').first().waitFor();
     await page.evaluate("document.title = 'the same page'");
     stage.payment.on('payment.charge', 'action', () => ({ status: 'none' }));
@@ -23,19 +23,17 @@ describeInBrowser('The screen Now', () => {
     await page.getByRole('region', { name: 'State' }).getByText('All systems normal').waitFor();
     expect(await page.title()).toBe('the same page');
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('leads from a problem to its own transactions, and from their number to all that need attention', async () => {
     await stage.parked('order-1');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     await page.getByRole('region', { name: 'Most severe problem' }).getByRole('link', { name: 'Show its transactions' }).click();
     await page.getByText('participant: payment').waitFor();
     await page.getByRole('link', { name: 'order-1' }).waitFor();
     await page.goBack();
     await page.getByRole('link', { name: '1 transaction', exact: true }).first().click();
     await page.getByText('view: Need attention').waitFor();
-    await context.close();
   });
 
   it('names the participant because of which new transactions are refused, and counts them', async () => {
@@ -78,22 +76,20 @@ describeInBrowser('The screen Now', () => {
     });
     stage.payment.on('payment.charge', 'action', () => ({ status: 200, body: { receipt: 'x'.repeat(70_000) } }));
     await stage.begin('order-large', 'seldom');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     const row = page.locator('.cause', { hasText: 'payment returns a result that cannot be stored' });
     await row.waitFor();
     expect(await page.getByText('No action is needed').count()).toBe(0);
     await row.click();
     await page.getByRole('link', { name: 'order-large' }).click();
     await page.getByText('more than the limit of 65536 bytes').first().waitFor();
-    await context.close();
   });
 
   it('does not claim that no operator has changed anything when the newest entries are refusals', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     const refused = { id: '7', gid: null, at: new Date().toISOString(), principal: 'eve', action: 'refused', reason: '', detail: {} };
     await page.route('**/v1/audit?*', (route) => route.fulfill({ json: { items: [refused], next: '7' } }));
     await page.reload();
     await page.getByText('The newest entries of the audit log are rejected requests.').waitFor();
-    await context.close();
   });
 });

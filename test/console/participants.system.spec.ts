@@ -33,7 +33,7 @@ describeInBrowser('The screen Participants', () => {
   }
 
   it('shows the dead letters that Now reports, with their age and the command', async () => {
-    const { page, context, complaints } = await stage.signedIn(stage.keys.eve);
+    const { page, complaints } = await stage.visit(stage.keys.eve);
     const untilShown = async () => {
       await page.getByText(/2 failed, 14 held since .*, for 3 h/).waitFor();
       await page.getByText(`assent dead-letters list --service ${stage.payment.url}`).waitFor();
@@ -43,7 +43,6 @@ describeInBrowser('The screen Participants', () => {
     await page.getByText('Circuit breaker', { exact: true }).waitFor();
     await untilShown();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('repairs the findings of the latest reconciliation, and accepts all that are left', async () => {
@@ -51,8 +50,7 @@ describeInBrowser('The screen Participants', () => {
     await compare();
     const gid = await committed('order-2');
     await compare(new Date(Date.parse(String(createdAt)) + 1).toISOString());
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
-    await page.goto(`${stage.assent.url}/console/transactions/${gid}`);
+    const { page, complaints } = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     await page.getByRole('region', { name: 'Open findings' }).getByText('charge: Committed, but missing').waitFor();
     expect(await page.locator('main').innerText()).not.toMatch(/All branches agree|Nothing remains to be done/);
     await page.getByRole('link', { name: 'Repair or accept it at payment' }).click();
@@ -76,11 +74,10 @@ describeInBrowser('The screen Participants', () => {
     await page.goto(`${stage.assent.url}/console/transactions/${gid}`);
     await page.getByText('All branches agree').waitFor();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('says that a comparison was incomplete, and which invariants are violated', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.eve);
+    const { page } = await stage.visit(stage.keys.eve);
     const violations = [{ invariant: 'accounts equal the ledger', name: 'ada', difference: -5 }];
     stage.payment.on('payment.reconcile', 'invariants', () => ({ status: 200, body: { violations, declared: [], sharedTotals: [] } }));
     await compare();
@@ -92,11 +89,10 @@ describeInBrowser('The screen Participants', () => {
     await compare();
     await page.getByText('The last comparison was incomplete').waitFor();
     expect(await page.getByText('No open finding.').count()).toBe(0);
-    await context.close();
   });
 
   it('says that a participant is not configured', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.eve);
+    const { page } = await stage.visit(stage.keys.eve);
     await page.route('**/v1/participants', async (route) => {
       const response = await route.fetch();
       const body = (await response.json()) as { readonly items: readonly object[] };
@@ -105,6 +101,5 @@ describeInBrowser('The screen Participants', () => {
     await page.goto(`${stage.assent.url}/console/participants/payment`);
     await page.getByText('not configured on this node').waitFor();
     await page.unrouteAll({ behavior: 'wait' });
-    await context.close();
   });
 });

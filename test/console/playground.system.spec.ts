@@ -3,6 +3,7 @@ import type { Browser } from 'playwright-core';
 import { type LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { send, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { develop, STARTS_WITHIN_MS } from '../e2e/support/development.js';
+import { itInMatrix } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { expectAccessible, WIDTHS, windowFor } from './support/axe.js';
@@ -59,7 +60,7 @@ describeInBrowser('The playground', () => {
     await page.close();
   });
 
-  it.each(WIDTHS)('has no accessibility problem that axe finds, and does not scroll sideways, at %i pixels', async (width) => {
+  async function expectAccessibleAt(width: number): Promise<void> {
     const page = await browser.newPage(windowFor(width));
     page.setDefaultTimeout(ENDS_WITHIN_MS);
     await page.goto(`${url}/console/playground`);
@@ -69,7 +70,15 @@ describeInBrowser('The playground', () => {
     await page.getByText('holds', { exact: true }).waitFor();
     await expectAccessible(page, 'playground');
     await page.close();
-  });
+  }
+
+  // Every run checks the narrowest window, where most can go wrong.
+  for (const width of WIDTHS) {
+    const itThere = width === 390 ? it : itInMatrix;
+    itThere(`has no accessibility problem that axe finds, and does not scroll sideways, at ${width} pixels`, () =>
+      expectAccessibleAt(width),
+    );
+  }
 });
 
 describeInBrowser('The playground of a viewer', () => {

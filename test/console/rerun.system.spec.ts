@@ -21,9 +21,8 @@ describeInBrowser('Sagas that a bug has aborted', () => {
       await stage.post('/v1/transactions', { gid, key: gid, name: 'checkout', pattern: 'saga', policy: 'patient', branches });
     for (const gid of gids) await until('it has aborted', async () => (await stage.shown(gid)).status === 'aborted');
     stage.payment.reset();
-    const { page, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions/order-3');
     const dialog = page.getByRole('dialog');
-    await page.goto(`${stage.assent.url}/console/transactions/order-3`);
     await page.getByRole('button', { name: /^Rerun…/ }).click();
     await dialog.getByText('The caller may already have been told of the abort.').waitFor();
     await dialog.getByLabel(/reason/i).fill('fixed');
@@ -48,9 +47,8 @@ describeInBrowser('Sagas that a bug has aborted', () => {
       await until('it has aborted', async () => (await stage.shown(gid)).status === 'aborted');
     }
     stage.payment.reset();
-    const { page, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions?name=shared&abortedBy=error,deadline');
     const dialog = page.getByRole('dialog');
-    await page.goto(`${stage.assent.url}/console/transactions?name=shared&abortedBy=error,deadline`);
     await page.getByRole('button', { name: /^Rerun \d/ }).click();
     await dialog.getByRole('row', { name: /^Skipped.*1$/ }).waitFor();
     await dialog.getByLabel(/reason/i).fill('fixed');

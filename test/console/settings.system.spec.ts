@@ -10,8 +10,7 @@ describeInBrowser('The screen Settings', () => {
   afterAll(() => stage.stop());
 
   it('shows what others change while it is open', async () => {
-    const { page, context, complaints } = await stage.signedIn(stage.keys.root);
-    await page.goto(`${stage.assent.url}/console/settings?policy=brief`);
+    const { page, complaints } = await stage.visit(stage.keys.root, 'settings?policy=brief');
     await page.getByText('No action needs a second person.').waitFor();
     await stage.post('/v1/approval-rules', { action: 'abort', role: 'operator' });
     await stage.post('/v1/keys', { principal: 'night-shift', role: 'operator' });
@@ -22,18 +21,15 @@ describeInBrowser('The screen Settings', () => {
     await page.getByRole('row', { name: 'trainee' }).getByText('expired 2020-01-01').waitFor();
     await page.getByRole('columnheader', { name: 'v2' }).waitFor();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('requests nothing for which the audit log would blame its reader', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(`${stage.assent.url}/console/settings`);
+    const { page } = await stage.visit(stage.keys.ada, 'settings');
     await page.getByText('Only admins see the keys.').waitFor();
     await page.waitForLoadState('networkidle');
     const { body } = await send(stage.assent.url, 'GET', '/v1/audit?principal=ada&action=refused', undefined, {
       'x-api-key': stage.keys.root,
     });
     expect(body.items).toEqual([]);
-    await context.close();
   });
 });

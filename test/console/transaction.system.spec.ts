@@ -30,7 +30,7 @@ describeInBrowser('A transaction in the console', () => {
 
   it('is resolved by keyboard alone, and once although the first answer was lost', async () => {
     const gid = await stage.parkedRefund('order-1');
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada);
     let isLost = false;
     await page.route('**/actions/resolve', async (route) => {
       if (isLost || isDryRun(route)) return route.continue();
@@ -61,28 +61,24 @@ describeInBrowser('A transaction in the console', () => {
     const entry = { principal: 'ada', action: 'resolve', reason: 'paid back by hand' };
     expect(await stage.shown(gid)).toMatchObject({ status: 'aborted', audit: [entry] });
     expect(complaints.filter((complaint) => !complaint.includes('ERR_FAILED'))).toEqual([]);
-    await context.close();
   });
 
   it('shows what has moved when another operator was quicker', async () => {
     const gid = await stage.parked('order-3');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(ADDRESS(stage, gid));
+    const { page } = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     await page.getByRole('button', { name: 'Retry now' }).click();
     await page.getByLabel('Reason').fill('the bank is back');
     expect((await stage.post(`/v1/transactions/${gid}/actions/pause`, { reason: 'under review' }, stage.keys.bob)).status).toBe(200);
     await page.getByRole('button', { name: 'Retry charge' }).click();
     await page.getByText('Calls: sent when due, now held back.').waitFor();
     expect((await stage.shown(gid)).audit).toMatchObject([{ action: 'pause' }, { action: 'retry', detail: { outcome: 'refused' } }]);
-    await context.close();
   });
 
   it('is settled when its data was corrected by hand, and then needs no attention', async () => {
     const gid = await stage.parkedRefund('order-2');
     const kept = { branch: 'charge', outcome: 'failed', force: true, reason: 'the customer keeps the money' };
     expect((await stage.post(`/v1/transactions/${gid}/actions/resolve`, kept)).status).toBe(200);
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(ADDRESS(stage, gid));
+    const { page } = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     await page.getByText('charge did not end as decided').waitFor();
     await page.getByRole('button', { name: 'Settle a mixed transaction' }).click();
     await page.getByLabel('Reason').fill('booked as a loss');
@@ -90,7 +86,6 @@ describeInBrowser('A transaction in the console', () => {
     await page.getByText('With different outcomes, settled by an operator').waitFor();
     await page.goto(`${stage.assent.url}/console/transactions?attention=mixed`);
     await page.getByText('Nothing matches.').waitFor();
-    await context.close();
   });
 
   it('tells a viewer why an action is not allowed, and the coordinator refuses it', async () => {
@@ -111,8 +106,7 @@ describeInBrowser('A transaction in the console', () => {
 
   it('shows payloads to an operator who gives a reason, and not to a viewer', async () => {
     const gid = await stage.parked('order-6');
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
-    await page.goto(ADDRESS(stage, gid));
+    const { page, complaints } = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     await page.getByRole('button', { name: 'Show values…' }).click();
     await page.getByLabel('Reason').fill('the customer asks\nwhat was charged');
     await page.getByRole('button', { name: 'Show', exact: true }).click();
@@ -121,21 +115,17 @@ describeInBrowser('A transaction in the console', () => {
     await page.getByRole('dialog').waitFor({ state: 'detached' });
     expect((await stage.shown(gid)).audit).toMatchObject([{ action: 'read-payload', reason: 'the customer asks what was charged' }]);
     expect(complaints).toEqual([]);
-    await context.close();
 
-    const viewer = await stage.signedIn(stage.keys.eve);
-    await viewer.page.goto(ADDRESS(stage, gid));
+    const viewer = await stage.visit(stage.keys.eve, `transactions/${gid}`);
     await viewer.page.getByText('Needs the role operator; you are viewer.').waitFor();
     await viewer.page.getByRole('button', { name: 'Show values…' }).click({ force: true });
     expect(await viewer.page.getByRole('dialog').count()).toBe(0);
-    await viewer.context.close();
   });
 
   it('can be changed in another way after a refusal, in the same dialog', async () => {
     const gid = await stage.parked('order-7');
     expect((await stage.post('/v1/policies', { name: 'old', reason: 'tests' })).status).toBe(201);
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(ADDRESS(stage, gid));
+    const { page } = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     await page.getByRole('button', { name: 'Change the policy' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByLabel('Policy').selectOption('old v1');
@@ -146,7 +136,6 @@ describeInBrowser('A transaction in the console', () => {
     await dialog.getByLabel('Policy').selectOption('patient v1');
     await dialog.getByRole('button', { name: 'Change' }).click();
     await page.getByText('saga, patient v1').waitFor();
-    await context.close();
   });
 
   it('shows a step after the pivot as delivered, not as undone', async () => {
@@ -155,10 +144,8 @@ describeInBrowser('A transaction in the console', () => {
       { id: 'receipt', contract: 'payment.receipt', payload: {} },
     ];
     const { body } = await stage.post('/v1/transactions', { pattern: 'saga', branches, wait: 'final' });
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await page.goto(ADDRESS(stage, String(body.gid)));
+    const { page } = await stage.visit(stage.keys.ada, `transactions/${String(body.gid)}`);
     await page.getByText('deliver', { exact: true }).waitFor();
-    await context.close();
   });
 
   it('shows the steps that the function of a saga has named, and until when the saga is asleep', async () => {
@@ -200,7 +187,7 @@ describeInBrowser('A transaction in the console', () => {
 
   it('draws 200 branches and 1,000 failed calls, and still reacts', async () => {
     const gid = await stage.parked('order-5');
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
+    const { page, complaints } = await stage.visit(stage.keys.ada);
     await enlarge(page, gid);
     await page.goto(ADDRESS(stage, gid));
     await until('all calls are drawn', async () => (await page.locator('.lane .call').count()) === 1_000);
@@ -208,7 +195,6 @@ describeInBrowser('A transaction in the console', () => {
     await page.getByRole('listitem').filter({ hasText: 'branch-199' }).first().waitFor();
     expect(complaints).toEqual([]);
     await page.unrouteAll({ behavior: 'wait' });
-    await context.close();
   });
 });
 

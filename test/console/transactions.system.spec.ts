@@ -20,7 +20,7 @@ describeInBrowser('The transactions in the console', () => {
 
   it('open on the latest ones, unless some need attention or that view was chosen', async () => {
     await stage.begin('latest', 'patient');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     const view = page.getByRole('navigation', { name: 'Views' }).locator('[aria-current]');
     await page.getByRole('link', { name: 'Transactions' }).click();
     await page.getByRole('link', { name: 'latest' }).waitFor();
@@ -35,13 +35,11 @@ describeInBrowser('The transactions in the console', () => {
     expect(await view.textContent()).toContain('Need attention');
     await stage.post(`/v1/transactions/${gid}/actions/retry`, { reason: 'tests' });
     await until('it is committed', async () => (await stage.shown(gid)).status === 'committed');
-    await context.close();
   });
 
   it('are retried together: all of one cause', async () => {
     const gids = [await stage.parked('order-1'), await stage.parked('order-2')];
-    const { page, context, complaints } = await stage.signedIn(stage.keys.ada);
-    await open(page, 'view=manual');
+    const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions?view=manual');
     await page.getByRole('link', { name: 'http_500' }).click();
     await page.getByRole('region', { name: 'The chosen cause' }).getByRole('button', { name: 'Retry 2' }).click();
     await page.getByLabel('Reason').fill('the bank is back');
@@ -52,13 +50,11 @@ describeInBrowser('The transactions in the console', () => {
       return shown.every(({ status }) => status === 'committed');
     });
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('stay in their place while others come and go, until the reader asks for the changes', async () => {
     const gid = await stage.parked('order-3');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await open(page, 'attention=parked');
+    const { page } = await stage.visit(stage.keys.ada, 'transactions?attention=parked');
     await page.getByRole('link', { name: 'order-3' }).waitFor();
     await stage.parked('order-4');
     expect((await stage.post(`/v1/transactions/${gid}/actions/retry`, { reason: 'tests' })).status).toBe(200);
@@ -67,41 +63,34 @@ describeInBrowser('The transactions in the console', () => {
     await page.getByRole('button', { name: 'Show', exact: true }).click();
     await page.getByRole('link', { name: 'order-4' }).waitFor();
     expect(await page.getByRole('link', { name: 'order-3' }).count()).toBe(0);
-    await context.close();
   });
 
   it('are found by a business key, even if it looks like a gid', async () => {
     const key = randomUUID();
     await stage.begin(key);
-    const { page, context } = await stage.signedIn(stage.keys.eve);
+    const { page } = await stage.visit(stage.keys.eve);
     await page.getByLabel('Find a transaction').fill(key);
     await page.keyboard.press('Enter');
     await page.getByRole('heading', { name: key }).waitFor();
-    await context.close();
   });
 
   it('are found by the prefix of a key in any case, and the page says what was searched', async () => {
     for (const key of ['ORD-2026-004711', 'ORD-2026-004712']) await stage.begin(key);
-    const { page, context } = await stage.signedIn(stage.keys.eve);
-    await open(page, 'find=ord-2026');
+    const { page } = await stage.visit(stage.keys.eve, 'transactions?find=ord-2026');
     for (const name of ['ORD-2026-004711', 'ORD-2026-004712']) await page.getByRole('link', { name }).waitFor();
     await open(page, 'find=ord-2027');
     await page.getByText('The search found no transaction.').waitFor();
     expect(await page.getByText('Searched for').textContent()).toMatch(/ord-2027.* prefix in any case/);
-    await context.close();
   });
 
   it('show the default view if the address names an unknown one', async () => {
-    const { page, context, complaints } = await stage.signedIn(stage.keys.eve);
-    await open(page, 'view=constructor');
+    const { page, complaints } = await stage.visit(stage.keys.eve, 'transactions?view=constructor');
     await page.locator('a[aria-current]', { hasText: 'Need attention' }).waitFor();
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it('show an invalid filter, so that it can be removed by keyboard', async () => {
-    const { page, context } = await stage.signedIn(stage.keys.eve);
-    await open(page, 'view=all');
+    const { page } = await stage.visit(stage.keys.eve, 'transactions?view=all');
     await page.getByRole('button', { name: '+ Filter' }).press('Enter');
     await page.keyboard.type('from');
     await page.keyboard.press('Tab');
@@ -110,20 +99,17 @@ describeInBrowser('The transactions in the console', () => {
     await page.getByText('must be an ISO 8601 time').waitFor();
     await page.getByRole('link', { name: 'Remove the filter from: yesterday' }).press('Enter');
     await page.getByText('as of').waitFor();
-    await context.close();
   });
 
   it('can change while a dialog about them is open, and the dialog stays', async () => {
     const gid = await stage.parked('order-8');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
-    await open(page, 'attention=parked');
+    const { page } = await stage.visit(stage.keys.ada, 'transactions?attention=parked');
     await page.getByRole('checkbox', { name: 'Choose order-8' }).check();
     await page.getByRole('button', { name: 'Pause 1' }).click();
     await page.getByLabel('Reason').fill('under review');
     expect((await stage.post(`/v1/transactions/${gid}/actions/abort`, { reason: 'tests' })).status).toBe(200);
     await page.getByText('1 gone').waitFor();
     expect(await page.getByLabel('Reason').inputValue()).toBe('under review');
-    await context.close();
   });
 
   it('show hostile names as text', async () => {
@@ -146,7 +132,7 @@ describeInBrowser('The transactions in the console', () => {
 
   it('are 10,000 rows, of which only the visible ones are in the page', async () => {
     await stage.begin('order-5');
-    const { page, context } = await stage.signedIn(stage.keys.ada);
+    const { page } = await stage.visit(stage.keys.ada);
     await page.route(/v1\/transactions\?.*counts=no/, async (route) => {
       const response = await route.fetch();
       const body = (await response.json()) as ListAnswer;
@@ -159,6 +145,5 @@ describeInBrowser('The transactions in the console', () => {
     await page.getByRole('region', { name: 'Transactions', exact: true }).evaluate((region) => region.scrollTo(0, region.scrollHeight));
     await page.getByRole('link', { name: 'row-9999' }).waitFor();
     await page.unrouteAll({ behavior: 'wait' });
-    await context.close();
   });
 });

@@ -36,6 +36,8 @@ interface ShownTransaction {
 }
 
 export class Stage {
+  private shared: Seat | undefined;
+
   private constructor(
     private readonly folder: TestFolder,
     private readonly browser: Browser,
@@ -138,15 +140,47 @@ export class Stage {
     return { page, context, complaints };
   }
 
+  /**
+   * Loads a path of the console with a new session in the window that the tests of this stage share, which costs a third of a new one.
+   * A test that changes its window other than by routes needs `signedIn`, and so does a second user.
+   */
+  async visit(key: string, path = ''): Promise<Omit<Seat, 'context'>> {
+    const { page, context, complaints } = await this.emptySharedSeat();
+    expect((await context.request.post(`${this.assent.url}/console/session`, { data: { key } })).status()).toBe(204);
+    await page.goto(`${this.assent.url}/console/${path}`);
+    if (path === '') await page.getByRole('heading', { name: 'Needs attention' }).waitFor();
+    return { page, complaints };
+  }
+
+  private async emptySharedSeat(): Promise<Seat> {
+    if (this.shared === undefined) {
+      this.shared = await this.seat();
+      noteLoggedErrors(this.shared);
+      return this.shared;
+    }
+    const { page, context, complaints } = this.shared;
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    if (page.url().startsWith(this.assent.url)) await page.evaluate('localStorage.clear()');
+    await page.goto('about:blank');
+    await context.clearCookies();
+    (complaints as string[]).length = 0;
+    return this.shared;
+  }
+
+  /** A window of its own, in which the user has signed in through the dialog. */
   async signedIn(key: string, options: BrowserContextOptions = {}): Promise<Seat> {
     const seat = await this.seat(options);
-    const { page, complaints } = seat;
+    const { page } = seat;
     await page.goto(this.assent.url);
     await page.getByLabel('API key').fill(key);
     await page.getByRole('button', { name: 'Sign in' }).click();
     await page.getByRole('heading', { name: 'Needs attention' }).waitFor();
     // The browser also reports the refused requests before the sign-in.
-    page.on('console', (message) => message.type() === 'error' && (complaints as string[]).push(message.text()));
+    noteLoggedErrors(seat);
     return seat;
   }
+}
+
+function noteLoggedErrors({ page, complaints }: Seat): void {
+  page.on('console', (message) => message.type() === 'error' && (complaints as string[]).push(message.text()));
 }
