@@ -1,11 +1,13 @@
 /** What is alerted on: the rules are legal, each is shown to fire and not to fire too early, names metrics that exist, and has its entry in the runbook. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { SCREENS } from '../../apps/console/src/frame/screens.js';
 import { criticalAlerts } from '../../apps/coordinator/src/admin/overview/situation.js';
+import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { findProgram } from '../support/programs.js';
 import { rules, selectorsIn } from './support/alerts.js';
 import { metricsIn } from './support/dashboards.js';
@@ -18,7 +20,8 @@ interface RuleTest {
 }
 
 const read = <Content>(name: string) => parse(readFileSync(new URL(name, folder), 'utf8')) as Content;
-const tests = read<{ tests: RuleTest[] }>('alerts.test.yml').tests.flatMap((test) => test.alert_rule_test);
+const testFile = read<{ tests: RuleTest[] }>('alerts.test.yml');
+const tests = testFile.tests.flatMap((test) => test.alert_rule_test);
 
 const itByPromtool = findProgram('promtool') === null ? it.skip : it;
 
@@ -27,13 +30,28 @@ function promtool(...args: readonly string[]): { readonly status: number | null;
   return { status, output: `${stdout}${stderr}` };
 }
 
+/** Writes each test to a file that loads only the rules that it asks about, because promtool evaluates all rules at every step. */
+function splitTests(target: string): readonly string[] {
+  const write = (name: string, content: object) => {
+    writeFileSync(join(target, name), JSON.stringify(content));
+    return join(target, name);
+  };
+  return testFile.tests.map((test, place) => {
+    const own = rules.filter(({ alert }) => test.alert_rule_test.some(({ alertname }) => alertname === alert));
+    const ruleFile = write(`rules-${place}.json`, { groups: [{ name: 'assent', rules: own }] });
+    return write(`test-${place}.json`, { ...testFile, rule_files: [ruleFile], tests: [test] });
+  });
+}
+
 describe('the alert rules', () => {
   itByPromtool('are legal, and so is the scrape configuration that loads them', () => {
     expect(promtool('check', 'config', 'prometheus.yml')).toMatchObject({ status: 0 });
   });
 
-  itByPromtool('fire when they should, and not before', () => {
-    const { status, output } = promtool('test', 'rules', 'alerts.test.yml');
+  (findProgram('promtool') === null ? it.skip : itAgainInMatrix)('fire when they should, and not before', () => {
+    const target = mkdtempSync(join(tmpdir(), 'assent-alerts-'));
+    const { status, output } = promtool('test', 'rules', ...(runsAllDatabases ? ['alerts.test.yml'] : splitTests(target)));
+    rmSync(target, { recursive: true });
     expect(output).toContain('SUCCESS');
     expect(status).toBe(0);
   });
