@@ -57,14 +57,15 @@ for (const { title, isInstalled, start } of brokerKinds) {
     });
     afterAll(() => broker.stop());
 
-    it.concurrent.each(['plain', 'nest'] as const)(
-      'handles committed events once and in order, and sets bad ones aside (%s)',
-      async (style) => {
+    // Each broker has an adapter of its own in the plain style. On Nest both have the same one, which the last test tries on each.
+    for (const style of ['plain', 'nest'] as const) {
+      const itThere = style === 'plain' || title === 'Kafka' ? it.concurrent : itInMatrix;
+      itThere(`handles committed events once and in order, and sets bad ones aside (${style})`, async () => {
         const database = await postgres.createDatabase('assent_bank');
         const bank = new BrokerBank(broker, database.url, `${style}.changed`);
         await runRecipe(bank, style).finally(() => bank.close().then(() => database.drop()));
-      },
-    );
+      });
+    }
 
     itInMatrix('logs no warning while nothing fails', async () => {
       const database = await postgres.createDatabase('assent_bank');

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { schemaScript } from '@assent/participant/schema';
 import { runCommand } from '../outside/support/command.js';
-import { mariadb, postgres } from '../support/databases.js';
+import { inMatrix, mariadb, postgres } from '../support/databases.js';
 import { projectFolder } from './support/folders.js';
 import { describeShop } from './support/shop.js';
 
@@ -28,7 +28,7 @@ describeShop("Prisma's schema engine", postgres, (shop) => {
 
 for (const [server, database, dialect, prefix] of [
   [postgres, 'postgres', 'postgresql', 'pg'],
-  [mariadb, 'mysql', 'mysql', 'mysql'],
+  [inMatrix(mariadb), 'mysql', 'mysql', 'mysql'],
 ] as const) {
   describeShop('drizzle-kit push', server, (shop) => {
     const folder = projectFolder();

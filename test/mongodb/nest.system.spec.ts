@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { callAt } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
+import { itInMatrix } from '../support/databases.js';
 import { loadMongoPackage } from '../support/mongodb.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
@@ -22,7 +23,10 @@ describeOnMongo('a Nest service on MongoDB', () => {
   beforeEach(() => void jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production' }));
   afterEach(() => jest.restoreAllMocks());
 
-  it.each([10, 11, 12])('serves a branch and publishes an event on Nest %i', async (major) => {
+  itInMatrix.each([10, 11])('serves a branch and publishes an event on Nest %i', (major) => expectService(major));
+  it('serves a branch and publishes an event on Nest 12', () => expectService(12));
+
+  async function expectService(major: number): Promise<void> {
     const { set } = ground;
     const [database, port] = [`nest_${major}`, await freePort()];
     await set.command({ createUser: 'shop', pwd: 'shop', roles: ['readWrite'] }, undefined, database);
@@ -62,5 +66,5 @@ describeOnMongo('a Nest service on MongoDB', () => {
     } finally {
       await app.close();
     }
-  });
+  }
 });

@@ -8,6 +8,7 @@ import fc from 'fast-check';
 import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { type Call, Checkout, isHarmless, type Reply, type Step, stepsOf, type Variety, withFault } from './support/call-trees.js';
+import { describeEachNest } from './support/each-nest.js';
 import type { Service, Services } from './support/services.js';
 import { servicesOnNest, useNest } from './support/versions.js';
 
@@ -27,7 +28,7 @@ const MOST_RUNS = 20;
 
 const click = fc.record<Click>({ fault: fc.constantFrom('none', 'none', ...FAULTS), side: fc.nat(1), isAwaited: fc.boolean() });
 
-describe.each<[number, '0.6' | '0.7', Variety, number]>([
+describeEachNest<[number, '0.6' | '0.7', Variety, number]>([
   [12, '0.6', { routes: [...LOCAL_AND_HTTP, 'message'], faults: ['before', 'after'] }, 50],
   [12, '0.7', { routes: [...WITH_GRPC, 'message'], faults: FAULTS }, 50],
   // Their TCP transport has no metadata.

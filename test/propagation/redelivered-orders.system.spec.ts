@@ -1,14 +1,19 @@
-/** The guide's consumer of order events on real brokers: each order is bought once, and a refused one blocks no other. */
+/**
+ * The guide's consumer of order events on real brokers: each order is bought once, and a refused one blocks no other. Every run tests that
+ * in `transports.system.spec.ts`, whose brokers are running anyway, so this suite belongs to the matrix.
+ */
 import type { AssentClient, AssentError } from '@assent/client';
 import { type RmqContext, Transport } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { brokerKinds } from '../support/brokers.js';
+import { describeInMatrix } from '../support/databases.js';
+import { markedFor } from '../support/left-out.js';
 import { until } from '../support/until.js';
-import { describeEachNest } from './support/each-nest.js';
 import { createTopics, type Kit, servicesOnNest } from './support/versions.js';
 
 const kits = [10, 11, 12].map((major) => [major, servicesOnNest(major)] as const);
 const [kafka, rabbitMq] = brokerKinds;
+const describeWithout = markedFor('all', describe.skip);
 
 type Item = 'sold out' | 'fails before' | 'fails after' | 'sent twice' | 'last';
 /** Tells the broker how the handling of an event has ended. */
@@ -56,7 +61,7 @@ async function expectOnePurchaseEach({ Services, job }: Kit, listens: object, se
   }
 }
 
-(rabbitMq.isInstalled() ? describe : describe.skip)('RabbitMQ', () => {
+(rabbitMq.isInstalled() ? describeInMatrix : describeWithout)('RabbitMQ', () => {
   let broker: Awaited<ReturnType<typeof rabbitMq.start>>;
   beforeAll(async () => {
     broker = await rabbitMq.start();
@@ -75,8 +80,8 @@ async function expectOnePurchaseEach({ Services, job }: Kit, listens: object, se
   });
 });
 
-(kafka.isInstalled() ? describe : describe.skip)('Kafka', () => {
-  describeEachNest(kits)('on Nest %i', rules);
+(kafka.isInstalled() ? describeInMatrix : describeWithout)('Kafka', () => {
+  describe.each(kits)('on Nest %i', rules);
 
   function rules(_major: number, kit: Kit): void {
     let broker: Awaited<ReturnType<typeof kafka.start>>;
