@@ -98,9 +98,8 @@ describe('npm test leaves no process and no file', () => {
     await nothingIsLeft(told);
   };
 
-  it('when npm is killed during a suite', () => endsDuringASuite(() => running?.kill('SIGKILL')));
-
   itInMatrix.each([
+    ['npm is killed', () => running?.kill('SIGKILL')],
     ['npm is terminated', () => running?.kill('SIGTERM')],
     ['its script is killed', () => process.kill(script(), 'SIGKILL')],
     ['the terminal is closed', () => process.kill(-(running?.pid ?? 0), 'SIGHUP')],
@@ -132,7 +131,7 @@ describe('npm test leaves no process and no file', () => {
 });
 
 describe('npm test of a suite without databases', () => {
-  it('neither installs nor starts an SQL server', async () => {
+  itInMatrix('neither installs nor starts an SQL server', async () => {
     withoutMysql(`touch '${join(folder, 'installs')}'`);
     const { ended, told } = test(`it('runs', () => undefined);`);
     expect([await ended, existsSync(join(folder, 'installs'))]).toEqual([0, false]);

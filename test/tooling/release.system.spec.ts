@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { describeInMatrix } from '../support/databases.js';
 
 /** Works only if it is named in TOOLS, and fails at the command FAILS. */
 const CONTAINER_TOOL = `#!/bin/sh
@@ -61,7 +62,9 @@ describe('a release', () => {
     expect([calls(), tags()]).toEqual([expected, tag]);
     expect(shell(`${RELEASE} ${option}`).status).toBe(0);
   });
+});
 
+describeInMatrix('a release', () => {
   it('skips .ci/run if it has passed on this commit', () => {
     expect(shell(`${RELEASE} --ci-passed $(git rev-parse --short HEAD)`).status).toBe(0);
     expect([calls(), tags()]).toEqual([[...BUILD, ...AFTER_CI], 'v1.2.3']);

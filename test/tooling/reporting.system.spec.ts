@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { project } from '../../jest.config.mjs';
+import { itInMatrix } from '../support/databases.js';
 
 const root = join(__dirname, '../..');
 
@@ -42,20 +43,20 @@ it('reports every error with its test', () => {
   expect(report).toContain('4 failed, 4 total');
 });
 
-it('names the suite that leaves a server open, and restores what it has changed', () => {
+itInMatrix('names the suite that leaves a server open, and restores what it has changed', () => {
   const report = runPlanted(['leaks', 'next']);
   expect(report).toMatch(/leaks\.planted\.ts left open: a server on \{"address":"127\.0\.0\.1"/);
   expect(report).toContain('3 passed, 3 total');
 });
 
-it('says in the last line which tests belong to longer runs, and counts only the others as skipped', () => {
+itInMatrix('says in the last line which tests belong to longer runs, and counts only the others as skipped', () => {
   const report = runPlanted(['left-out'], { ASSENT_TEST_DATABASES: 'main', ASSENT_TEST_MYSQL_URL: undefined, CI: '' });
   expect(report).toMatch(/^Tests: +1 skipped, 3 passed, 4 total$/m);
   expect(report).toMatch(/Not run: 1 test on MySQL and Galera \(\.ci\/run\); 4 tests .* \(npm run test:matrix\)\.\n$/);
   expect(report).not.toContain('Slowest');
 });
 
-it('leaves out nothing in the matrix, and lists the slowest suites in CI', () => {
+itInMatrix('leaves out nothing in the matrix, and lists the slowest suites in CI', () => {
   const report = runPlanted(['left-out'], { ASSENT_TEST_DATABASES: 'all', ASSENT_TEST_MYSQL_URL: 'mysql://unused', CI: 'true' });
   expect(report).toMatch(/^Tests: +1 skipped, 8 passed, 9 total$/m);
   expect(report).not.toContain('Not run');
