@@ -1,5 +1,12 @@
 import type { DataSource, EntityManager } from 'typeorm';
-import { allServers, describeOn, sqlites, type TestServer } from '../../../../../test/support/databases.js';
+import {
+  allServers,
+  describeOn,
+  itAgainInMatrix,
+  runsAllDatabases,
+  sqlites,
+  type TestServer,
+} from '../../../../../test/support/databases.js';
 import { aCall, answer, DAY_MS, effectOf, effectsOf, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
@@ -33,12 +40,12 @@ describeOn([sqlites, allServers], 'the barrier', (dbms) => {
     failures = [];
   });
 
-  it('handles 300 duplicate cancels from 300 processes without a deadlock', async () => {
+  itAgainInMatrix('handles duplicate cancels from many processes without a deadlock', async () => {
     const empty = newGid();
     await answer(newBarrier(dataSource), aCall('try', gid));
-    const answers = await Promise.all(
-      Array.from({ length: 300 }, (_, n) => answer(newBarrier(dataSource), aCall('cancel', n % 2 === 0 ? gid : empty))),
-    );
+    // Both counts are several times as many as the pool has connections.
+    const gids = Array.from({ length: runsAllDatabases ? 300 : 80 }, (_, n) => (n % 2 === 0 ? gid : empty));
+    const answers = await Promise.all(gids.map((one) => answer(newBarrier(dataSource), aCall('cancel', one))));
     expect(new Set(codes(answers))).toEqual(new Set(['succeeded']));
     expect(failures.filter((errno) => errno === 1213 || errno === 1205)).toEqual([]);
     expect(await effectsOf(dataSource, gid)).toEqual(['try', 'cancel']);
