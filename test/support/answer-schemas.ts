@@ -7,7 +7,9 @@ type Content = Readonly<Record<string, { readonly schema?: SchemaObject }>>;
 type Operation = { readonly responses: Readonly<Record<string, { readonly content?: Content }>> };
 
 const document = openApiDocument(routes);
-const ajv = new Ajv({ allowUnionTypes: true, allErrors: true, strictTypes: false });
+/** Each suite compiles the schemas again, and uses them only a few times. */
+const QUICK_COMPILATION = { inlineRefs: false, code: { optimize: false } };
+const ajv = new Ajv({ allowUnionTypes: true, allErrors: true, strictTypes: false, ...QUICK_COMPILATION });
 ajv.addFormat('date-time', (text) => !Number.isNaN(Date.parse(text)));
 ajv.addFormat('line', true);
 for (const [name, schema] of Object.entries(document.components?.schemas ?? {})) ajv.addSchema(closed(schema), name);
