@@ -3,11 +3,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { postgres } from '../../support/databases.js';
+import { postgres, runsAllDatabases } from '../../support/databases.js';
 import { freePortsInARow, isFree } from '../../support/ports.js';
 import { administer } from '../../support/postgres-client.js';
 import { until } from '../../support/until.js';
-import { COMMAND_WITHIN_MS, runCommand } from './command.js';
+import { COMMAND_WITHIN_MS, NATIVE_TSC, runCommand } from './command.js';
 
 const PACKAGES = {
   standalone: ['pg', '@types/pg', '@types/node'],
@@ -29,7 +29,8 @@ async function compile(folder: string, service: keyof typeof PACKAGES): Promise<
   cpSync('test/outside/any-stack', join(folder, 'src'), { recursive: true });
   writeFileSync(join(folder, 'src/package.json'), '{ "type": "module" }');
   const options = '--module nodenext --target es2023 --strict --skipLibCheck false --experimentalDecorators --types node'.split(' ');
-  await runCommand(process.execPath, [resolve('node_modules/typescript/bin/tsc'), ...options, `src/${service}.ts`], { cwd: folder });
+  const tsc = runsAllDatabases ? resolve('node_modules/typescript/bin/tsc') : NATIVE_TSC;
+  await runCommand(process.execPath, [tsc, ...options, `src/${service}.ts`], { cwd: folder });
 }
 
 /** Expects that the service type-checks with `skipLibCheck: false`, and that one saga commits and one is compensated. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Database from 'libsql';
 import { LaunchedProcess } from '../../../libs/runtime/src/processes/index.js';
-import { runCommand } from './command.js';
+import { NATIVE_TSC, runCommand } from './command.js';
 
 export const SERVICES = ['inventory', 'payment', 'order'] as const;
 export type Service = (typeof SERVICES)[number];
@@ -22,7 +22,7 @@ export class CliApplications {
     for (const service of SERVICES) this.copySources(service);
     for (const application of [...SERVICES, 'neighbours']) {
       this.copyConfiguration(application);
-      await this.run(application, this.bin('nest'), ['build']);
+      await this.run(application, NATIVE_TSC, ['--project', 'tsconfig.build.json']);
     }
   }
 

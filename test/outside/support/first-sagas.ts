@@ -1,8 +1,8 @@
 /** Follows the first lessons of `docs/guides/standalone.md`, in a folder that has installed the package. */
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { postgres } from '../../support/databases.js';
-import { runCommand } from './command.js';
+import { NATIVE_TSC, runCommand } from './command.js';
 import { withoutNest } from './document.js';
 
 /** Expects exactly the lines that the page shows, so a step that runs twice is noticed. */
@@ -11,7 +11,7 @@ async function follow(folder: string, file: string, variables = {}): Promise<voi
   const steps = withoutNest.steps.filter(({ commands }) => commands.includes(file));
   expect(steps).not.toEqual([]);
   for (const { commands, expected } of steps) {
-    const script = commands.replace('npx tsc', resolve('node_modules/typescript/bin/tsc')).replace(/^CRASH.*/, '$& || test $? = 137');
+    const script = commands.replace('npx tsc', NATIVE_TSC).replace(/^CRASH.*/, '$& || test $? = 137');
     const env = { ...process.env, FORCE_COLOR: '0', ...variables };
     const output = await runCommand('bash', ['-ec', script], { cwd: folder, env });
     expect(output.trim().split('\n')).toEqual(expected);
