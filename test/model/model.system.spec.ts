@@ -22,7 +22,6 @@ const LARGEST = [
   'tries: the loser of a race is cancelled or kept',
   'a saga of two steps, paused at any time',
   'a saga of three steps',
-  'a TCC of two branches',
   'a TCC of both kinds',
 ];
 
