@@ -60,6 +60,7 @@ export const barrierMutants = [
   },
   {
     name: 'runs a forward op after its rollback',
+    seed: 3620,
     file: `${barrier}/decide.ts`,
     original: "if (isRollback(first.op)) return refusal('rolled_back');",
     mutated: "if (isRollback(first.op)) return { kind: 'succeeded', result: null };",
@@ -99,6 +100,7 @@ export const barrierMutants = [
   },
   {
     name: 'does not store the result of a success',
+    seed: 3620,
     file: `${barrier}/barrier.ts`,
     original: "if (end.result !== null) await rows.update(call, phase, { outcome: 'succeeded', result: storedResult(end) });\n",
     mutated: '\n',

@@ -14,12 +14,14 @@ export const byHandMutants = [
   },
   {
     name: 'sends the previous payload after an edit',
+    seed: 111,
     file: `${engine}/driver/submitted-call.ts`,
     original: ' && a.payload === b.payload;',
     mutated: ';',
   },
   {
     name: 'does not store an edited payload or a changed policy',
+    seed: 111,
     file: `${protocol}/step/operators.ts`,
     original: 'return withChanges(tx, { definition, definitionText: definitionTextOf(definition) });',
     mutated: 'return withChanges(tx, { definition });',
@@ -54,6 +56,7 @@ export const byHandMutants = [
   },
   {
     name: 'answers an operator action before it is durable',
+    seed: 111,
     file: `${engine}/commands/operator-actions.ts`,
     original: "if (outcome !== null && (await outcome).kind !== 'durable') continue;",
     mutated: '',

@@ -12,6 +12,7 @@ export const dispatchMutants = [
   },
   {
     name: 'sends calls to a paused participant',
+    seed: 12064,
     file: `${engine}/dispatch/gate.ts`,
     original: 'if (this.isPausedFor(lane)) return false;\n    // A contract',
     mutated: '// A contract',

@@ -23,6 +23,7 @@ export const engineMutants = [
   },
   {
     name: 'treats a lost flush as committed',
+    seed: 3620,
     file: `${engine}/writer/unknown-commit.ts`,
     original: "    case 'not_committed':\n      return commitStatus;",
     mutated: "    case 'not_committed':\n      return { kind: 'committed', nowMs: 0, conflicts: new Set() };",
@@ -42,18 +43,21 @@ export const engineMutants = [
   },
   {
     name: 'reuses the flush number after an unknown commit',
+    seed: 16892,
     file: `${engine}/writer/writer.ts`,
     original: '        this.flushes = verdict.flushes;\n',
     mutated: '',
   },
   {
     name: 'drops the rows of a flush that did not commit',
+    seed: 16892,
     file: `${engine}/writer/writer.ts`,
     original: '        this.flushes = verdict.flushes;\n        return this.retry(batch, failure);',
     mutated: '        this.flushes = verdict.flushes;\n        return null;',
   },
   {
     name: 'takes an error for proof that a flush did not commit',
+    seed: 7273,
     file: `${engine}/writer/writer.ts`,
     original: 'result.isUnsent === true ? this.retry(batch, result) : this.resolveFailed(batch, result);',
     mutated: 'this.retry(batch, result);',
@@ -87,6 +91,7 @@ export const engineMutants = [
   },
   {
     name: 'sends planned calls after a newer decision',
+    seed: 111,
     file: `${engine}/driver/calls.ts`,
     original: '!invokes.some((planned) => isSameCall(planned, invoke))',
     mutated: 'false',
@@ -138,6 +143,7 @@ export const engineMutants = [
   },
   {
     name: 'writes a remembered first row over the change of another node',
+    seed: 111,
     file: `${engine}/driver/first-rows.ts`,
     original: 'return this.ports.placement.isAlone() ? this.rows.get(gid) : undefined;',
     mutated: 'return this.rows.has(gid) ? { ...this.rows.get(gid), version: 2 } : undefined;',

@@ -49,6 +49,7 @@ export const externalMutants = [
   },
   {
     name: 'stores the late decline of an external try that has been repeated',
+    seed: 16892,
     file: RECORDS,
     original: "async () => end.kind === 'succeeded' &&",
     mutated: "async () => end.kind !== 'failed' &&",

@@ -17,6 +17,7 @@ export const failoverMutants = [
   },
   {
     name: 'sends queued calls after a lost connection',
+    seed: 7273,
     file: `${engine}/driver/calls.ts`,
     original: 'this.stalled.mustWait || isHeldBack(submitted)) return false;',
     mutated: '!this.ports.lease.isValid() || isHeldBack(submitted)) return false;',
@@ -41,6 +42,7 @@ export const failoverMutants = [
   },
   {
     name: "counts a child's wait for a lost connection against its parent",
+    seed: 7273,
     file: `${engine}/driver/stalled-calls.ts`,
     original: 'this.add(parent);',
     mutated: ';',

@@ -5,6 +5,7 @@ const protocol = 'libs/protocol/src';
 export const journalMutants = [
   {
     name: 'compensates an undone step before its mark is durable',
+    seed: 7273,
     file: `${protocol}/plan.ts`,
     original: 'return durable.branches[ref.index]?.isUndone === true;',
     mutated: 'return true;',
@@ -25,6 +26,7 @@ export const journalMutants = [
   },
   {
     name: 'does not store that a step is undone',
+    seed: 7273,
     file: `${protocol}/image/image.ts`,
     original: '...(json?.isUndone && { isUndone: true }),',
     mutated: '',

@@ -109,6 +109,7 @@ export const machineMutants = [
   },
   {
     name: 'cancels when the attempts of a confirm are exhausted',
+    seed: 3620,
     file: `${protocol}/step/calls.ts`,
     original: '  const state = orParked(verdict, opState, event.atMs);\n',
     mutated:
@@ -131,6 +132,7 @@ export const machineMutants = [
   },
   {
     name: 'aborts a committing transaction',
+    seed: 7273,
     file: `${protocol}/step/transitions.ts`,
     original: '  abortRequested: (tx) => refused(',
     mutated: '  abortRequested: abort,\n  neverAsked: (tx) => refused(',
@@ -143,6 +145,7 @@ export const machineMutants = [
   },
   {
     name: 'skips the rollback of branches that the initiator ran',
+    seed: 3620,
     file: `${protocol}/step/decide.ts`,
     original: 'coordinatorRuns(tx, index) && neverCalled[index] ?',
     mutated: '!coordinatorRuns(tx, index) || neverCalled[index] ?',
@@ -168,6 +171,7 @@ export const machineMutants = [
   },
   {
     name: 'commits when one branch has succeeded',
+    seed: 3620,
     file: `${protocol}/step/decide.ts`,
     original: 'tx.branches.every(tookEffect) : tookEffect(tx.branches[pivot]!);',
     mutated: 'tx.branches.some(tookEffect) : tookEffect(tx.branches[pivot]!);',
@@ -200,6 +204,7 @@ export const machineMutants = [
   },
   {
     name: 'restarts the attempt numbers after a takeover',
+    seed: 3620,
     file: `${protocol}/image/progress.ts`,
     original: '...(attempts === 0 ? {} : { attempts }),',
     mutated: '...(attempts === 0 ? {} : { attempts: 1 }),',

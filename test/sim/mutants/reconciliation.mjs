@@ -19,6 +19,7 @@ export const reconciliationMutants = [
   },
   {
     name: 'reports differences without a recheck',
+    seed: 3620,
     file: `${engine}/comparison.ts`,
     original: 'return this.#recheck.at(participant, branches);',
     mutated:

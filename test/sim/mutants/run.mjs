@@ -14,8 +14,8 @@ import { mutants } from './registry.mjs';
 const SEEDS = 2_000;
 /** The time limit of one mutant in milliseconds, because a mutation may cause an endless loop. All seeds must fit on a slow machine. */
 const MAX_DURATION_MS = SEEDS * 1_000;
-/** A search through more seeds than this is long. The worlds that only the first seeds have are found within it, and need no seed. */
-const SHORT_SEARCH_SEEDS = 10;
+/** A search through more seeds than this is long, because it has passed the large worlds of `kill.ts`, which no seed can shorten. */
+const SHORT_SEARCH_SEEDS = 2;
 
 const { values: options } = parseArgs({
   options: { only: { type: 'string' }, unseeded: { type: 'boolean', default: false }, list: { type: 'boolean', default: false } },

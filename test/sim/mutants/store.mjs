@@ -12,6 +12,7 @@ export const storeMutants = [
   },
   {
     name: 'commits a late packet after an unknown commit was settled',
+    seed: 12064,
     file: `${memory}/memory-database.ts`,
     original: "if (node !== undefined && commitStatus.kind === 'not_committed')\n      this.nodes.set(",
     mutated: "if (node !== undefined && commitStatus.kind === 'dead')\n      this.nodes.set(",
@@ -31,6 +32,7 @@ export const storeMutants = [
   },
   {
     name: 'reports a failed flush as committed',
+    seed: 3620,
     file: 'libs/store/src/rows.ts',
     original: "return offset === 1 ? { kind: 'committed', nowMs }",
     mutated: "return offset <= 1 ? { kind: 'committed', nowMs }",
@@ -44,6 +46,7 @@ export const storeMutants = [
   },
   {
     name: 'commits a late packet after an unknown commit was settled, on SQLite',
+    seed: 3620,
     file: `${sqlite}/sqlite-transaction-store.ts`,
     original: "if (commitStatus.kind === 'not_committed') statements.skipFlush",
     mutated: "if (commitStatus.kind === 'dead') statements.skipFlush",
