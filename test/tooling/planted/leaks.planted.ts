@@ -1,6 +1,8 @@
 /** What `reporting.system.spec.ts` expects to be reported as left open, and to be restored for the next suite. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { createServer } from 'node:http';
 import timers from 'node:timers';
+import { promiseHooks } from 'node:v8';
 import { request } from 'undici';
 
 it('a server that nothing closes', async () => {
@@ -22,6 +24,9 @@ it('changes of the process', () => {
     repeat();
     setInterval(disturb, 1).unref();
   }
+  promiseHooks.createHook({ init: disturb });
+  // Node keeps its own promise hooks for as long as a storage is in use.
+  new AsyncLocalStorage().enterWith('in use');
   jest.spyOn(Date, 'now').mockReturnValue(0);
   jest.useFakeTimers();
   globalThis.fetch = () => Promise.reject(new Error('no network'));

@@ -1,4 +1,5 @@
 /** Runs after `leaks.planted.ts` in the same worker. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { request } from 'undici';
 
 it('finds the process as it was', async () => {
@@ -10,4 +11,6 @@ it('finds the process as it was', async () => {
   await new Promise((resolve) => setTimeout(resolve, 1));
   await expect(request(Reflect.get(globalThis, 'silentUrl'), { headersTimeout: 1 })).rejects.toThrow('Headers Timeout');
   expect('isDisturbed' in globalThis).toBe(false);
+  const storage = new AsyncLocalStorage();
+  await expect(storage.run('kept', () => Promise.resolve().then(() => storage.getStore()))).resolves.toBe('kept');
 });
