@@ -1,7 +1,7 @@
 /**
  * Follows the tutorial of version 0.6.0, which users have copied: TCC over HTTP with API keys, a repair and Prometheus.
  * It compiles its files, and runs its commands in order, from this repository instead of an installed package.
- * Only the full matrix runs it, because it repeats the current tutorial for an older version.
+ * Only the full matrix uses MySQL itself and starts Prometheus.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import mysql from 'mysql2/promise';
 import ts from 'typescript';
 import { programOf } from '../compat/promises.js';
-import { describeOn, inMatrix, itInMatrix, mariadb, mysqlServer, runsAllDatabases, type TestServer } from '../support/databases.js';
+import { describeOn, inMatrix, itAgainInMatrix, mariadb, mysqlServer, runsAllDatabases, type TestServer } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
 import { findProgram } from '../support/programs.js';
 import { until } from '../support/until.js';
@@ -147,7 +147,7 @@ class Terminals {
   }
 }
 
-itInMatrix('The files of the tutorial compile', () => {
+it('The files of the tutorial compile', () => {
   const folder = testFolder();
   try {
     const project = writeProject(folder.path, page);
@@ -165,7 +165,7 @@ it('The page on monitoring shows the configuration of Prometheus that this suite
   expect(readFileSync('docs/operations/monitoring.md', 'utf8')).toContain(configuration);
 });
 
-describeOn(inMatrix(mariadb, mysqlServer), 'The tutorial', (server: TestServer) => {
+describeOn([mariadb, inMatrix(mysqlServer)], 'The tutorial', (server: TestServer) => {
   let terminals: Terminals;
   beforeAll(async () => {
     terminals = new Terminals(await server.start(), await freePortsInARow(PORTS_OF_PAGE.length));
@@ -174,33 +174,37 @@ describeOn(inMatrix(mariadb, mysqlServer), 'The tutorial', (server: TestServer) 
   const commandWith = (part: string) => terminals.commands.find(({ text }) => text.includes(part))!;
   const asAdmin = (path: string) => `curl -s localhost:${terminals.portFor('4100')}${path} -H "x-api-key: $(cat admin.key)"`;
 
-  it('commits, cancels, parks a confirm, and repairs it after the coordinator was killed', async () => {
-    const { commands } = terminals;
-    const repair = commands.indexOf(commandWith('misplaced TO'));
-    for (const command of commands.slice(0, repair)) await terminals.follow(command);
-    await terminals.follow({
-      text: `curl -s localhost:${terminals.portFor('4100')}/metrics -H "authorization: Bearer $(cat prometheus.key)"`,
-      expected: ['assent_attention{kind="parked",participant="payment"} 1'],
-    });
+  itAgainInMatrix(
+    'commits, cancels, parks a confirm, and repairs it after the coordinator was killed',
+    async () => {
+      const { commands } = terminals;
+      const repair = commands.indexOf(commandWith('misplaced TO'));
+      for (const command of commands.slice(0, repair)) await terminals.follow(command);
+      await terminals.follow({
+        text: `curl -s localhost:${terminals.portFor('4100')}/metrics -H "authorization: Bearer $(cat prometheus.key)"`,
+        expected: ['assent_attention{kind="parked",participant="payment"} 1'],
+      });
 
-    // By default, Debian's Prometheus writes to a system folder, which a reader may not change.
-    expect(existsSync(join(terminals.project, 'data'))).toBe(prometheus !== null);
+      // By default, Debian's Prometheus writes to a system folder, which a reader may not change.
+      expect(existsSync(join(terminals.project, 'data'))).toBe(prometheus !== null);
 
-    const [, rules = 'none'] = /rule_files: \[(.+)\]/.exec(page) ?? [];
-    expect(existsSync(join(terminals.project, rules))).toBe(true);
-    await terminals.follow({ text: asAdmin('/v1/transactions/a3/timeline'), expected: ["receipt' doesn't exist"] });
+      const [, rules = 'none'] = /rule_files: \[(.+)\]/.exec(page) ?? [];
+      expect(existsSync(join(terminals.project, rules))).toBe(true);
+      await terminals.follow({ text: asAdmin('/v1/transactions/a3/timeline'), expected: ["receipt' doesn't exist"] });
 
-    // The payment service must not create its table again, or the repair would fail.
-    await terminals.kill('3001');
-    await terminals.follow(commandWith('dist/payment'));
-    await terminals.kill('4100');
-    await terminals.follow(commandWith('assent start'));
-    for (const command of commands.slice(repair)) await terminals.follow(command);
+      // The payment service must not create its table again, or the repair would fail.
+      await terminals.kill('3001');
+      await terminals.follow(commandWith('dist/payment'));
+      await terminals.kill('4100');
+      await terminals.follow(commandWith('assent start'));
+      for (const command of commands.slice(repair)) await terminals.follow(command);
 
-    // A repeated order takes nothing more, and the customer sees only its status.
-    expect(await terminals.run(commandWith('"id": "a1"').text)).toBe('{"status":"committed"}');
-    expect(await terminals.run(commandWith('SELECT available').text)).toBe('7 0');
-  }, 600_000);
+      // A repeated order takes nothing more, and the customer sees only its status.
+      expect(await terminals.run(commandWith('"id": "a1"').text)).toBe('{"status":"committed"}');
+      expect(await terminals.run(commandWith('SELECT available').text)).toBe('7 0');
+    },
+    600_000,
+  );
 
   it('then refuses another order with a used id before it can touch the first', async () => {
     const response = await terminals.run(commandWith('"id": "a1"').text.replace(': 2', ': 1'));
