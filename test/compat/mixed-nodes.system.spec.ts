@@ -8,7 +8,14 @@ import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test
 import { ProcessClock } from '../../libs/engine/test/virtual-clock.js';
 import { type Build, currentBuild, hasRelease, releasedBuild } from '../sim/sagas/invariants/builds.js';
 
-const releases = { '0.4.0': '30150dad', '0.5.0': '804ccf84', '0.6.0': '47625960', '0.7.0': 'fa48554d', '0.8.0': '86f81faf' };
+const releases = {
+  '0.4.0': '30150dad',
+  '0.5.0': '804ccf84',
+  '0.6.0': '47625960',
+  '0.7.0': 'fa48554d',
+  '0.8.0': '86f81faf',
+  '0.9.0': '1075dae7',
+};
 const ids = ['order', 'stock', 'payment'];
 const ages = ['old', 'new'] as const;
 type Age = (typeof ages)[number];
