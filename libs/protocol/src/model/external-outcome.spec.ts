@@ -3,16 +3,19 @@ import {
   ASKS_WHETHER,
   branch,
   type Driven,
+  FAILURE,
   message,
   PENDING,
   PIVOT,
   patient,
   STEP,
+  SUCCESS,
   saga,
   standard,
   transaction,
 } from '../../test/driven.js';
 import { abortKindOf, attentionOf, causeInWords, EXTERNAL_OUTCOME_UNKNOWN, summaryOf, view } from '../index.js';
+import { EXTERNAL_REPEATING, type Outcome } from './outcome.js';
 
 const QUESTION = 'Find the key K at the provider. Resolve the branch as succeeded if the payment exists.';
 
@@ -91,6 +94,34 @@ describe('A try or action whose outcome only the provider knows', () => {
 
   it('is simply rejected if its handler has chosen that code for a rejection', () => {
     expect(onlyStep({ pivot: true }).call('a', ASKS_TO_UNDO).tx.status).toBe('aborted');
+  });
+});
+
+describe('An idempotent step without a compensation that is given up while it repeats', () => {
+  const message = `answered 500: ${EXTERNAL_REPEATING} The handler has failed. Assent repeats it with the key K-1.`;
+  const REPEATS: Outcome = { kind: 'unknown', code: 'http_500', message, error: { code: EXTERNAL_REPEATING } };
+  const mixedWithKey = [{ kind: 'mixed', message: expect.stringMatching(/Find the key K-1 at the provider\.$/) }];
+  const step = () => onlyStep({ compensate: 'none' });
+
+  it.each([
+    ['an attempt', () => step()],
+    ['a poll', () => step().call('a', PENDING).wait(5_000)],
+  ])('makes the outcome mixed, with its key, if %s has failed before the deadline', (_, start) => {
+    const late = start().call('a', REPEATS).wait(30_000).reload();
+    expect(late.tx.status).toBe('aborted');
+    expect(waitsOf(late)).toMatchObject(mixedWithKey);
+  });
+
+  it('makes the outcome mixed if it uses up its own attempts', () => {
+    const failed = inFunction({ ...STEP, compensate: 'none', attempts: 1 }).call('a', REPEATS);
+    expect(failed.tx.branches[0]!.end.state).toMatchObject({ kind: 'failed', refusal: { code: EXTERNAL_OUTCOME_UNKNOWN } });
+  });
+
+  it('leaves no question if a repeat has succeeded, or if the step is not external', () => {
+    const twoSteps = transaction({ branches: [branch('a', { compensate: 'none' }), branch('b', { after: ['a'] })] });
+    const settled = twoSteps.call('a', REPEATS).wait(5_000).call('a', SUCCESS).abort();
+    expect(settled.tx.branches[0]!.end.state.kind).toBe('skipped');
+    expect(waitsOf(step().call('a', FAILURE).wait(30_000).reload())).toEqual([]);
   });
 });
 

@@ -2,7 +2,7 @@
  * The response with which a participant asks for an operator, because only a provider knows what an external handler has done
  * (docs/reference/participant-protocol.md#ask-for-an-operator). No retry can change that response.
  */
-import { EXTERNAL_OUTCOME_UNKNOWN, type Outcome, type Refusal } from './outcome.js';
+import { EXTERNAL_OUTCOME_UNKNOWN, EXTERNAL_REPEATING, type Outcome, type Refusal } from './outcome.js';
 import type { OpStatus } from './transaction.js';
 
 type Parked = Extract<OpStatus, { readonly kind: 'parked' }>;
@@ -33,4 +33,12 @@ export function asksOperator(state: OpStatus): state is Parked & { readonly prob
  */
 export function withoutInstruction(problem: Refusal): Refusal {
   return problem.code === EXTERNAL_OUTCOME_UNKNOWN ? { code: problem.code, message: problem.message.replace(INSTRUCTION, '') } : problem;
+}
+
+/** Returns what an operator must find out if an op with this problem is never called again, or `null` if it leaves no such question. */
+export function openQuestionIn(problem: Refusal): Refusal | null {
+  if (problem.code === EXTERNAL_OUTCOME_UNKNOWN) return withoutInstruction(problem);
+  if (problem.error?.code !== EXTERNAL_REPEATING) return null;
+  const [key = 'this order'] = /the key [\w-]+/.exec(problem.message) ?? [];
+  return { code: EXTERNAL_OUTCOME_UNKNOWN, message: `It is unknown whether it has taken effect. Find ${key} at the provider.` };
 }

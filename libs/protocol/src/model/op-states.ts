@@ -1,7 +1,7 @@
 /** Reads and updates the state of a single op as its calls are sent, finish or are retried. `step/` applies the consequences. */
 import type { Op } from '../patterns.js';
 import type { BranchId, EpochMs } from './definition.js';
-import { asksOperator, withoutInstruction } from './external-outcome.js';
+import { openQuestionIn, withoutInstruction } from './external-outcome.js';
 import { askOf, askStateOf, coordinatorRuns, endOpOf, forwardOpOf, hasBarrier, initiatorBranch, isCode, presentEndOpOf } from './facts.js';
 import { lacksLock } from './lock.js';
 import { EXTERNAL_OUTCOME_UNKNOWN, RESOLVED_BY_HAND } from './outcome.js';
@@ -58,8 +58,10 @@ function isMissingAtProvider(forward: OpStatus): boolean {
 
 /** A step without a compensation that is given up with an open question makes the outcome mixed, so that it still reaches an operator. */
 function stateWithoutRollback(forward: OpStatus): OpState {
-  if (!asksOperator(forward)) return skippedOpState;
-  return { ...freshOpState(), state: { kind: 'failed', refusal: withoutInstruction(forward.problem), sinceMs: forward.sinceMs } };
+  const failure = forward.kind === 'pending' ? forward.failed : forward;
+  if (failure === undefined || !('problem' in failure)) return skippedOpState;
+  const refusal = openQuestionIn(failure.problem);
+  return refusal === null ? skippedOpState : { ...freshOpState(), state: { kind: 'failed', refusal, sinceMs: failure.sinceMs } };
 }
 
 /** Changes a parked forward op back to `retrying`. It is used when the branch is rolled back, because no operator is needed then. */

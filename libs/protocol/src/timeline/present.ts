@@ -3,6 +3,7 @@
  * The console shows this summary above the timeline.
  */
 import type { EpochMs } from '../model/definition.js';
+import { openQuestionIn } from '../model/external-outcome.js';
 import { commitBranch, initiatorBranch } from '../model/facts.js';
 import { EXTERNAL_OUTCOME_UNKNOWN, errorIn, lastAnswerCodeIn, type ParticipantError } from '../model/outcome.js';
 import { patterns } from '../patterns.js';
@@ -110,7 +111,8 @@ function mixedWithoutOp({ branches }: TransactionView, attention: readonly Atten
     const step = branches.find(({ id }) => id === branch);
     if (kind !== 'mixed' || step?.end !== null) return [];
     const problem = step.forward?.problem;
-    const withKey = problem?.code === EXTERNAL_OUTCOME_UNKNOWN ? ` ${problem.message}` : '';
+    const question = problem === undefined ? null : openQuestionIn(problem);
+    const withKey = question === null ? '' : ` ${question.message}`;
     const message = `The step has no compensation, and may still be in effect.${withKey}`;
     return { branch, participant, kind, code, message, sinceMs, nextAtMs: null };
   });
