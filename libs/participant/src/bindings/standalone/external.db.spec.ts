@@ -2,7 +2,8 @@
 import { TestCoordinator } from '@assent/testing';
 import { z } from 'zod';
 import { describeOn, postgres } from '../../../../../test/support/databases.js';
-import { keptLog, openPlainPool, writeEffect } from '../../../test/support/plain-pools.js';
+import { callAt, keptLog, openPlainPool, writeEffect } from '../../../test/support/plain-pools.js';
+import { KEY, newGid } from '../../../test/support/running-service.js';
 import { BusinessRejection, createParticipant } from './index.js';
 
 describeOn([postgres], 'a standalone participant with external branches', () => {
@@ -39,6 +40,27 @@ describeOn([postgres], 'a standalone participant with external branches', () => 
       await coordinator.settle();
       expect(await plain.effects('order-1')).toEqual(['refund 5', 'void hold 5']);
       expect(logger.lines).not.toContainEqual(expect.stringMatching(/shop\.(hold|charge)/));
+    } finally {
+      await shop.stop();
+      await plain.close();
+    }
+  });
+
+  it('asks an operator instead of repeating a charge for a rollback that undoes nothing', async () => {
+    const plain = await openPlainPool(postgres);
+    const database = { ...plain.database, isolationLevel: 'READ COMMITTED' } as const;
+    const shop = createParticipant({ name: 'shop', defaults: '0.9', keys: KEY, database, logger: keptLog() });
+    const action = jest.fn().mockRejectedValueOnce(new Error('timed out')).mockResolvedValue({ id: 'ch_1' });
+    shop.step('charge', { external: true, idempotent: true, action, compensate: 'none' });
+    const call = (gid: string, op: string) => callAt('http://localhost', { gid, contract: 'shop.charge', op }, shop.fetch);
+    try {
+      await shop.start();
+      const [unknown, charged] = [newGid(), newGid()];
+      await call(unknown, 'action');
+      expect(await call(unknown, 'compensate')).toMatchObject({ status: 409, body: { code: 'external_outcome_unknown' } });
+      expect(action).toHaveBeenCalledTimes(1);
+      await call(charged, 'action');
+      expect(await call(charged, 'compensate')).toMatchObject({ status: 204 });
     } finally {
       await shop.stop();
       await plain.close();

@@ -34,6 +34,7 @@ const WARNINGS = {
 const EFFECT =
   'which each retry repeats and no abort takes back.\n' +
   "- Does its receiver reserve something for the order? Make that a branch, which the transaction's method calls. Let its try check and reserve in one UPDATE, and reject if too little is left (docs/guides/tcc.md#write-a-branch).\n" +
+  '- Does it report a failure, such as too little stock? Throw a BusinessRejection instead, or the order goes on.\n' +
   "- Otherwise send it from a @Confirm(), or through the outbox. Move the branch's other events there too, with the same key, or they can overtake it.\n" +
   '- True whatever the outcome? Wrap it in outsideHandler().';
 const OUTER_WRITE =

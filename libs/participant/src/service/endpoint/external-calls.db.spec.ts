@@ -81,8 +81,20 @@ describe('the handlers of an external branch', () => {
     const answer = await call('once', 'try');
     expect(answer).toMatchObject({ status: 422, body: { code: 'external_outcome_unknown' } });
     expect(answer.body.thrown).toBeUndefined();
+    expect(answer.body.detail).toContain('supply it as "result"');
     expect(logged()).toMatch(cause);
+    expect(logged()).toContain(`at the provider. Then run "assent show ${script.gid}`);
+    expect(logged()).not.toContain('if the payment exists');
     expect(logged()).toContain('Rethrow timeouts, 409, 429 and 5xx, or Assent keeps the money of failed orders.');
+  });
+
+  it.each(['confirm', 'cancel'])('do not repeat a %s because its result cannot be stored', async (op) => {
+    await call('once', 'try');
+    script.next(() => ({ amount: 5n }));
+    const answers = [await call('once', op), await call('once', op)];
+    expect(answers.map(({ status }) => status)).toEqual([204, 204]);
+    expect(script.ops).toEqual(['try', op]);
+    expect(logged()).toMatch(/its result is not stored.*must be JSON/);
   });
 
   it('cannot add branches, and are told why', async () => {
@@ -103,6 +115,14 @@ describe('the handlers of an external branch', () => {
     script.next(timeOut, () => empty);
     const answers = [await call('keyed', 'try'), await call('keyed', 'try'), await call('keyed', 'try')];
     expect(answers.map(({ status }) => status)).toEqual([500, 500, 200]);
+  });
+
+  it('log a likely cause if a repeat fails too', async () => {
+    script.next(timeOut, timeOut);
+    await call('keyed', 'try');
+    expect(logged()).not.toContain('differs from the first');
+    await call('keyed', 'try');
+    expect(logged()).toContain('differs from the first');
   });
 
   it('are not repeated if their first run was not idempotent', async () => {

@@ -79,7 +79,17 @@ async function resultOf(received: ExternalCall, claim: Claim, { settings, databa
   if (verdict === 'failure') throw new Error('The handler has returned a failure');
   if (verdict === 'doubtful') throw new Error('The result looks like a failure. If it is none, set the option isFailure');
   if (contract.external?.isIdempotent === true && !followsForward(op) && !hasReadKey()) warn(KEY_UNREAD);
-  return resultText(result, warn);
+  return followsForward(op) ? resultOfEnd(result, warn) : resultText(result, warn);
+}
+
+/** No handler reads the result of a confirm or rollback, so one that cannot be stored is no reason to call the provider again. */
+function resultOfEnd(result: unknown, warn: (message: string) => void): string | null {
+  try {
+    return resultText(result, warn);
+  } catch (error) {
+    warn(`its result is not stored: ${errorOf(error).message}`);
+    return null;
+  }
 }
 
 function contextOf({ call, details }: ExternalCall, { op, forward }: Claim, payload: unknown) {
