@@ -8,7 +8,9 @@ const create = (options: Partial<StandaloneOptions<never>> = {}) =>
 const nothing = async () => [];
 
 describe('a participant without a database', () => {
-  const flows = create();
+  const logger = keptLog();
+  const flows = create({ logger });
+  flows.saga('empty', () => Promise.reject(new Error('The cart is empty')));
   flows.saga('signup', { payload: z.object({ user: z.string() }) }, async ({ user }, saga) => {
     await saga.run('greet', () => `hello ${user}`, { undo: 'none' });
   });
@@ -23,6 +25,11 @@ describe('a participant without a database', () => {
   it('runs saga functions and their inline steps', async () => {
     expect(await call('flows.signup', 'next')).toMatchObject({ status: 202, body: { steps: { greet: {} } } });
     expect(await call('flows.signup', 'run', 'greet')).toMatchObject({ status: 200, body: 'hello ada' });
+  });
+
+  it('logs how to abort if a saga function throws a plain error', async () => {
+    expect(await call('flows.empty', 'next')).toMatchObject({ status: 500 });
+    expect(logger.lines.at(-1)).toMatch(/failed: Error: The cart is empty .*To abort the saga instead, throw a BusinessRejection/);
   });
 
   it('answers 404 to everything that only a barrier could prove', async () => {

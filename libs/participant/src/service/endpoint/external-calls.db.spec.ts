@@ -81,7 +81,7 @@ describe('the handlers of an external branch', () => {
     const answer = await call('once', 'try');
     expect(answer).toMatchObject({ status: 422, body: { code: 'external_outcome_unknown' } });
     expect(answer.body.thrown).toBeUndefined();
-    expect(answer.body.detail).toContain('supply it as "result"');
+    expect(answer.body.detail).toMatch(/does not send that key.*supply it as "result"/);
     expect(logged()).toMatch(cause);
     expect(logged()).toContain(`at the provider. Then run "assent show ${script.gid}`);
     expect(logged()).not.toContain('if the payment exists');

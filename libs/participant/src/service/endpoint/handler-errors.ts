@@ -66,17 +66,25 @@ export function convertError(error: unknown, toRejection: ToRejection, transacti
 }
 
 const REJECTION_ADVICE = 'The call will be retried. To refuse it instead, throw a BusinessRejection.';
-const possibleRefusals = new WeakSet<Error>();
+const ABORT_ADVICE =
+  'The function will be called again. To abort the saga instead, throw a BusinessRejection, or rethrow the StepRefusedError of its step.';
+const advised = new WeakMap<Error, string>();
 
 /** Remembers an error that the calling try or action may have meant as a refusal. */
 export function notePossibleRefusal(error: unknown, transactions: TransactionRunner): void {
   const isOfDatabase = hasDatabaseFailed() || causesOf(error).some((cause) => isTransient(cause, transactions));
-  if (!isOfDatabase) possibleRefusals.add(errorOf(error));
+  if (!isOfDatabase) advised.set(errorOf(error), REJECTION_ADVICE);
+}
+
+/** Remembers an error with which a saga function may have meant to abort. */
+export function notePossibleAbort(error: unknown): void {
+  advised.set(errorOf(error), ABORT_ADVICE);
 }
 
 /** Returns the field that the log adds to an unexpected error. It is no part of the message, which programs match. */
 export function adviceOn(error: Error): { readonly advice?: string } {
-  return possibleRefusals.has(error) ? { advice: REJECTION_ADVICE } : {};
+  const advice = advised.get(error);
+  return advice === undefined ? {} : { advice };
 }
 
 function causesOf(error: unknown): unknown[] {
