@@ -148,7 +148,7 @@ describe('the handlers of an external branch', () => {
     slow.open();
     await until('the confirm has failed', () => logged().includes('It will be retried'));
     const poll = await call('keyed', 'confirm');
-    expect(poll.status).toBe(500);
+    expect(poll).toMatchObject({ status: 500, body: { detail: expect.stringContaining(script.runs[0]!.idempotencyKey) } });
     expect(script.ops).toEqual(['try', 'confirm']);
   });
 

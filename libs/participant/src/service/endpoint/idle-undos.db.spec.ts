@@ -95,7 +95,9 @@ describeOn([sqlites, mainServers], 'an undo', (dbms) => {
     ['a refusal, if it also publishes an event', refuse, (branch) => giveBack(branch).then(() => doing(publish)(branch))],
   ])('warns once, and still commits, after %s', async (_name, first, second) => {
     await warningsAfter(first, second);
-    expect(await warningsAfter(first, second)).toEqual([expect.stringContaining('return nothing')]);
+    const warnings = await warningsAfter(first, second);
+    expect(warnings).toEqual([expect.stringContaining('return nothing')]);
+    expect(warnings[0]).toContain('let it claim the row');
     expect(await service.units()).toBe(12);
   });
 

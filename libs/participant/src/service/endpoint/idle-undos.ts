@@ -8,7 +8,9 @@ import { conductOf, type Engine } from '../../core/local/index.js';
 import type { ParticipantSettings } from '../settings.js';
 
 const PROBLEM = 'it has updated a row, although its try or action changed none and returned';
-const OTHERWISE = 'because this undo gives back what was never taken. Otherwise, let the try or action return nothing.';
+const OTHERWISE =
+  'because this undo gives back what was never taken. If the try or action only checks, let it claim the row, and undo only that claim, ' +
+  'or a late undo frees what another order has bought. Only if the undo is harmless, let the try or action return nothing.';
 const AFTER_VALUE = `${PROBLEM} a value. If that is a refusal, throw a BusinessRejection or let a function in isFailure recognize it, ${OTHERWISE}`;
 const AFTER_NULL = `${PROBLEM} null, which never counts as a failure. If that is a refusal, throw a BusinessRejection instead, ${OTHERWISE}`;
 
