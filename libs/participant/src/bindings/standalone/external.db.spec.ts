@@ -66,4 +66,26 @@ describeOn([postgres], 'a standalone participant with external branches', () => 
       await plain.close();
     }
   });
+
+  it("leaves a class's own members of the same names alone, and still refuses them in a literal", async () => {
+    const plain = await openPlainPool(postgres);
+    const create = () => createParticipant({ name: 'shop', keys: KEY, database: plain.database, logger: keptLog() });
+    class Ship {
+      readonly external = { rate: () => 2 };
+      idempotent = (rate: number) => rate;
+      action = (_: unknown, context: object) => ({ rate: this.idempotent(this.external.rate()), hasTx: 'tx' in context && !!context.tx });
+      compensate() {}
+    }
+    const [shop, mistaken] = [create(), create()];
+    shop.step('ship', new Ship());
+    mistaken.step('charge', { external: { idempotent: true }, action: () => 1, compensate: 'none' });
+    try {
+      const answer = await callAt('http://localhost', { gid: newGid(), contract: 'shop.ship', op: 'action' }, shop.fetch);
+      expect(answer.body).toEqual({ rate: 2, hasTx: true });
+      await expect(mistaken.start()).rejects.toThrow('must be true or false');
+    } finally {
+      await Promise.all([shop.stop(), mistaken.stop()]);
+      await plain.close();
+    }
+  });
 });
