@@ -116,7 +116,7 @@ it.each([
 ] as const)('parks a pivot with its key, pages, and follows a resolution as %s', async (outcome, status, tickets) => {
   await theatre.begin({ pattern: 'saga', branches: [print, card('payout', { pivot: true })] });
   const { gid, output } = await parked('action');
-  expect(output).toContain(`Find the key ${requests[0]!.key} at the provider. Resolve the branch as succeeded if the payment exists`);
+  expect(output).toMatch(RegExp(`Find the key ${requests[0]!.key} at the provider.*Resolve the branch as succeeded if the payment exists`));
   await until('it pages', async () => /^assent_attention\{kind="parked",participant="theatre"\} 1$/m.test(await metrics()));
 
   await resolve(gid, outcome);
@@ -139,6 +139,15 @@ it.each([
   await resolve(gid, 'succeeded');
   await theatre.untilStatus(root, status);
   expect(requests).toHaveLength(1);
+});
+
+it('shows the key of a step without a compensation after an abort has made its saga mixed', async () => {
+  await theatre.begin({ pattern: 'saga', branches: [card('charge', { compensate: 'none' })] });
+  const { gid } = await parked('action');
+  await theatre.command('abort', gid, '--reason', 'given up');
+  await theatre.untilStatus(gid, 'aborted');
+  const { output } = await theatre.command('show', gid);
+  expect(output).toContain(`Find the key ${requests[0]!.key} at the provider. If the handler does not send that key`);
 });
 
 it('parks the confirm of a try that an operator has found at the provider, and asks nothing more about one that is missing', async () => {

@@ -1,5 +1,5 @@
-/** Prints the last error of the application's code at the top of `assent show`. */
-import { thrownInWords } from '@assent/protocol';
+/** Prints what has gone wrong at the top of `assent show`: the last error of the application's code, and open questions at a provider. */
+import { EXTERNAL_OUTCOME_UNKNOWN, thrownInWords } from '@assent/protocol';
 import type { timelineSchema } from '../../admin/timeline/timeline.feature.js';
 import type { ResponseOf } from '../../rest/api/schemas.js';
 import { heading, type Terminal } from '../command.js';
@@ -11,6 +11,12 @@ export function printLastError(terminal: Terminal, { lastError }: Pick<Timeline,
   terminal.print('');
   terminal.print(heading(terminal, `Last error, in ${lastError.where}:`));
   for (const line of linesOf(lastError)) terminal.print(`  ${line}`);
+}
+
+/** The headline has the question of a parked op, but a step without a compensation has no op that could be parked. */
+export function printOpenQuestions(terminal: Terminal, { summary }: Pick<Timeline, 'summary'>): void {
+  for (const { kind, code, branch, message } of summary.waits)
+    if (kind === 'mixed' && code === EXTERNAL_OUTCOME_UNKNOWN) terminal.print(`${branch}: ${message}`);
 }
 
 function linesOf({ message, error }: NonNullable<Timeline['lastError']>): readonly string[] {

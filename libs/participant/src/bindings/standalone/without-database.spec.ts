@@ -29,7 +29,7 @@ describe('a participant without a database', () => {
 
   it('logs how to abort if a saga function throws a plain error', async () => {
     expect(await call('flows.empty', 'next')).toMatchObject({ status: 500 });
-    expect(logger.lines.at(-1)).toMatch(/failed: Error: The cart is empty .*To abort the saga instead, throw a BusinessRejection/);
+    expect(logger.lines.at(-1)).toMatch(/failed: Error: The cart is empty .*To abort a saga .* throw a BusinessRejection/);
   });
 
   it('answers 404 to everything that only a barrier could prove', async () => {

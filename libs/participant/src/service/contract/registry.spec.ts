@@ -60,3 +60,9 @@ it.each([
   const adding = () => new ContractRegistry('shop').add(...contractsOf(Pay, new Pay()));
   expect(adding).toThrow(reason);
 });
+
+it.each([`shop.${'p'.repeat(60)}`, 'shop.pay card'])('says what is wrong with the name %s', (name) => {
+  @SagaStep(name, { compensate: 'none' })
+  class Pay extends ReconcileBoxes {}
+  expect(() => new ContractRegistry('shop').add(...contractsOf(Pay, new Pay()))).toThrow('at most 64 letters, digits');
+});

@@ -83,7 +83,7 @@ describe('the handlers of an external branch', () => {
     expect(answer.body.thrown).toBeUndefined();
     expect(answer.body.detail).toMatch(/does not send that key.*supply it as "result"/);
     expect(logged()).toMatch(cause);
-    expect(logged()).toContain(`at the provider. Then run "assent show ${script.gid}`);
+    expect(logged()).toContain(`amount and time. Then run "assent show ${script.gid}`);
     expect(logged()).not.toContain('if the payment exists');
     expect(logged()).toContain('Rethrow timeouts, 409, 429 and 5xx, or Assent keeps the money of failed orders.');
   });
@@ -94,7 +94,7 @@ describe('the handlers of an external branch', () => {
     const answers = [await call('once', op), await call('once', op)];
     expect(answers.map(({ status }) => status)).toEqual([204, 204]);
     expect(script.ops).toEqual(['try', op]);
-    expect(logged()).toMatch(/its result is not stored.*must be JSON/);
+    expect(logged()).toMatch(/counts as a success.*result is not stored.*must be JSON/);
   });
 
   it('cannot add branches, and are told why', async () => {

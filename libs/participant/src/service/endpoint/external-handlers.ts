@@ -87,7 +87,7 @@ function resultOfEnd(result: unknown, warn: (message: string) => void): string |
   try {
     return resultText(result, warn);
   } catch (error) {
-    warn(`its result is not stored: ${errorOf(error).message}`);
+    warn(`it counts as a success, so throw if the provider has refused. Its result is not stored: ${errorOf(error).message}`);
     return null;
   }
 }

@@ -67,7 +67,7 @@ export function convertError(error: unknown, toRejection: ToRejection, transacti
 
 const REJECTION_ADVICE = 'The call will be retried. To refuse it instead, throw a BusinessRejection.';
 const ABORT_ADVICE =
-  'The function will be called again. To abort the saga instead, throw a BusinessRejection, or rethrow the StepRefusedError of its step.';
+  'The function will be called again. To abort a saga that has not passed a pivot, throw a BusinessRejection, or rethrow a StepRefusedError.';
 const advised = new WeakMap<Error, string>();
 
 /** Remembers an error that the calling try or action may have meant as a refusal. */
