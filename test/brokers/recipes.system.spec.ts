@@ -39,13 +39,13 @@ async function runRecipe(bank: BrokerBank, style: Style): Promise<void> {
   await accounts.kill('SIGTERM');
 }
 
-async function expectNoWarning(bank: BrokerBank): Promise<void> {
+async function warningsOfBookings(bank: BrokerBank): Promise<string[]> {
   await bank.prepare();
   const [accounts, statements] = await Promise.all([bank.add('accounts', 'plain'), bank.add('statements', 'plain')]);
   for (let n = 0; n < 8; n += 1) await accounts.request('/', { account: `a${n % 2}`, amount: n });
   await bank.until('all lines are written', async () => (await bank.count('statement_line')) === 8);
   const lines = `${accounts.log}\n${statements.log}`.split('\n');
-  expect(lines.filter((line) => line !== '' && !line.startsWith('{"level":"INFO"'))).toEqual([]);
+  return lines.filter((line) => line !== '' && !line.startsWith('{"level":"INFO"'));
 }
 
 for (const { title, isInstalled, start } of brokerKinds) {
@@ -68,9 +68,14 @@ for (const { title, isInstalled, start } of brokerKinds) {
     }
 
     itInMatrix('logs no warning while nothing fails', async () => {
-      const database = await postgres.createDatabase('assent_bank');
-      const bank = new BrokerBank(broker, database.url, 'quiet.changed');
-      await expectNoWarning(bank).finally(() => bank.close().then(() => database.drop()));
+      const warningsOn = async (topic: string) => {
+        const database = await postgres.createDatabase('assent_bank');
+        const bank = new BrokerBank(broker, database.url, topic);
+        return warningsOfBookings(bank).finally(() => bank.close().then(() => database.drop()));
+      };
+      // A new Kafka loads its group coordinator when the first consumer joins, which the client logs as an error.
+      await warningsOn('first.changed');
+      expect(await warningsOn('quiet.changed')).toEqual([]);
     });
 
     it.concurrent('loses no event with the default settings of a ClientProxy', async () => {

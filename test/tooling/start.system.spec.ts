@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sqliteDriver } from '@assent/database/sqlite';
-import { describeInMatrix, describeOn, itInMatrix, postgres } from '../support/databases.js';
+import { describeAgainInMatrix, describeInMatrix, describeOn, itInMatrix, postgres } from '../support/databases.js';
 import { freePortsInARow, isFree } from '../support/ports.js';
 import { queryOnce } from '../support/sql-connection.js';
 
@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe('npm start', () => {
+describeAgainInMatrix('npm start', () => {
   let told: string;
 
   beforeAll(async () => {
