@@ -3,6 +3,7 @@
  * transaction without a deadline, so a valid `check` may insist on a commit. Its failure counts only where a compensation is to blame.
  */
 import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, requestOf, STEPS } from './call-log.js';
+import { LATE_PAYMENTS } from './caller-faults.js';
 import { type FaultKind, kindsFor, REVEALS } from './faults.js';
 import { rootOf } from './reports.js';
 import { type Run, type Runs, targetsIn } from './runs.js';
@@ -11,7 +12,9 @@ import { counterpartOf, idsIn } from './step-ids.js';
 /** An outage that is meant to outlast a step's own `attempts` or `timeoutMs`. */
 const LONG_OUTAGE_MS = 3_600_000;
 
-const KEPT_STEP = 'If that must not happen, make it the pivot or run it after one. A step that moves money needs "pivot: true"';
+const KEPT_STEP =
+  'If that must not happen, make it the pivot or run it after one. A step that moves money needs "pivot: true". ' +
+  `If the customer pays on a provider's page, refund the payment in the compensation of the step that opens it (${LATE_PAYMENTS})`;
 
 /** A step of the run without faults, and the run that was aborted there. */
 interface Point {

@@ -31,7 +31,7 @@ export interface CallerFault {
   readonly skip?: number;
 }
 
-const LATE_PAYMENTS = 'docs/guides/payments.md#a-payment-that-arrives-late';
+export const LATE_PAYMENTS = 'docs/guides/payments.md#a-payment-that-arrives-late';
 
 /** Completes the sentence "This usually reveals ...". */
 export const CALLER_REVEALS: Readonly<Record<CallerFaultKind, string>> = {

@@ -4,7 +4,7 @@ import { isRunOfKey } from '@assent/context';
 import { checkOptions, commitBranch, listOf, required, textLike } from '@assent/protocol';
 import { Aborts } from './aborts.js';
 import { neverRanIn } from './call-log.js';
-import { makesSignalLate } from './caller-faults.js';
+import { LATE_PAYMENTS, makesSignalLate } from './caller-faults.js';
 import { codeOf, describe, describeAll } from './failed-runs.js';
 import { aFunction, type Fault, type FaultKind, faultKind, kindsFor, OUTAGE_MS } from './faults.js';
 import { type TimedSignal, timedSignalsIn } from './late-signals.js';
@@ -20,8 +20,7 @@ const MISSED = 'Some faults were not tested, usually because "before" does not r
 const PARKED = 'These runs end with an order that waits for an operator, because the outcome of an external branch is unknown';
 const DELAYED = 'These calls follow a sleep or a delay, so they never ran inside a gap. Test them as a "meanwhile" that does not wait';
 const IDLE = 'This request never changed "state", so the overlaps may have tested nothing. Check its input and its response';
-const NEVER_LATE =
-  'These signals never came too late. If one reports a payment, set "lateSignals: true" and let "check" compare the money with the goods, and otherwise set "lateSignals: false"';
+const NEVER_LATE = `These signals never came too late. If one reports a payment, set "lateSignals: true" and let "check" compare the money with the goods (${LATE_PAYMENTS}), and otherwise set "lateSignals: false"`;
 const SENT_BY_HANDLER = 'These signals were not made late, because a handler sends them. Send them from "run" or through the outbox';
 const NO_RESPONSE =
   'The fault sender_late was not tested for these signals, because "run" awaits no response of the coordinator before them';

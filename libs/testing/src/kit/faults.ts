@@ -3,7 +3,7 @@ import { type ContractRef, contractNameOf } from '@assent/context';
 import { checkOptions, type Op, oneOf, required, textLike, wholeNumberFrom } from '@assent/protocol';
 import { storedId } from '@assent/saga';
 import type { FakeCall } from '../fake/fake-branch.js';
-import { CALLER_REVEALS } from './caller-faults.js';
+import { CALLER_REVEALS, LATE_PAYMENTS } from './caller-faults.js';
 
 /**
  * The kinds of fault that a test can inject into a call from the coordinator to a participant:
@@ -58,13 +58,14 @@ export const OUTAGE_MS = 60_000;
 export const REVEALS: Readonly<Record<FaultKind, string>> = {
   request_lost: 'a compensation that assumes that its action has run, or code that relies on the timing of steps',
   response_lost: 'work that is not idempotent, such as a request to a provider without the key of its step',
-  rolled_back: "an effect outside the handler's database transaction, such as a request to a provider or a change in memory",
+  rolled_back:
+    "an effect outside the handler's database transaction, such as a request to a provider or a change in memory, or a write through another database client",
   duplicate: 'a handler that checks and then acts, without a lock or an idempotency key',
   late: 'an action that takes effect again, or after its compensation',
   crash: 'a step or a saga function that has another effect when it is repeated',
   restart: 'state that the application keeps in memory between two calls',
   abort: 'a compensation that is missing, or that does not undo exactly what its action did',
-  rejected: 'a saga function that swallows a rejection, or that undoes a step which the coordinator also compensates',
+  rejected: `a saga function that swallows a rejection, or that undoes a step which the coordinator also compensates, or a payment that no compensation refunds (${LATE_PAYMENTS})`,
   provider_down: "a handler that swallows a provider's error, or that repeats an earlier request without its key",
   provider_timeout: 'a handler that takes a timeout for a rejection, or that retries with another key',
 };

@@ -166,6 +166,15 @@ it('says what the fault did, and links to the guide', async () => {
   await expect(running).rejects.toThrow(/The signal "paid" is sent: signal_late.*payments\.md#a-payment-that-arrives-late/s);
 });
 
+it.each<[string, Wait, RegExp]>([
+  ['is rejected', (saga) => saga.run('ship', () => true, { pivot: true }), /if a step is rejected.*payments\.md/],
+  ['has no compensation', (saga) => saga.run('mark', () => true, { undo: 'none' }), /has no compensation.*payments\.md/],
+])('links to the guide if a payment is kept because a later step %s', async (_how, step, advice) => {
+  wait = async (saga) => (await withTimeout(saga)) && step(saga);
+  const { warnings } = await payOnThePage({ without: OTHER_FAULTS.filter((kind) => kind !== 'abort'), strict: false });
+  expect(warnings).toContainEqual(expect.stringMatching(advice));
+});
+
 it('does not let the duplicate of a webhook overtake the late one', async () => {
   const failed = await failedKindsOf(payOnThePage({ lateSignals: true }, (gid) => Promise.all([webhook(gid), webhook(gid)])));
   expect(failed).toEqual(['signal_late', 'sender_late']);
@@ -186,7 +195,9 @@ describe('a scenario without the option', () => {
   it('gets no further run, and a note that fails no strict test', async () => {
     const report = await payOnThePage({});
     expect(report).toMatchObject({ runs: 1, warnings: [] });
-    expect(printed).toContainEqual(expect.stringMatching(/^These signals never came too late.*"lateSignals: true".*: paid\.$/));
+    expect(printed).toContainEqual(
+      expect.stringMatching(/^These signals never came too late.*"lateSignals: true".*payments\.md.*: paid\.$/),
+    );
   });
 
   it('gets no note with false', async () => {
