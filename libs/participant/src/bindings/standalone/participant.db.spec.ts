@@ -143,6 +143,11 @@ describeOn(storeServers, 'a standalone participant', (server) => {
     expect(await plain.effects(gid)).toEqual([]);
   });
 
+  it('logs that a charge would stay if it rejects an action for a mistake', async () => {
+    await call('stray', 'action');
+    expect(logger.lines.join('\n')).toMatch(/shop\.stray action rejected: .*No cancel or compensation follows.*payments\.md/);
+  });
+
   it('accepts only a handle that it has lent, and only while its transaction is open', async () => {
     const foreign = { code: 'no_local_transaction', message: expect.stringContaining('transaction()') };
     const cause = { gid, branch: 'b', contract: 'shop.restock', op: 'restock' };

@@ -155,7 +155,7 @@ describe('the handlers of an external branch', () => {
     const answer = await call('keyed', 'try', {}, careless).finally(() => careless.stop());
     expect(answer.status).toBe(204);
     expect(logged()).toMatch(/has not read its idempotencyKey.*it has returned nothing/s);
-    expect(logged()).toMatch(/If it moves money, pass that key.*If it only opens a payment, put the key into the metadata/);
+    expect(logged()).toMatch(/If it moves money, pass that key.*If it only opens a payment, put the key into the metadata.*full refund/);
   });
 
   it('report a failure that has outlasted its call to the next poll', async () => {
