@@ -145,7 +145,7 @@ describeOn(storeServers, 'a standalone participant', (server) => {
 
   it('logs that a charge would stay if it rejects an action for a mistake', async () => {
     await call('stray', 'action');
-    expect(logger.lines.join('\n')).toMatch(/shop\.stray action rejected: .*No cancel or compensation follows.*payments\.md/);
+    expect(logger.lines.join('\n')).toMatch(/shop\.stray action rejected: .*[^.]\. No cancel or compensation follows.*payments\.md/);
   });
 
   it('accepts only a handle that it has lent, and only while its transaction is open', async () => {

@@ -33,7 +33,7 @@ const ABSENT = {
 const KEY_UNREAD =
   'it has not read its idempotencyKey. If it moves money, pass that key to the provider, or remove "idempotent: true", because a repeat would charge again. ' +
   'If it only opens a payment, put the key into the metadata of that payment, where an operator can find it (docs/guides/payments.md). ' +
-  'The same applies to a request that the provider never carries out twice, such as a full refund at Stripe.';
+  'Also put it into the metadata of a request that the provider never carries out twice, such as a full refund at Stripe.';
 
 /** A call of an external branch, as the endpoint has received it. */
 export interface ExternalCall {
