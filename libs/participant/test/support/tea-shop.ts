@@ -15,6 +15,7 @@ import {
 import { z } from 'zod';
 import { until } from '../../../../test/support/until.js';
 import { Groups } from '../../src/features/movements/groups.js';
+import { PATIENCE_MS } from '../../src/features/movements/recorder-trials.js';
 import {
   Action,
   type BranchContext,
@@ -197,6 +198,16 @@ export function asTeaShop(service: RunningService): TeaShop {
       return service.call({ gid, contract, op, payload: { lines: lines.map(([sku, quantity]) => ({ sku, quantity })) } });
     },
   };
+}
+
+/**
+ * Keeps the groups of a suite from timing out. Call it before the hook that starts the shop. Otherwise, a stall of the machine starts
+ * recorder trials, which split the groups of the next five seconds.
+ */
+export function withPatientGroups(): void {
+  const { movements } = PATIENCE_MS;
+  beforeAll(() => void Object.assign(PATIENCE_MS, { movements: 60_000 }));
+  afterAll(() => void Object.assign(PATIENCE_MS, { movements }));
 }
 
 type Call = () => ReturnType<RunningService['call']>;

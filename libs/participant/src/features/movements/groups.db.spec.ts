@@ -5,7 +5,7 @@ import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-pr
 import { until } from '../../../../../test/support/until.js';
 import { openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
-import { inOneGroup, runSecondTeaShop, runTeaShop, StockItem, type TeaShop } from '../../../test/support/tea-shop.js';
+import { inOneGroup, runSecondTeaShop, runTeaShop, StockItem, type TeaShop, withPatientGroups } from '../../../test/support/tea-shop.js';
 import { BusinessRejection, type Movement, MovementMetrics, type ParticipantOptions } from '../../index.js';
 
 type Line = readonly [sku: string, quantity: number];
@@ -16,6 +16,7 @@ describeOn([sqlites, mainServers], 'calls that share a local transaction', (dbms
   let data: DataSource;
   let registry: Registry;
 
+  withPatientGroups();
   beforeAll(async () => {
     shop = await runTeaShop(open);
     data = shop.dataSource;

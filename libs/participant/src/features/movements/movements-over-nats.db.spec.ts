@@ -2,9 +2,11 @@ import { describeOnNats, startNats } from '../../../../../test/support/nats.js';
 import { openSqlite } from '../../../test/support/data-sources.js';
 import { runServiceOnNats } from '../../../test/support/nats-service.js';
 import { newGid } from '../../../test/support/running-service.js';
-import { asTeaShop, inOneGroup, StockItem, teaEntities, teaShop } from '../../../test/support/tea-shop.js';
+import { asTeaShop, inOneGroup, StockItem, teaEntities, teaShop, withPatientGroups } from '../../../test/support/tea-shop.js';
 
 describeOnNats('declared movements over NATS', () => {
+  withPatientGroups();
+
   it('share local transactions as over HTTP', async () => {
     const server = await startNats();
     const database = await openSqlite()({ entities: teaEntities, synchronize: true });
