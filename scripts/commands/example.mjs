@@ -26,6 +26,9 @@ const SELF_CONTAINED = ['travel', 'subscription'];
 const IS_WINDOWS = process.platform === 'win32';
 const READY_WITHIN_MS = 300_000;
 
+/** The coordinator and the shop, until they are killed. */
+const started = [];
+
 /** `args`: the name of an example or the path of a copy, and `--once` to exit after the orders. */
 export async function run(args) {
   const [name = '', ...others] = args.filter((arg) => arg !== '--once');
@@ -40,7 +43,12 @@ export async function run(args) {
   const support = (file) => import(pathToFileURL(join(root, 'dist/test/support', file)).href);
   const [{ startPostgres }, { freePortsInARow }] = await Promise.all([support('postgres.js'), support('ports.js')]);
   const postgres = await startPostgres();
-  const stop = (code) => postgres.stop().finally(() => process.exit(code));
+  const stop = (code) => {
+    // A shop that outlives its database logs errors.
+    killStarted();
+    return postgres.stop().finally(() => process.exit(code));
+  };
+  process.once('exit', killStarted);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => void stop(1));
   try {
     await runShop(folder, postgres.url, await freePortsInARow(2));
@@ -132,6 +140,14 @@ async function runShop(folder, databaseUrl, port) {
   say(NAME, `another order: curl ${shop}/orders -H 'content-type: application/json' -d '${orderOf('ada')}'`);
 }
 
+function hasEnded({ exitCode, signalCode }) {
+  return exitCode !== null || signalCode !== null;
+}
+
+function killStarted() {
+  for (const child of started.splice(0)) if (!hasEnded(child)) killWithDescendants(child);
+}
+
 /** Windows has no process groups. */
 function killWithDescendants({ pid }) {
   if (IS_WINDOWS) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
@@ -146,11 +162,10 @@ async function start([program, ...args], cwd, variables, readyUrl) {
     stdio: ['ignore', 'inherit', 'inherit'],
     detached: !IS_WINDOWS,
   });
-  const hasEnded = () => child.exitCode !== null || child.signalCode !== null;
-  process.once('exit', () => hasEnded() || killWithDescendants(child));
+  started.push(child);
   const untilMs = Date.now() + READY_WITHIN_MS;
   while ((await fetch(readyUrl).catch(() => null))?.ok !== true) {
-    if (hasEnded() || Date.now() > untilMs) throw new Error(`"${[program, ...args].join(' ')}" has not started`);
+    if (hasEnded(child) || Date.now() > untilMs) throw new Error(`"${[program, ...args].join(' ')}" has not started`);
     await pause(100);
   }
 }
