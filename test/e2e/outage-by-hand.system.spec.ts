@@ -10,7 +10,6 @@ import { ScriptedParticipant } from './support/scripted-participant.js';
 const ORDERS = runsAllDatabases ? 500 : 210;
 
 interface Found {
-  readonly items: readonly { readonly gid: string }[];
   readonly counts: { readonly matching: number; readonly attention: readonly object[] };
 }
 
@@ -28,7 +27,10 @@ describeOn(coordinatorServer, `a participant that is down while ${ORDERS} orders
   let ground: Ground;
   let bank: ScriptedParticipant;
   let assent: TestCoordinator;
-  const gids = Array.from({ length: ORDERS }, () => uuidv7());
+  const early = Array.from({ length: ORDERS - 1 }, () => uuidv7());
+  /** Starts after the breaker has opened, so it is the only order that has certainly not been sent. */
+  const late = uuidv7();
+  const gids = [...early, late];
 
   const find = async (query: string) => (await assent.get(`/v1/transactions?${query}`)).body as unknown as Found;
 
@@ -40,7 +42,10 @@ describeOn(coordinatorServer, `a participant that is down while ${ORDERS} orders
     bank.on('payment.charge', 'action', () => ({ status: 'none' }));
     const branches = [{ contract: 'payment.charge' }];
     const order = (gid: string) => assent.post('/v1/transactions', { gid, name: 'order', pattern: 'saga', policy: 'patient', branches });
-    for (let from = 0; from < ORDERS; from += 50) await Promise.all(gids.slice(from, from + 50).map(order));
+    for (let from = 0; from < early.length; from += 50) await Promise.all(early.slice(from, from + 50).map(order));
+    const payment = async () => (await assent.get('/v1/participants/payment')).body as unknown as { breaker: { state: string } };
+    await until('the breaker is open', async () => (await payment()).breaker.state === 'open', { withinMs: 90_000 });
+    await order(late);
     await until('all of them wait', async () => (await find('attention=any&limit=1')).counts.matching === ORDERS, { withinMs: 90_000 });
   });
   afterAll(async () => {
@@ -50,17 +55,17 @@ describeOn(coordinatorServer, `a participant that is down while ${ORDERS} orders
   });
 
   itAgainInMatrix('is found in two calls: the blocking participant with its count, then the reason', async () => {
-    const { counts, items } = await find('attention=any&limit=1');
+    const { counts } = await find('attention=any&limit=1');
     expect(counts.attention).toMatchObject([{ kind: 'waiting', participant: 'payment', code: 'breaker_open', count: ORDERS }]);
     const { body } = await assent.get('/v1/participants/payment');
     expect(body).toMatchObject({ breaker: { state: 'open', lastProblem: { code: 'reset' } }, waiting: [{ count: ORDERS }] });
     // The same of one order in words.
-    const { headline } = (await assent.get(`/v1/transactions/${items[0]?.gid}/timeline`)).body;
+    const { headline } = (await assent.get(`/v1/transactions/${late}/timeline`)).body;
     expect(headline).toMatch(/waiting for payment\.action, not sent yet: circuit breaker of payment open since [0-9:]{8}$/);
-    const { actions } = (await assent.get(`/v1/transactions/${items[0]?.gid}/actions`)).body;
+    const { actions } = (await assent.get(`/v1/transactions/${late}/actions`)).body;
     const why = expect.stringContaining('Calls to payment are suspended (breaker_open): see /v1/participants/payment.') as unknown;
     expect(actions).toContainEqual(expect.objectContaining({ name: 'retry', legal: false, why: { code: 'not_parked', detail: why } }));
-    const retried = await assent.post(`/v1/transactions/${items[0]?.gid}/actions/retry`, { reason: 'the bank is back' });
+    const retried = await assent.post(`/v1/transactions/${late}/actions/retry`, { reason: 'the bank is back' });
     expect(retried).toMatchObject({ status: 409, body: { code: 'not_parked', detail: why } });
     const job = { action: 'retry', query: { attention: 'any' }, reason: 'the bank is back', dryRun: true };
     const { sample } = (await assent.post('/v1/jobs', job)).body as unknown as { sample: object[] };
