@@ -141,7 +141,7 @@ class BankController {
   /** Starts the transfer, and then blocks the event loop. */
   @Post('hang')
   async hang(@Body() { gid, saga, forMs, ...transfer }: TransferRequest & { readonly forMs: number }): Promise<void> {
-    await this.assent.saga('transfer', { gid, policy: 'patient' }).code(saga, transfer).run();
+    await this.assent.saga('transfer', { gid }).code(saga, transfer).run();
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
   }
 }
@@ -153,7 +153,7 @@ export async function startBank({ version, database, port, coordinator, keys }: 
   @Module({
     imports: [
       TypeOrmModule.forRoot({ type, url: database, migrations: participantMigrations, migrationsRun: true }),
-      ParticipantModule.forRoot({ name: 'bank', coordinator, keys }),
+      ParticipantModule.forRoot({ name: 'bank', isolationLevel: 'READ COMMITTED', coordinator, keys }),
       AssentModule.forRoot(),
     ],
     controllers: [BankController],

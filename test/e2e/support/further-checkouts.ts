@@ -98,7 +98,7 @@ export class CardCheckout {
     private readonly transactions: LocalTransactions,
   ) {}
 
-  @GlobalTransaction()
+  @GlobalTransaction({ idempotencyKey: (order: Order) => `card-${order.account}-${order.id}` })
   async checkout(order: Order) {
     await this.assent.try('payment.card', order);
     await this.assent.try('inventory.reserve', order);
