@@ -23,7 +23,7 @@ async function openShop(url: string) {
   const shop = createParticipant({
     name: 'shop',
     keys: KEY,
-    database: poolDatabase<Sql>(pool),
+    database: { ...poolDatabase<Sql>(pool), isolationLevel: 'READ COMMITTED' },
     logger: keptLog(),
     places: [stock],
     coordinator: { urls: [`http://127.0.0.1:${(coordinator.address() as AddressInfo).port}`] },

@@ -7,7 +7,7 @@ import type { LocalTransactionOptions } from '../../src/index.js';
 
 type Work<Tx> = (tx: Tx) => Promise<unknown>;
 
-/** A participant with `defaults: '0.9'`, the level SERIALIZABLE, a short `lockWaitMs` and a table `shelf` with ten units of tea. */
+/** A participant with the level SERIALIZABLE, a short `lockWaitMs` and a table `shelf` with ten units of tea. */
 export interface ClosureShop<Tx> {
   readonly isPostgres: boolean;
   readonly coordinator: TestCoordinator;

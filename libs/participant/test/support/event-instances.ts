@@ -90,7 +90,7 @@ export function logInto(lines: string[]): Log {
 export type Handle = (event: ServiceEvent, context: EventContext<EntityManager>) => unknown;
 
 /** Declares a handler, whose consumer is named after the topic's last word unless `options` names it. */
-export function onMessage(topic: string, handle: Handle, options: OnMessageOptions = {}): DeclaredConsumer {
+export function onMessage(topic: string, handle: Handle, options: Partial<OnMessageOptions> = {}): DeclaredConsumer {
   const named = { consumer: topic.split('.').at(-1) ?? topic, ...options };
   return { type: 'Test', method: 'handle', isOnlyDeclaration: true, topic, options: named, handle: handle as DeclaredConsumer['handle'] };
 }
@@ -107,6 +107,11 @@ export function outboxOn(
   lines: string[],
 ): OutboxService<EntityManager> {
   const parts = { owner: 'the test', storage, coordinator: {} as CoordinatorLink, logger: logInto(lines) };
-  const settings = resolveParticipantOptions('the test', typeOrmParticipantOptions, { name: 'order', keys: [], ...participant });
+  const settings = resolveParticipantOptions('the test', typeOrmParticipantOptions, {
+    name: 'order',
+    keys: [],
+    isolationLevel: 'READ COMMITTED',
+    ...participant,
+  });
   return new OutboxService(resolveOutboxOptions('the test', options, settings), { ...parts, participant: settings });
 }

@@ -19,6 +19,7 @@ import {
   Try,
   XaBranch,
 } from '../../src/index.js';
+import { usualLevelOf } from './data-sources.js';
 import { writeEffect } from './plain-pools.js';
 import { readersOf } from './running-service.js';
 
@@ -68,7 +69,8 @@ export async function startShop(database: DataSourceOptions, options: Partial<Pa
   const coordinator = new TestCoordinator({ 'bank.refuse': refuses('NO') }, { handlerTimeoutMs: 60_000 });
   const warnings: string[] = [];
   const logger: LoggerService = { log: () => undefined, error: () => undefined, warn: (line) => void warnings.push(JSON.stringify(line)) };
-  const imports = [TypeOrmModule.forRoot(database), ParticipantModule.forRoot({ name: 'shop', coordinator, ...options })];
+  const participant = ParticipantModule.forRoot({ name: 'shop', coordinator, isolationLevel: usualLevelOf(database), ...options });
+  const imports = [TypeOrmModule.forRoot(database), participant];
   const providers = [{ provide: HANDLERS, useValue: handlers }, Hold, Take, ...(handlers.prepare === undefined ? [] : [Credit])];
   const app = await Test.createTestingModule({ imports, providers }).setLogger(logger).compile();
   await app.init();

@@ -11,7 +11,7 @@ import { migrations, type OpenDatabase } from './data-sources.js';
 export const allMigrations = [...migrations, ...outboxMigrations, ...outcomeMigrations];
 
 export function participant(options: Partial<Parameters<typeof ParticipantModule.forRoot>[0]> = {}): DynamicModule {
-  return ParticipantModule.forRoot({ name: 'shop', keys: [], ownConnections: 2, ...options });
+  return ParticipantModule.forRoot({ name: 'shop', keys: [], ownConnections: 2, isolationLevel: 'READ COMMITTED', ...options });
 }
 
 const initialize = (options: DataSourceOptions) => new DataSource(options).initialize();

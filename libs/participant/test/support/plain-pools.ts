@@ -5,7 +5,7 @@ import { DataSource } from 'typeorm';
 import type { TestServer } from '../../../../test/support/databases.js';
 import { type Database, guardPool, poolDatabase } from '../../src/bindings/standalone/index.js';
 import { outboxMigrations, outcomeMigrations } from '../../src/index.js';
-import { migrations } from './data-sources.js';
+import { migrations, usualLevelOf } from './data-sources.js';
 import { type Answered, bodyOf, type CallWords, messageIdOf, signedHeaders } from './running-service.js';
 
 /** What the pools and connections of both drivers have in common. */
@@ -38,7 +38,7 @@ export async function openPlainPool(server: TestServer, statements: readonly str
     url,
     pool,
     endPool,
-    database: poolDatabase<Sql>(pool),
+    database: { ...poolDatabase<Sql>(pool), isolationLevel: usualLevelOf(observer.options) },
     query: (sql) => observer.query(sql),
     effects: async (gid) =>
       (await observer.query<{ op: string }[]>(`SELECT op FROM effect WHERE gid = '${gid}' ORDER BY op`)).map(({ op }) => op),

@@ -10,7 +10,7 @@ import type { DataSource } from 'typeorm';
 import { Client } from 'undici';
 import { until } from '../../../../test/support/until.js';
 import { Barrier, LocalTransactions, ParticipantModule } from '../../src/index.js';
-import type { OpenedDatabase } from './data-sources.js';
+import { type OpenedDatabase, usualLevelOf } from './data-sources.js';
 import { Latch } from './latch.js';
 import { Applaud, HoldSeat, PrintTicket, RaiseCurtain, Stage } from './test-service.js';
 
@@ -77,7 +77,7 @@ function compileService(
   return Test.createTestingModule({
     imports: [
       TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'theatre', keys: KEY, ...options }),
+      ParticipantModule.forRoot({ name: 'theatre', keys: KEY, isolationLevel: usualLevelOf(database.options), ...options }),
     ],
     providers: [Stage, ...providers],
   }).compile();

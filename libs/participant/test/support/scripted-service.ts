@@ -14,7 +14,7 @@ import {
   SagaStep,
 } from '../../src/index.js';
 import type { ParticipantSetup } from '../../src/service/options.js';
-import { migrations, type OpenDatabase } from './data-sources.js';
+import { migrations, type OpenDatabase, usualLevelOf } from './data-sources.js';
 import { type CallWords, callerAt, KEY, newGid } from './running-service.js';
 
 @Entity('shelf')
@@ -80,7 +80,7 @@ export async function startScriptedService(open: OpenDatabase, options: Partial<
   const module = await Test.createTestingModule({
     imports: [
       TypeOrmModule.forRoot({ ...(source as DataSourceOptions), retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'theatre', keys: KEY, ...options }),
+      ParticipantModule.forRoot({ name: 'theatre', keys: KEY, isolationLevel: usualLevelOf(source as DataSourceOptions), ...options }),
       ...(setup.imports ?? []),
     ],
     providers: [Scripts, ScriptedStep, ...(setup.providers ?? [])],
