@@ -22,8 +22,8 @@ const declarations = shared('outcome-declarations.v1', () => new WeakMap<object,
  * }
  * ```
  */
-export function OnOutcome(transaction: string, options: OnOutcomeOptions = {}): MethodDecorator {
-  return declare({ transaction, options });
+export function OnOutcome(transaction: string, options: OnOutcomeOptions): MethodDecorator {
+  return declare({ transaction, options: options ?? {} });
 }
 
 /**
@@ -38,8 +38,8 @@ export function OnOutcome(transaction: string, options: OnOutcomeOptions = {}): 
  * }
  * ```
  */
-export function OnMessage(topic: string, options: OnMessageOptions = {}): MethodDecorator {
-  return declare({ topic, options });
+export function OnMessage(topic: string, options: OnMessageOptions): MethodDecorator {
+  return declare({ topic, options: options ?? {} });
 }
 
 function declare(declaration: Omit<OutcomeDeclaration, 'method'>): MethodDecorator {
