@@ -2,16 +2,7 @@
  * Handles, which stand for the name of a contract and carry its types. A standalone participant returns one from each declaration, and in
  * Nest the decorated class is the handle.
  */
-import type { AnySignals, Contract } from './contracts.js';
-
-/** The type that a value has after it has been converted to JSON and back. For example, a `Date` becomes a string. */
-export type Jsonified<T> = T extends { toJSON(): infer Json }
-  ? Json
-  : T extends (...parameters: never[]) => unknown
-    ? undefined
-    : T extends object
-      ? { [Key in keyof T]: Jsonified<T[Key]> }
-      : T;
+import type { AnySignals, Contract, Jsonified } from './contracts.js';
 
 /** A `branch` belongs to a TCC or XA transaction. */
 export type HandleKind = 'step' | 'branch' | 'saga';
