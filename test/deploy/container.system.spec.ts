@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 function launch([program = '', ...args]: readonly string[], variables: object = {}): LaunchedProcess {
-  const env = { PATH: process.env.PATH, ASSENT_HTTP_PORT: '0', ASSENT_SHUTDOWN_DELAY_MS: '0', ...variables };
+  const env = { PATH: process.env.PATH, ASSENT_AUTH: 'off', ASSENT_HTTP_PORT: '0', ASSENT_SHUTDOWN_DELAY_MS: '0', ...variables };
   launched = new LaunchedProcess(program, args, { name: 'assent', cwd: folder.path, env });
   return launched;
 }

@@ -19,7 +19,7 @@ describe('assent doctor', () => {
 
   /** The diagnoses that are not `ok`, for a coordinator with these variables. */
   async function examine(environment: Readonly<Record<string, string>>, ...args: readonly string[]) {
-    const all = { ASSENT_DATABASE_URL: `sqlite:${folder.path}/a.sqlite`, ...environment };
+    const all = { ASSENT_AUTH: 'on', ASSENT_DATABASE_URL: `sqlite:${folder.path}/a.sqlite`, ...environment };
     const { code, lines } = await runCommand(all, 'doctor', '--json', ...args);
     const diagnoses = JSON.parse(lines.join()) as { readonly state: string; readonly detail: string; readonly remedy: string }[];
     return { code, wrong: diagnoses.filter(({ state }) => state !== 'ok') };
@@ -27,6 +27,11 @@ describe('assent doctor', () => {
 
   it('finds nothing wrong where a coordinator was never started', async () => {
     expect(await examine({})).toEqual({ code: 0, wrong: [] });
+  });
+
+  it('notices that "assent start" would demand ASSENT_AUTH', async () => {
+    const { code, wrong } = await examine({ ASSENT_AUTH: '' });
+    expect([code, wrong[0]?.remedy]).toEqual([0, expect.stringContaining('Set ASSENT_AUTH=on')]);
   });
 
   it('names invalid variables', async () => {

@@ -32,6 +32,7 @@ export class ExistingShop {
 
   startCoordinator(): Promise<void> {
     const coordinator = this.launch('coordinator', ['node_modules/.bin/assent', 'start'], {
+      ASSENT_AUTH: 'off',
       ASSENT_HTTP_PORT: String(this.ports.coordinator),
       ASSENT_DATABASE_URL: 'sqlite:coordinator.sqlite',
       ASSENT_PARTICIPANTS: `orders=${this.urlOf('orders')},inventory=${this.urlOf('inventory')}`,
