@@ -28,7 +28,7 @@ afterAll(async () => {
 
 it('a gRPC call joins with the token, also when its order is repeated with a key', async () => {
   const kit = servicesOnNest(12);
-  const services = new kit.Services('0.7');
+  const services = new kit.Services();
   try {
     const address = await kit.grpcAddress();
     await services.start({ listens: address, assent: { baseUrl: assent.url, key: billing } });

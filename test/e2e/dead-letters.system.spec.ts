@@ -55,7 +55,7 @@ describe('The dead letters of a Nest service', () => {
     const source = { provide: getDataSourceToken(), useValue: database.dataSource };
     const imports = [
       { module: class Database {}, global: true, providers: [source], exports: [source] },
-      ParticipantModule.forRoot({ name: 'warehouse', keys: KEY, strict: true }),
+      ParticipantModule.forRoot({ name: 'warehouse', isolationLevel: 'READ COMMITTED', keys: KEY }),
       OutcomesModule.forRoot({ name: 'warehouse', nats: null, operatorKey, retry: { attempts: 1 }, now: () => nowMs }),
     ];
     const module = await Test.createTestingModule({ imports, providers: [Warehouse] }).compile();

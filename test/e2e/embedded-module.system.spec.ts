@@ -112,7 +112,7 @@ function moduleOf({ database = sqliteOptions(join(folder.path, 'shop.sqlite')), 
     imports: [
       TypeOrmModule.forRoot({ ...database, migrations: [...participantMigrations, ...outboxMigrations], migrationsRun: true }),
       OutboxModule.forRoot(),
-      ParticipantModule.forRoot({ name: 'shop', coordinator, ...options }),
+      ParticipantModule.forRoot({ name: 'shop', isolationLevel: 'READ COMMITTED', coordinator, ...options }),
       client ?? AssentModule.forRoot({ requestTimeoutMs: 60_000 }),
     ],
     providers: [...providers],

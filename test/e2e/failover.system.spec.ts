@@ -61,7 +61,7 @@ describeOn(mariadb, 'A service with two nodes', () => {
       const coordinator = { urls: [`http://127.0.0.1:${toFirst.port}`, second.url], key: async () => apiKey };
       const imports = [
         TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-        ParticipantModule.forRoot({ name: 'shop', keys: KEY, coordinator }),
+        ParticipantModule.forRoot({ name: 'shop', isolationLevel: 'READ COMMITTED', keys: KEY, coordinator }),
         OutboxModule.forRoot({ mode: 'development' }),
         ...clientModules,
       ];

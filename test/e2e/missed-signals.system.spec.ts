@@ -1,7 +1,6 @@
 /** What a whole coordinator with access control says about late signals: to their senders, in its log and in its metrics. */
 import { AssentClient } from '@assent/client';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
-import { until } from '../support/until.js';
 import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
 import { serveStages } from './support/staged-saga.js';
@@ -39,10 +38,10 @@ afterAll(async () => {
 
 const linesWith = (code: string) => lines.filter((line) => line.code === code);
 
-function startWaiting(gid: string, name: string, options: object = { policy: 'patient' }) {
+function startWaiting(gid: string, name: string) {
   const stages = [{ wait: { signal: 'paid', timeoutMs: DAY_MS }, cancellation: { signal: 'cancel' } }];
   return order
-    .saga(name, { gid, key: gid, ...options })
+    .saga(name, { gid, key: gid })
     .code('payment.staged', { stages }, { signalsFrom: { paid: ['payment'] } })
     .run({ wait: 'suspended', timeoutMs: 20_000 });
 }
@@ -59,15 +58,10 @@ it('logs and counts a missed signal once, and refers its sender to the guide eac
   expect(linesWith('signal_missed')).toMatchObject([{ level: 'warn', gid: 'late', transaction: 'checkout', signal: 'paid' }]);
 });
 
-it('warns of a wait beyond the default deadline once for each name', async () => {
-  await startWaiting('hasty-1', 'hasty', {});
-  await startWaiting('hasty-2', 'hasty', {});
-  await startWaiting('other-1', 'other', {});
-  await until('the last saga is reported', () => linesWith('wait_past_deadline').some(({ gid }) => gid === 'other-1'));
-  expect(linesWith('wait_past_deadline')).toMatchObject([
-    { level: 'warn', gid: 'hasty-1', transaction: 'hasty', signal: 'paid' },
-    { gid: 'other-1' },
-  ]);
+it('lets a saga without a policy wait for a day, and logs no warning', async () => {
+  const { deadlineAtMs } = await startWaiting('waiting', 'checkout');
+  expect(deadlineAtMs).toBeNull();
+  expect(lines.filter(({ gid }) => gid === 'waiting')).toEqual([]);
 });
 
 it.each([

@@ -30,7 +30,12 @@ beforeAll(async () => {
   database = await openSqlite()({ migrations: [...migrations, ...outboxMigrations] });
   const imports = [
     TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-    ParticipantModule.forRoot({ name: 'shop', keys: KEY, coordinator: { urls: [coordinator.url, `http://127.0.0.1:${laterPort}`] } }),
+    ParticipantModule.forRoot({
+      name: 'shop',
+      isolationLevel: 'READ COMMITTED',
+      keys: KEY,
+      coordinator: { urls: [coordinator.url, `http://127.0.0.1:${laterPort}`] },
+    }),
     OutboxModule.forRoot({ mode: 'development' }),
   ];
   const module = await Test.createTestingModule({ imports, providers: shopProviders }).compile();

@@ -92,7 +92,7 @@ function serviceModule(name: string, options: DataSourceOptions) {
         useFactory: () => ({ ...options, entities: [Stock], synchronize: true, migrations: participantMigrations }),
         dataSourceFactory: openDataSource,
       }),
-      ParticipantModule.forRoot({ name, keys: KEY }),
+      ParticipantModule.forRoot({ name, isolationLevel: 'READ COMMITTED', keys: KEY }),
     ],
     providers: [Reserve, Take],
   })

@@ -39,7 +39,7 @@ class Transfers {
 
   constructor(private readonly assent: AssentClient) {}
 
-  @GlobalTransaction({ name: 'transfer', wait: 'final' })
+  @GlobalTransaction({ name: 'transfer', idempotencyKey: false, wait: 'final' })
   async transfer(points: number): Promise<{ readonly gid: string; readonly granted: unknown }> {
     await this.assent.try('inventory.reserve', { lines: points });
     const response = await assentFetch(`${this.url}/points`, {
@@ -52,7 +52,7 @@ class Transfers {
   }
 
   /** Four equal tries, two of them in another service that is asked twice; the first answer to the second request is lost. */
-  @GlobalTransaction({ name: 'equal', wait: 'final' })
+  @GlobalTransaction({ name: 'equal', idempotencyKey: false, wait: 'final' })
   async equal(): Promise<string> {
     for (const points of [1, 1]) await this.assent.try('inventory.points', { points });
     const ask = (path: string) =>
@@ -64,7 +64,7 @@ class Transfers {
   }
 
   /** One transaction, although the inner method is one by itself. */
-  @GlobalTransaction({ name: 'twice', wait: 'final' })
+  @GlobalTransaction({ name: 'twice', idempotencyKey: false, wait: 'final' })
   async twice(): Promise<readonly string[]> {
     return [(await this.transfer(1)).gid, this.assent.current().gid];
   }

@@ -50,7 +50,10 @@ describe('A renamed service', () => {
       @Compensate() putBack() {}
     }
     class Service {}
-    const imports = [TypeOrmModule.forRoot(database.options), ParticipantModule.forRoot({ name, keys, formerly })];
+    const imports = [
+      TypeOrmModule.forRoot(database.options),
+      ParticipantModule.forRoot({ name, isolationLevel: 'READ COMMITTED', keys, formerly }),
+    ];
     Module({ imports, providers: [Reserve, Take] })(Service);
     service = await NestFactory.create(Service, { logger: ['error'] });
     await service.listen(port, '127.0.0.1');

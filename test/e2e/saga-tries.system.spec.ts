@@ -44,12 +44,12 @@ describeOn(coordinatorServer, 'A saga that reserves with a handle and with a typ
   afterAll(() => plain.close());
 
   async function startShop(options: Partial<Parameters<typeof createParticipant<Sql>>[0]>) {
-    const shop = createParticipant<Sql>({ name: 'shop', keys: KEY, database: plain.database, logger: keptLog(), strict: true, ...options });
+    const shop = createParticipant<Sql>({ name: 'shop', keys: KEY, database: plain.database, logger: keptLog(), ...options });
     const write = (_payload: object, branch: { tx: Sql; gid: string; op: string }) => writeEffect(branch.tx, branch);
     const reserveAt = (...call: Parameters<typeof write>) => write(...call).then(() => ({ price: 7 }));
     const reserve = shop.tcc('reserve', { try: reserveAt, confirm: write, cancel: write });
     shop.tcc('freeze', { try: reserveAt, confirm: write, cancel: write });
-    const order = shop.saga('order', { policy: 'patient' }, async ({ isPaid }: { isPaid: boolean }, saga: SagaContext<Contracts>) => {
+    const order = shop.saga('order', {}, async ({ isPaid }: { isPaid: boolean }, saga: SagaContext<Contracts>) => {
       const goods = await saga.try(reserve, {});
       const money = await saga.try('shop.freeze', { cents: goods.price });
       if (!isPaid) throw new BusinessRejection('NOT_PAID', 'Not paid in time');
