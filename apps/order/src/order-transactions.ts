@@ -36,6 +36,7 @@ interface RequestIds {
 
 type ReturnIds = RequestIds & Pick<ReturnOrder, 'kind'>;
 
+/** A customer waits for a payment or a return, so it gives up after 30 seconds unless it has passed its pivot. */
 const policy = 'standard';
 
 @Injectable()

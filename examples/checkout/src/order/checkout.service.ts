@@ -34,7 +34,8 @@ export class CheckoutService {
   }
 
   async storedOrder({ account, id, sku, quantity }: Order) {
-    const stored = await this.orders.findOneBy({ account, id, sku, quantity });
+    // A transaction reads from the primary. A replica may not have the order yet.
+    const stored = await this.orders.manager.transaction((manager) => manager.findOneBy(OrderRow, { account, id, sku, quantity }));
     if (stored === null) throw new ConflictException('This id belongs to another order');
     return stored;
   }

@@ -1,4 +1,4 @@
-/** `POST /orders`. If a branch rejects the order, the customer gets the status 409 and the reason. */
+/** `POST /orders`. A rejected order gets 409 and the reason. After a 503, the outcome is unknown, and the page sends the same cart again. */
 import { Body, Controller, Post } from '@nestjs/common';
 import { z } from 'zod';
 import { CheckoutService } from './checkout.service.js';
