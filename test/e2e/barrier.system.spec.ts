@@ -43,6 +43,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'the barrier of a p
     const resolved = await assent.post(`/v1/transactions/${gid}/actions/resolve`, {
       reason: 'the box office has sold it',
       branch: 'seat',
+      op: 'confirm',
       outcome: 'succeeded',
     });
     expect(resolved).toMatchObject({ status: 200, body: { outcome: 'done', transaction: { status: 'committed' } } });

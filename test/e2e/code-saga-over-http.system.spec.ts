@@ -156,7 +156,7 @@ describe('A saga as code', () => {
     await until('the function is parked', async () =>
       String((await assent.get(`${path}/timeline`)).body.headline).includes('order.checkout is PARKED'),
     );
-    const resolution = { reason: 'nothing was ordered', branch: '_initiator', outcome: 'succeeded' };
+    const resolution = { reason: 'nothing was ordered', branch: '_initiator', op: 'next', outcome: 'succeeded' };
     const resolved = await assent.post(`${path}/actions/resolve`, resolution);
     expect(resolved.body).toMatchObject({ outcome: 'done', transaction: { status: 'committed', code: { call: { outcome: 'by_hand' } } } });
     expect(participant.calls.map(({ op }) => op)).toEqual(['next']);

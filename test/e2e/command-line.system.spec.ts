@@ -58,7 +58,7 @@ describe('The command assent', () => {
     expect((await run('ada', 'show', `"${gid}"\r`)).lines.join('\n')).toBe(shown);
     expect(shown).toMatch(/^shop\.deduct +action unknown/m);
     expect(shown).toMatch(/^NOT POSSIBLE +BECAUSE\n.*resume/m);
-    for (const action of [['retry'], ['resolve', '--outcome', 'failed']]) {
+    for (const action of [['retry'], ['resolve', '--op', 'action', '--outcome', 'failed']]) {
       const misspelled = await run('ada', ...action, gid, '--branch', 'shop.Deduct', '--reason', 'x');
       expect([misspelled.code, misspelled.complaint]).toEqual([1, expect.stringContaining('has no branch "shop.Deduct"')]);
     }

@@ -112,7 +112,7 @@ it.each([
   ['failed', 'aborted', 'cancel'],
 ])('is resolved as %s only by force, after a warning', async (outcome, status, op) => {
   const { gid, post, untilStatus } = await orderWithPivot();
-  const resolve = (more: object) => post('actions/resolve', { reason, branch: '_commit', outcome, ...more }, as('root'));
+  const resolve = (more: object) => post('actions/resolve', { reason, branch: '_commit', op: 'try', outcome, ...more }, as('root'));
   const warning = expect.stringContaining("first look for the order's row");
   expect(await post('actions/abort', { reason, force: true }, as('root'))).toMatchObject({ body: { code: 'past_pivot' } });
   expect(await resolve({})).toMatchObject({ body: { code: 'force_required', detail: warning } });
@@ -125,7 +125,7 @@ it.each([
 
 it('needs no confirm from its service after a resolution, and accepts a second one', async () => {
   const { gid, post, untilStatus } = await orderWithPivot();
-  const resolve = () => post('actions/resolve', { reason, branch: '_commit', outcome: 'succeeded', force: true }, as('root'));
+  const resolve = () => post('actions/resolve', { reason, branch: '_commit', op: 'try', outcome: 'succeeded', force: true }, as('root'));
   await resolve();
   await untilStatus('committed');
 
@@ -136,7 +136,12 @@ it('needs no confirm from its service after a resolution, and accepts a second o
 
 it('is not resolved by a job', async () => {
   const { gid } = await orderWithPivot();
-  const job = { action: 'resolve', reason, query: { key: gid }, parameters: { branch: '_commit', outcome: 'failed', force: true } };
+  const job = {
+    action: 'resolve',
+    reason,
+    query: { key: gid },
+    parameters: { branch: '_commit', op: 'try', outcome: 'failed', force: true },
+  };
   const dryRun = await node.post('/v1/jobs', { ...job, dryRun: true }, as('root'));
   expect(dryRun.body).toMatchObject({ refusals: { past_pivot: { detail: expect.stringContaining('A job cannot resolve') } } });
 

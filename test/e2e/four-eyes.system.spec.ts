@@ -196,8 +196,8 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'An action that nee
     const ways = [
       ['change-policy', { policy: 'over' }],
       ['change-policy', { policy: 'hasty' }],
-      ['resolve', { branch: 'stock', outcome: 'failed' }],
-      ['resolve', { branch: 'stock', outcome: 'failed', force: true }],
+      ['resolve', { branch: 'stock', op: 'action', outcome: 'failed' }],
+      ['resolve', { branch: 'stock', op: 'action', outcome: 'failed', force: true }],
     ] as const;
     for (const [name, parameters] of ways) {
       expect((await act(gid, name, { ...parameters, dryRun: true })).body).toMatchObject({ outcome: 'dry_run', needsApproval: true });
@@ -213,7 +213,7 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'An action that nee
 
     const job = {
       action: 'resolve',
-      parameters: { branch: 'stock', outcome: 'failed' },
+      parameters: { branch: 'stock', op: 'action', outcome: 'failed' },
       reason: 'all',
       query: { name: 'sale', status: 'active' },
     };

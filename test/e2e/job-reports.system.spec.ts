@@ -41,15 +41,12 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'A job', (dbms) => 
   const start = (gid: string, contract: string) =>
     shop.assent.post('/v1/transactions', { gid, name: gid, pattern: 'saga', policy: 'brief', branches: [], code: { contract } });
 
-  it('names the filters that it has dropped because they are null', async () => {
+  it('is refused, like its dry run, if a filter is null', async () => {
     const job = { action: 'abort', query: { name: 'nobody', key: null, gids: null }, reason: 'cancelled', perSecond: null };
-    const warning = 'These filters are null, so they do not narrow the selection: key, gids.';
-    expect(await dryRun(job)).toMatchObject({ warning });
-    const created = await shop.assent.post('/v1/jobs', job);
-    expect(created).toMatchObject({ status: 201, body: { warning } });
-    const shown = await shop.assent.get(`/v1/jobs/${String(created.body.id)}`);
-    expect(shown.body).toMatchObject({ warning });
-    expect(await dryRun({ ...job, query: { name: 'nobody' } })).not.toHaveProperty('warning');
+    const refusal = { code: 'invalid_request', detail: expect.stringContaining('key, gids') };
+    expect(await dryRun(job)).toMatchObject(refusal);
+    expect(await shop.assent.post('/v1/jobs', job)).toMatchObject({ status: 400, body: refusal });
+    expect(await dryRun({ ...job, query: { name: 'nobody' } })).toMatchObject({ outcome: 'dry_run' });
   });
 
   it.each([
@@ -80,17 +77,19 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'A job', (dbms) => 
     await shop.settle('counted');
   });
 
-  it('without accept runs the corrected attempt despite its doubts, counts them and warns', async () => {
-    for (const id of ['mistyped', 'corrected']) await shop.place({ id, first: 'mail' }, { name: 'legacy', key: 'order-7' });
+  it('runs nothing in doubt without accept, and only the corrected attempt once its step is accepted', async () => {
+    for (const id of ['mistyped', 'corrected']) await shop.place({ id, first: 'mail' }, { name: 'twice', key: 'order-7' });
     shop.isBroken = false;
-    const begun = await cli('jobs', 'begin', 'rerun', '--name', 'legacy', '--reason', 'fixed', '--json');
-    expect(begun.complaint).toMatch(/^Warning: Some sagas have doubts \(step:mail, key\)/);
+    expect(codesOf(await shop.rerun('twice'))).toEqual(['rerun_in_doubt', 'rerun_in_doubt']);
+    expect(shop.effectsOf('pay')).toEqual([]);
+
+    const begun = await cli('jobs', 'begin', 'rerun', '--name', 'twice', '--accept', 'step:mail', '--reason', 'fixed', '--json');
     const job = await shop.reportOf((JSON.parse(begun.lines.join()) as Report).id);
-    await shop.settle('legacy');
+    await shop.settle('twice');
     expect(shop.effectsOf('pay')).toEqual(['corrected']);
     const shown = (await cli('jobs', 'show', job.id)).lines.join('\n');
     expect(shown).toMatch(/1 started, 0 with nothing to do, 1 failed.*step:mail +1 +corrected.*mistyped +rerun_in_doubt.*accept: key/s);
-    const single = await cli('rerun', 'mistyped', '--accept', 'key', '--reason', 'separate', '--dry-run');
+    const single = await cli('rerun', 'mistyped', '--accept', 'key', '--accept', 'step:mail', '--reason', 'separate', '--dry-run');
     expect(single.lines.join()).toContain('Doubts: key, step:mail');
   });
 

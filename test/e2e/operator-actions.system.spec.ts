@@ -108,7 +108,10 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'an operator', (dbm
   it('gets the reason of an illegal or outdated action, and the refusal is audited', async () => {
     const gid = await parked();
     expect(await act(gid, 'pause', {}, { 'if-match': '"1"' })).toMatchObject({ status: 412, body: { code: 'version_differs' } });
-    expect(await act(gid, 'resolve', { branch: 'nobody', outcome: 'failed' })).toMatchObject({ status: 409, body: { code: 'not_parked' } });
+    expect(await act(gid, 'resolve', { branch: 'nobody', op: 'action', outcome: 'failed' })).toMatchObject({
+      status: 409,
+      body: { code: 'not_parked' },
+    });
     expect(await act(gid, 'change-policy', { policy: 'nobody' })).toMatchObject({ status: 422, body: { code: 'unknown_policy' } });
     expect(await act(gid, 'fly', {})).toMatchObject({ status: 404, body: { code: 'unknown_action' } });
     expect(await act(gid, 'pause', { reason: '' })).toMatchObject({ status: 422, body: { pointer: '/reason' } });
@@ -154,7 +157,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'an operator', (dbm
     it('has the participant seal it first, so that a late call cannot take effect', async () => {
       const gid = await parked();
       sealed({ sealed: true, op: 'action', outcome: 'by_hand', result: null, forward: 'none' });
-      const answer = await act(gid, 'resolve', { branch: 'stock', outcome: 'succeeded' });
+      const answer = await act(gid, 'resolve', { branch: 'stock', op: 'action', outcome: 'succeeded' });
       expect(answer).toMatchObject({ status: 200, body: { outcome: 'done', transaction: { status: 'committed' } } });
       expect(shop.heard(gid)).toEqual(['inventory.deduct action', 'inventory.deduct seal-action']);
     });
@@ -174,7 +177,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'an operator', (dbm
     it('repeats the request with the same key once the participant is reachable', async () => {
       const gid = await parked();
       shop.on('inventory.deduct', 'seal-action', () => ({ status: 500 }));
-      const again = () => act(gid, 'resolve', { branch: 'stock', outcome: 'succeeded' }, { 'idempotency-key': gid });
+      const again = () => act(gid, 'resolve', { branch: 'stock', op: 'action', outcome: 'succeeded' }, { 'idempotency-key': gid });
       expect((await again()).body.code).toBe('not_sealed');
       sealed({ sealed: true, op: 'action', outcome: 'by_hand', result: null, forward: 'none' });
       const done = await again();
@@ -185,9 +188,9 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'an operator', (dbm
     it('learns that it had run', async () => {
       const gid = await parked();
       sealed({ sealed: false, op: 'action', outcome: 'succeeded', result: null, forward: 'none' });
-      const refused = await act(gid, 'resolve', { branch: 'stock', outcome: 'failed' });
+      const refused = await act(gid, 'resolve', { branch: 'stock', op: 'action', outcome: 'failed' });
       expect(refused).toMatchObject({ status: 409, body: { code: 'had_run', detail: expect.stringContaining('action succeeded') } });
-      expect((await act(gid, 'resolve', { branch: 'stock', outcome: 'succeeded' })).body.outcome).toBe('done');
+      expect((await act(gid, 'resolve', { branch: 'stock', op: 'action', outcome: 'succeeded' })).body.outcome).toBe('done');
     });
   });
 
@@ -204,7 +207,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'an operator', (dbm
       ];
       await assent.post('/v1/transactions', { gid, name, pattern: 'saga', policy: 'brief', branches });
       await until('it is parked', async () => JSON.stringify((await get(gid)).body.branches).includes('"parked"'));
-      const given = { branch: 'stock', outcome: 'failed', force: true };
+      const given = { branch: 'stock', op: 'compensate', outcome: 'failed', force: true };
       expect((await act(gid, 'resolve', given)).body).toMatchObject({ transaction: { status: 'aborted', mixed: true } });
       return gid;
     }

@@ -158,7 +158,7 @@ describe('A participant with prepared XA branches', () => {
     await begin({ gid, pattern: 'xa', policy: 'brief', branches, wait: 'decided' });
     const isParked = async () => JSON.stringify((await assent.get(`/v1/transactions/${gid}`)).body).includes('"attention":"parked"');
     await until('parked', isParked);
-    expect((await act(gid, 'resolve', { branch: 'bank.debit', outcome: 'succeeded', force: true })).status).toBe(200);
+    expect((await act(gid, 'resolve', { branch: 'bank.debit', op: 'commit', outcome: 'succeeded', force: true })).status).toBe(200);
     expect((await ask([{ gid, branch: 'bank.debit' }])).body.decisions).toEqual(['by_hand']);
     const { orphans } = (await assent.get('/v1/participants/bank')).body as unknown as { readonly orphans: readonly object[] };
     expect(orphans).toContainEqual({ gid, branch: 'bank.debit', reason: 'by_hand', since: expect.any(String) });

@@ -66,7 +66,7 @@ describe("A provider's key", () => {
   it('finds nothing if it is unknown or incomplete, or once its branch is resolved', async () => {
     const gid = await shop.park('cancel');
     expect([await found(randomUUID()), await found(keyOf(gid).slice(0, 13))]).toEqual([[], []]);
-    await shop.command('resolve', gid, '--branch', 'card', '--outcome', 'succeeded', '--reason', 'a test');
+    await shop.command('resolve', gid, '--branch', 'card', '--op', 'cancel', '--outcome', 'succeeded', '--reason', 'a test');
     await shop.untilStatus(gid, 'aborted');
     expect(await found(keyOf(gid))).toEqual([]);
   });

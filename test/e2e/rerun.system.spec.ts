@@ -51,7 +51,8 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Rerunning aborted 
   }
 
   async function runJob(name: string): Promise<Record<string, unknown>> {
-    const job = { action: 'rerun', query: { name, abortedBy: 'error,deadline' }, reason: 'fixed', perSecond: 100 };
+    const parameters = { accept: ['step:mail'] };
+    const job = { action: 'rerun', query: { name, abortedBy: 'error,deadline' }, parameters, reason: 'fixed', perSecond: 100 };
     const path = `/v1/jobs/${String((await post('/v1/jobs', job)).body.id)}`;
     await until('the job has ended', async () => (await get(path)).finishedAt !== null);
     return get(path);
@@ -85,10 +86,11 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Rerunning aborted 
     await place('gift', 'gift-1');
     shop.reset();
     expect(await cli('list', '--name', 'gift', '--aborted-by', 'error')).toContain('gift-1');
-    const preview = await cli('rerun', 'gift-1', '--reason', 'fixed', '--dry-run');
+    const rerun = ['rerun', 'gift-1', '--accept', 'step:mail', '--reason', 'fixed'];
+    const preview = await cli(...rerun, '--dry-run');
     expect(preview).toContain('and would happen again: mail. The caller may already have been told of the abort.');
-    const [, gid = ''] = /runs again as (\S+)\.$/.exec(await cli('rerun', 'gift-1', '--reason', 'fixed')) ?? [];
-    expect(await cli('rerun', 'gift-1', '--reason', 'fixed')).toContain(`already been rerun as ${gid}`);
+    const [, gid = ''] = /runs again as (\S+)\.$/.exec(await cli(...rerun)) ?? [];
+    expect(await cli(...rerun)).toContain(`already been rerun as ${gid}`);
     expect(await cli('show', gid)).toContain('It is a rerun of gift-1.');
     await until('it has committed', async () => (await get(`/v1/transactions/${gid}`, 'order')).status === 'committed');
     await post('/v1/transactions/gift-1/erase', { reason: 'on request' });

@@ -176,7 +176,7 @@ describe('During a rolling deployment', () => {
       await remove('2.0.0');
       await coordinator.post(`${path}/actions/retry`, { reason: repair });
     } else {
-      await coordinator.post(`${path}/actions/resolve`, { reason: repair, branch: '_initiator', outcome: 'failed' });
+      await coordinator.post(`${path}/actions/resolve`, { reason: repair, branch: '_initiator', op: 'next', outcome: 'failed' });
     }
     await untilStatus(gid, status);
     expect(doneFor(gid)).toBe(done);

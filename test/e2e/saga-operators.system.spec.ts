@@ -133,7 +133,7 @@ it('needs an approval to report a failure to a saga function, and takes a result
   await post('/v1/approval-rules', { action: 'abort', role: 'operator' });
   await post('/v1/transactions', stagedSaga('card', { charge: { contract: 'payment.slow' } }));
   await showing('card', 'still pending');
-  const resolve = ['resolve', 'card', '--branch', 'charge', '--force', '--reason', 'by hand', '--outcome'];
+  const resolve = ['resolve', 'card', '--branch', 'charge', '--op', 'action', '--force', '--reason', 'by hand', '--outcome'];
   expect(await cli(...resolve, 'failed', '--dry-run')).toContain('Unless it catches it, the saga aborts.');
   expect(await cli(...resolve, 'failed')).toContain('A second person must approve this');
   expect(await cli(...resolve, 'failed', '--result', '1')).toContain('invalid_request');
