@@ -50,7 +50,7 @@ export class Overtaking {
     return entries.some(({ request, recordedAs }) => request.kind === 'undo' && request.subject === step && !open.has(recordedAs));
   }
 
-  /** The function has computed its reaction to the rejection without this step, which under the earlier rules it would have seen first. */
+  /** The function has computed its reaction to the rejection without this step. */
   private hintAtLateSibling(sibling: Entry): void {
     const { ledger, promises, warnings } = this.parts;
     const responseOf = ({ recordedAs }: Entry) => ledger.find(recordedAs)?.namedAfter;
@@ -62,7 +62,7 @@ export class Overtaking {
     if (isStillAwaited) return;
     warnings.hint(
       'sibling',
-      `"${sibling.request.id}" has succeeded after the function had already reacted to the rejection of "${first.request.id}". To see all outcomes first, use Promise.allSettled, or the option rules: 1`,
+      `"${sibling.request.id}" has succeeded after the function had already reacted to the rejection of "${first.request.id}". To see all outcomes first, use Promise.allSettled`,
     );
   }
 
