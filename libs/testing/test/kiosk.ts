@@ -79,7 +79,12 @@ export class Kiosk {
     const module = await Test.createTestingModule({
       imports: [
         TypeOrmModule.forRoot({ ...sqliteOptions(this.file), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
-        ParticipantModule.forRoot({ name: 'kiosk', coordinator: this.coordinator, errorDetails: 'withheld' }),
+        ParticipantModule.forRoot({
+          name: 'kiosk',
+          isolationLevel: 'READ COMMITTED',
+          coordinator: this.coordinator,
+          errorDetails: 'withheld',
+        }),
       ],
       providers: [Take, Checkout],
     }).compile();

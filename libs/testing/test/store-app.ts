@@ -145,7 +145,12 @@ export async function startStore(coordinator: TestCoordinator, file: string): Pr
   const module = await Test.createTestingModule({
     imports: [
       TypeOrmModule.forRoot({ ...database, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'store', keys, coordinator: { urls: ['http://coordinator.invalid'] } }),
+      ParticipantModule.forRoot({
+        name: 'store',
+        isolationLevel: 'READ COMMITTED',
+        keys,
+        coordinator: { urls: ['http://coordinator.invalid'] },
+      }),
       OutboxModule.forRoot({}),
       AssentModule.forRoot(),
     ],

@@ -22,7 +22,10 @@ describe('a branch class', () => {
     database = await createSqliteDatabase();
     const options = { ...sqliteOptions(database.url.slice('sqlite:'.length)), migrations: hotelMigrations, migrationsRun: true };
     const module = await Test.createTestingModule({
-      imports: [TypeOrmModule.forRoot({ ...options, retryAttempts: 0 }), ParticipantModule.forRoot({ name: 'hotel', keys: KEY })],
+      imports: [
+        TypeOrmModule.forRoot({ ...options, retryAttempts: 0 }),
+        ParticipantModule.forRoot({ name: 'hotel', isolationLevel: 'READ COMMITTED', keys: KEY }),
+      ],
       providers: [Hotel, ...hotelBranches],
     }).compile();
     app = module.createNestApplication<NestFastifyApplication>(new FastifyAdapter(), { logger: false });

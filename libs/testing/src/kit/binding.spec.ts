@@ -57,7 +57,7 @@ async function deploy(defaults: '0.8' | '0.9'): Promise<AssentClient> {
   const module = await Test.createTestingModule({
     imports: [
       TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'bank', coordinator, defaults }),
+      ParticipantModule.forRoot({ name: 'bank', isolationLevel: 'READ COMMITTED', coordinator, defaults }),
     ],
     providers: [Debit, Credit, Transfer],
   }).compile();

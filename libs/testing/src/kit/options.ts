@@ -1,11 +1,11 @@
 /** The options of `TestCoordinator`, which describe the deployment that it stands in for. */
 
-import { type OptionTable, reportUnknownOptions, resolveOptions, type Settings, unknownOptionsOf } from '@assent/context';
+import { type OptionTable, removedOptions, reportUnknownOptions, resolveOptions, type Settings, unknownOptionsOf } from '@assent/context';
 import { MAX_TIMER_MS, optionGroup, type Policy, shippedPolicies, wholeNumberFrom } from '@assent/protocol';
 import { MemoryDatabase } from '../memory/index.js';
 
 export interface TestCoordinatorOptions {
-  /** The retry policies of your deployment, by name. For each policy, list only the fields that differ from the `standard` policy. */
+  /** The retry policies of your deployment, by name. For each policy, list the fields that differ from the built-in one of that name, or else from `standard`. */
   readonly policies?: Readonly<Record<string, Partial<Omit<Policy, 'name' | 'quickForward' | 'isRetired'>>>>;
   /** The value of `ASSENT_MAX_PAYLOAD_BYTES` in your deployment. The default is 65,536. */
   readonly maxPayloadBytes?: number;
@@ -19,6 +19,7 @@ const coordinatorOptions = {
   policies: { rule: optionGroup },
   maxPayloadBytes: { rule: wholeNumberFrom(1, 16_777_216) },
   handlerTimeoutMs: { rule: wholeNumberFrom(1, MAX_TIMER_MS), otherwise: 5_000 },
+  ...removedOptions('defaults', 'strict', 'observables'),
 } satisfies OptionTable<TestCoordinatorOptions>;
 
 export type TestCoordinatorSettings = Settings<TestCoordinatorOptions, typeof coordinatorOptions>;

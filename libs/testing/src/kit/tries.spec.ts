@@ -63,7 +63,7 @@ beforeAll(async () => {
   const module = await Test.createTestingModule({
     imports: [
       TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'shop', coordinator }),
+      ParticipantModule.forRoot({ name: 'shop', isolationLevel: 'READ COMMITTED', coordinator }),
     ],
     providers: [Reserve, Checkout],
   }).compile();
