@@ -7,7 +7,10 @@ import { BusinessRejection, createParticipant } from '@assent/participant/standa
 import { makeParticipantKey } from '@assent/transport';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { runCommand } from '../support/coordinator/run-command.js';
+import { captureWarnings } from '../support/warnings.js';
 import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
+
+captureWarnings('has no database that Assent can see');
 
 const keys = { root: makeApiKey(), eve: makeApiKey(), shop: makeApiKey(), other: makeApiKey(), flows: makeParticipantKey() };
 const details = { left: 3, owner: 'Ada Lovelace' };

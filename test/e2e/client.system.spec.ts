@@ -1,9 +1,12 @@
 /** The client library against a whole coordinator: what an initiator writes is what happens. */
 import { AssentClient, AssentRequestError, BranchRejectedError } from '@assent/client';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { startCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { Instances } from './support/embedded.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
+
+captureWarnings('has no database that Assent can see');
 
 const KEY = `whsec_${Buffer.alloc(32, 7).toString('base64')}`;
 

@@ -46,7 +46,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'The command table'
       name: 'checkout',
       pattern: 'saga',
       driver: 'coordinator',
-      policy: { name: 'standard', version: 1 },
+      policy: { name: 'patient', version: 1 },
       status: 'committed',
       key: 'order-77',
       mixed: false,

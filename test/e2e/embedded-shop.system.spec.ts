@@ -41,7 +41,8 @@ const silent = { info: ignore, warn: ignore, error: ignore };
 function openShop(config: pg.PoolConfig, coordinator: StandaloneOptions['coordinator']) {
   const pool = guardPool(new pg.Pool(config));
   const stock = placesOf('stock', { columns: ['available', 'sold'], refuse: 'OUT_OF_STOCK' });
-  const shop = createParticipant({ name: 'shop', database: poolDatabase(pool), places: [stock], coordinator, logger: silent });
+  const database = { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' } as const;
+  const shop = createParticipant({ name: 'shop', database, places: [stock], coordinator, logger: silent });
   const assent = new AssentClient({ coordinator: shop.coordinator });
 
   shop.step('take', { payload: Order, moves: { action: ({ quantity }) => move(quantity, stock.available('tea'), stock.sold('tea')) } });

@@ -63,13 +63,7 @@ class Orders {
 function shop(options: Partial<ClientOptions> = {}, providerOf = (type: Type<object>): Provider => type) {
   begun = new Latch();
   const Buy = newSaga();
-  const participant = ParticipantModule.forRoot({
-    name: 'shop',
-    isolationLevel: 'READ COMMITTED',
-    keys: KEY,
-    coordinator: { urls: [coordinator.url] },
-    ...options,
-  });
+  const participant = ParticipantModule.forRoot({ name: 'shop', keys: KEY, coordinator: { urls: [coordinator.url] }, ...options });
   const providers = [providerOf(Buy), { provide: 'class', useValue: Buy }];
   // In this order, Nest stops the participant before the client.
   return Test.createTestingModule({ imports: [AssentModule.forRoot(), participant], controllers: [Orders], providers }).compile();

@@ -158,7 +158,7 @@ async function embedsBesidePool(_title: string, options: pg.PoolConfig): Promise
   const logger = { info: jest.fn(), warn: jest.fn(), error: jest.fn() };
   const shop = createParticipant({
     name: 'shop',
-    database: poolDatabase(guardPool(pool)),
+    database: { ...poolDatabase(guardPool(pool)), isolationLevel: 'READ COMMITTED' },
     createTables: true,
     coordinator: { variables: variablesIn(folder) },
     logger,
