@@ -36,17 +36,25 @@ async function prepareBranches(gid: string, type: string, options: object = {}):
   return transaction;
 }
 
-it('a rejection in an ambiguous form is not committed, and the problem names the variable that decides', async () => {
-  wire.script({ pay: answer(200, '{"dtmResult":"FAILURE"}') });
-  await wire.post('submit', { ...wire.saga('ambiguous', 'pay'), retry_interval: 3_600 });
-  await untilShown('ambiguous', 'ASSENT_DTM_LOOSE_ANSWERS');
-  expect(await wire.statusOf('ambiguous')).toBe('submitted');
+it.each([
+  ['member', '{"dtmResult":"FAILURE"}'],
+  ['text', '{"message":"FAILURE: no funds"}'],
+])('FAILURE in any %s of a response aborts the saga, as in dtm', async (gid, body) => {
+  wire.script({ pay: answer(200, body) });
+  await wire.post('submit', wire.saga(gid, 'pay'));
+  await wire.untilStatus(gid, 'failed');
 });
 
-it('an ambiguous response is a problem even after ONGOING', async () => {
-  wire.script({ pay: (response, call) => (wire.calls.length === 1 ? answer(425) : answer(200, '{"result":"FAILURE"}'))(response, call) });
+it('a saga has the policy that its options describe, and no deadline', async () => {
+  await wire.post('submit', { ...wire.saga('plain', 'pay'), ...waited });
+  expect(await shown('plain')).toMatchObject({ policy: { name: 'dtm.0.10.3.0' }, deadlineAt: null });
+});
+
+it('a response that cannot be decoded is a problem even after ONGOING', async () => {
+  const encoded = answer(200, 'x', { 'content-encoding': 'zstd' });
+  wire.script({ pay: (response, call) => (wire.calls.length === 1 ? answer(425) : encoded)(response, call) });
   await wire.post('submit', { ...wire.saga('polled', 'pay'), retry_interval: 1 });
-  await untilShown('polled', 'ASSENT_DTM_LOOSE_ANSWERS');
+  await untilShown('polled', 'ambiguous_answer');
   wire.script({});
   await wire.untilStatus('polled', 'succeed');
 });
