@@ -19,6 +19,8 @@ export type Answer =
   | { readonly kind: 'succeeds'; readonly result?: string }
   | { readonly kind: 'refuses'; readonly code: string }
   | { readonly kind: 'pends' }
+  /** Pending, with the mark that the handler is still running. */
+  | { readonly kind: 'still_running' }
   /** The function of a code saga names these steps. */
   | { readonly kind: 'names'; readonly steps: object }
   /** 503 with `Retry-After`. */
@@ -179,6 +181,7 @@ export class ScriptedBranches {
   private arrive(call: BranchCall, answer: Answer): Outcome {
     const effects = this.effectsOf(call.gid, call.branch);
     if (answer.kind === 'pends') return { kind: 'pending' };
+    if (answer.kind === 'still_running') return { kind: 'pending', isBusy: true };
     if (answer.kind === 'names') return { kind: 'pending', named: JSON.stringify({ steps: answer.steps }) };
     if (answer.kind === 'responds') return { kind: 'pending', named: JSON.stringify(answer.body) };
     if (answer.kind === 'decides') return answer.outcome;

@@ -35,6 +35,7 @@ const answers: readonly (readonly [ScriptedAnswer, Outcome | { kind: 'unknown'; 
     { kind: 'unknown', code: 'malformed_refusal' },
   ],
   [{ kind: 'pending' }, { kind: 'pending' }],
+  [{ kind: 'busy' }, { kind: 'pending', isBusy: true }],
   [
     { kind: 'pending', retryAfterMs: 2_000 },
     { kind: 'pending', retryAfterMs: 2_000 },

@@ -167,6 +167,19 @@ describe('one call of a batch', () => {
     ]);
   });
 
+  it('is busy only if its own line has a mark', async () => {
+    const lines = [
+      { status: 202, body: '{"busy":true}' },
+      { status: 425, body: '{"code":"still_running"}' },
+      { status: 202, body: '{"busy":"no","code":"still_running"}' },
+      { status: 425, body: '{"code":"too_early","busy":true}' },
+      { status: 425, body: 'later' },
+    ];
+    rig.onBatch = (response) => response.end(lines.map((line, call) => lineOf({ call, ...line })).join(''));
+    const [busy, pending] = [{ kind: 'pending', isBusy: true }, { kind: 'pending' }];
+    expect(await rig.calls('abcde')).toEqual([busy, busy, pending, pending, pending]);
+  });
+
   it('carries the invitation of an ordinary step, which a single call neither carries nor honours', async () => {
     const invited = { op: 'action', invitation: { endpoint: { contract: 'inventory.flow' }, history: '{"h":1}' } } as const;
     const body = '{"result":7,"next":{"steps":{}}}';

@@ -32,6 +32,14 @@ describe('an answer over NATS', () => {
     expect(outcomeOf(packet, { id: 'id', op: 'next' }, bounds)).toMatchObject({ kind: 'rejected', step: 'tea' });
   });
 
+  it.each([
+    ['{"response":{"assent":"pending"},"busy":true}', { kind: 'pending', isBusy: true }],
+    ['{"response":{"assent":"pending"},"busy":null}', { kind: 'pending' }],
+    ['{"response":{"busy":true}}', { kind: 'succeeded', result: '{"busy":true}' }],
+  ])('is busy only if a pending packet has the mark: %s', (packet, expected) => {
+    expect(outcome(Buffer.from(packet))).toEqual(expected);
+  });
+
   it('may have `null` for members that are not set', () => {
     const success = { response: { seat: '12A' }, err: null, id: null, isDisposed: null };
     expect(outcome(Buffer.from(JSON.stringify(success)))).toEqual({ kind: 'succeeded', result: '{"seat":"12A"}' });

@@ -47,6 +47,9 @@ function answer(response: ServerResponse, scripted: ScriptedAnswer): void {
     case 'pending':
       response.writeHead(202, wait(scripted.retryAfterMs)).end(scripted.steps && JSON.stringify({ steps: scripted.steps }));
       break;
+    case 'busy':
+      response.writeHead(202).end('{"busy":true}');
+      break;
     case 'overloaded':
       response.writeHead(503, wait(scripted.retryAfterMs)).end();
       break;

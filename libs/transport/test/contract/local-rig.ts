@@ -36,6 +36,8 @@ function responseOf(scripted: ScriptedAnswer): LocalResponse {
       return response(409, { code: scripted.code, message: scripted.message });
     case 'pending':
       return response(202, scripted.steps && { steps: scripted.steps }, scripted.retryAfterMs);
+    case 'busy':
+      return response(425, { code: 'still_running' });
     case 'overloaded':
       return response(503, undefined, scripted.retryAfterMs);
     case 'unsigned':

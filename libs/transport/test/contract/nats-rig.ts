@@ -71,6 +71,8 @@ function packetOf(scripted: ScriptedAnswer): object {
       return { err: { assent: 'rejected', code: scripted.code, message: scripted.message } };
     case 'pending':
       return { response: { assent: 'pending', retryAfterMs: scripted.retryAfterMs, steps: scripted.steps } };
+    case 'busy':
+      return { response: { assent: 'pending' }, busy: true };
     case 'overloaded':
       return { err: { assent: 'unknown', code: 'overloaded', message: 'later', retryAfterMs: scripted.retryAfterMs } };
     case 'unsigned':

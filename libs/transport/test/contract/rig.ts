@@ -14,6 +14,8 @@ export type ScriptedAnswer =
   | { readonly kind: 'rejected'; readonly code: string; readonly message: string }
   /** `steps`: those that the function of a code saga names. */
   | { readonly kind: 'pending'; readonly retryAfterMs?: number; readonly steps?: object }
+  /** A pending response with the mark that the handler is still running. */
+  | { readonly kind: 'busy' }
   | { readonly kind: 'overloaded'; readonly retryAfterMs: number }
   | { readonly kind: 'unsigned'; readonly code: 'clock_differs' | 'signature_invalid' }
   | { readonly kind: 'failed' };
