@@ -3,7 +3,7 @@
  */
 import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
 import { Places } from '../test/places.js';
-import { initiatorTcc, saga, tcc, under } from '../test/requests.js';
+import { initiatorTcc, saga, tcc, under, withoutPolicy } from '../test/requests.js';
 import { World } from '../test/world.js';
 import type { BeginRequest } from './api.js';
 import type { DispatchState } from './dispatch/index.js';
@@ -95,6 +95,19 @@ describe('three times as many transactions as a node can finish', () => {
     const after = load(world, engine, 20, 2_000, twice);
     await world.clock.advance(3_000);
     expect(p99Ms(world, after.accepted)).toBeLessThan(500);
+  });
+
+  it('sheds sagas without a policy like those with the policy standard', async () => {
+    const refusalsOf = async (request: (gid: string) => BeginRequest) => {
+      const { world, engine } = await aWarmNode();
+      const { accepted, refused } = load(world, engine, 900, 10_000, request);
+      await world.clock.advance(45_000);
+      expect(countOf(world, accepted, 'committed')).toBe(accepted.length);
+      return refused.length;
+    };
+    const underStandard = await refusalsOf(twice);
+    expect(underStandard).toBeGreaterThan(300);
+    expect(await refusalsOf((gid) => withoutPolicy(twice(gid)))).toBe(underStandard);
   });
 
   it('do not affect requests for transactions that exist, those without a deadline, and those of other participants', async () => {

@@ -16,9 +16,8 @@ export class RecordingMonitor implements Monitor {
   readonly takenUpFrom = new Map<string, number>();
   /** The gids of the bound sagas that have passed their default deadline. */
   readonly overdueSagas: string[] = [];
-  /** The reported signals as `gid id`, and waits as `gid signal`. */
+  /** The reported signals as `gid id`. */
   readonly missedSignals: string[] = [];
-  readonly longWaits = new Set<string>();
   begun = 0;
 
   started(): void {
@@ -31,10 +30,6 @@ export class RecordingMonitor implements Monitor {
 
   missedSignal({ gid }: TransactionView, { id }: { readonly id: string }): void {
     this.missedSignals.push(`${gid} ${id}`);
-  }
-
-  waitsPastDeadline({ gid }: { readonly gid: string }, signal: string): void {
-    this.longWaits.add(`${gid} ${signal}`);
   }
 
   refused(): void {

@@ -1,5 +1,5 @@
 /** Builders of begin requests for tests: `saga('g1', 'a', 'b')` is a saga with the gid `g1` and the steps `a` and `b`. */
-import type { BranchDefinition, Definition, PolicyRef } from '@assent/protocol';
+import { type BranchDefinition, DEFAULT_SAGA_POLICY, type Definition, type PolicyRef } from '@assent/protocol';
 import type { BeginRequest } from '../src/api.js';
 
 const standard: PolicyRef = { name: 'standard', version: 1 };
@@ -47,6 +47,12 @@ export function twoPhaseMessage(gid: string): BeginRequest {
 /** The same request with another policy. */
 export function under(policyName: string, original: BeginRequest): BeginRequest {
   return { ...original, definition: { ...original.definition, policy: { name: policyName, version: 1 } } };
+}
+
+/** The same saga, as the API starts it if the request names no policy. */
+export function withoutPolicy(original: BeginRequest): BeginRequest {
+  const { definition } = under(DEFAULT_SAGA_POLICY, original);
+  return { ...original, definition: { ...definition, isPolicyUnnamed: true } };
 }
 
 export function withDeadline(deadlineMs: number, original: BeginRequest): BeginRequest {

@@ -47,6 +47,15 @@ describe('An overloaded node', () => {
     expect(begun).toEqual([]);
   });
 
+  it.each([
+    ['no policy as due in 30 seconds', {}, 30_000],
+    ['a deadline and no policy by that deadline', { deadlineMs: 5_000 }, 5_000],
+    ['the policy patient as never due', { policy: 'patient' }, null],
+  ])('judges a saga with %s', async (_what, limits, patienceMs) => {
+    await post(order(limits));
+    expect(judged).toEqual([[null, [{ contract: 'inventory.deduct' }], patienceMs]]);
+  });
+
   it('judges each start of a shared request by itself', async () => {
     const commands = ['new', 'known'].map((gid) => ({ name: 'begin', body: order({ gid }) }));
     const { body } = await api.app.inject({ method: 'POST', url: '/v1/commands', payload: { commands } });

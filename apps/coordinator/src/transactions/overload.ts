@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { Engine } from '@assent/engine';
-import { isLegalId } from '@assent/protocol';
+import { isLegalId, patienceMsOf } from '@assent/protocol';
 import { type BeginBody, DEFAULT_POLICIES } from '@assent/transport/api';
 import type { FastifyInstance, RequestPayload } from 'fastify';
 import { ApiError } from '../rest/errors.js';
@@ -61,11 +61,9 @@ export async function overloadResponseTo(read: () => string, engine: Engine): Pr
   const isValid = gid === undefined || (typeof gid === 'string' && isLegalId(gid));
   if (known === null || !isValid) return null;
   const callees = (code ? [code] : branches).map(({ contract, urls }: Callee) => (contract ? { contract } : { urls: urls ?? {} }));
-  const refusal = await engine.admission?.refusalOfNew(
-    gid ?? null,
-    callees,
-    typeof deadlineMs === 'number' ? deadlineMs : known.deadlineMs,
-  );
+  const limits = { policy: known, isPolicyUnnamed: policy === undefined || undefined };
+  const patienceMs = typeof deadlineMs === 'number' ? deadlineMs : patienceMsOf(limits, known);
+  const refusal = await engine.admission?.refusalOfNew(gid ?? null, callees, patienceMs);
   return refusal === null || refusal === undefined ? null : responseOf(refusal.detail, refusal.retryAfterMs);
 }
 

@@ -1,7 +1,6 @@
-/** What the engine tells its monitor about missed signals, and about waits that the default deadline cuts short. */
-import { byHand, names, refuses, Sagas, sequence, step } from '../../test/sagas.js';
+/** What the engine tells its monitor about missed signals. */
+import { byHand, names, Sagas, sequence, step } from '../../test/sagas.js';
 
-const MINUTE_MS = 60_000;
 const waitFor = (timeoutMs?: number) => ({ wait: { signal: 'paid', timeoutMs } });
 
 describe('a refused signal', () => {
@@ -66,36 +65,5 @@ describe('an unread signal', () => {
     await sagas.act(byHand({ kind: 'abort', code: 'CANCELLED', message: '' }));
     expect(await sagas.ended()).toMatchObject({ status: 'aborted', unreadSignals: [{ id: 'second' }] });
     expect(sagas.monitor.missedSignals).toEqual([]);
-  });
-});
-
-describe('a wait beyond the default deadline', () => {
-  it('is reported when it begins', async () => {
-    const sagas = await Sagas.with(sequence(waitFor(MINUTE_MS)));
-    await sagas.begin();
-    await sagas.world.clock.advance(1_000);
-    expect([...sagas.monitor.longWaits]).toEqual(['g paid']);
-  });
-
-  it('is reported if other waits and sleeps were requested with it', async () => {
-    const sagas = await Sagas.with(({ journal }) =>
-      journal.length === 0 ? names({ ...waitFor(MINUTE_MS), nap: { sleepMs: 100 } }) : refuses('NO'),
-    );
-    await sagas.run();
-    expect([...sagas.monitor.longWaits]).toEqual(['g paid']);
-  });
-
-  it.each([
-    ['its timeout is shorter', sequence(waitFor(20_000)), {}],
-    ['it has no timeout', sequence(waitFor()), {}],
-    ['the saga has a deadline of its own', sequence(waitFor(MINUTE_MS)), { deadlineMs: 10_000 }],
-    ['the policy has no deadline', sequence(waitFor(MINUTE_MS)), { policy: 'own' }],
-    ['it follows the pivot', sequence({ ship: step('ship', { pivot: true }) }, waitFor(MINUTE_MS)), {}],
-  ])('is not reported if %s', async (_what, code, start) => {
-    const sagas = await Sagas.with(code);
-    await sagas.begin(start);
-    await sagas.world.clock.advance(5_000);
-    expect((await sagas.get()).waitsFor).toMatchObject([{ name: 'paid' }]);
-    expect([...sagas.monitor.longWaits]).toEqual([]);
   });
 });
