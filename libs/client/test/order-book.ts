@@ -39,7 +39,8 @@ export class OrderBook implements DecidingDatabase<string[]> {
     this.runs.push(run);
     if (this.records.has(run.gid)) return { kind: 'taken' };
     const written: string[] = [];
-    await steps.beforeCommit(await steps.work(written));
+    steps.accept(await steps.work(written));
+    await steps.beforeCommit();
     const commit = () => {
       this.records.set(run.gid, run.id);
       this.rows.push(...written);

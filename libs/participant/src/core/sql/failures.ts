@@ -51,6 +51,12 @@ export function failureOf(database: DatabaseKind, error: unknown): Failure | und
   return MYSQL_TIMEOUTS.includes(errno) ? 'timeout' : 'failure';
 }
 
+/** False for PostgreSQL's serialization failures, which no order of locks prevents. */
+export function isDeadlock(error: unknown): boolean {
+  const { code, errno } = driverErrorOf(error) ?? {};
+  return code === '40P01' || errno === 1213;
+}
+
 /** The conflicts that MySQL and MariaDB detect before they commit. A group also reports 3101 for a commit that others may yet apply. */
 const MYSQL_REFUSED_COMMITS = [1020, 1180, 1213];
 

@@ -6,7 +6,7 @@ import type { DatabaseKind } from './dialect.js';
 import { targetsOfWrite } from './statement-filter.js';
 
 /** TypeORM fills this table during reads, also behind a guarded pool. */
-const DEFAULT_CACHE_TABLE = 'query-result-cache';
+export const DEFAULT_CACHE_TABLE = 'query-result-cache';
 
 export function ownWritesOn(database: DatabaseKind, cacheTable = DEFAULT_CACHE_TABLE): OwnWrites {
   return new OwnWrites((sql) =>

@@ -2,12 +2,14 @@
  * Prisma 7 collects the queries of one tick, and sends them all in the async context of the first. The guard would then block a request's
  * write as if it were a handler's, or let a handler's write pass. Prisma has no public hook at that point, so its batcher is patched.
  */
-import { captureScopes, currentAttempt, withoutScopes } from '@assent/context';
+import { type Attempt, captureScopes, currentAttempt, withoutScopes } from '@assent/context';
 import { conductOf } from '../../core/local/index.js';
 import { currentNesting } from '../../core/sql/index.js';
 import { hookBatches, patched, prismaClientOf, queryInTransaction } from './prisma-internals.js';
 
 const scopesOf = new WeakMap<object, ReturnType<typeof captureScopes>>();
+const numbers = new WeakMap<Attempt, number>();
+let lastNumber = 0;
 
 /** If `tx` belongs to Prisma, makes all its clients send each batch in the scopes of the code that has issued it. */
 export function bindPrismaBatches(tx: unknown): void {
@@ -16,9 +18,18 @@ export function bindPrismaBatches(tx: unknown): void {
     queued: followInList,
     // Prisma would put the queries of a nested transaction into one batch with those that run in parallel with it.
     partOfTransaction: () => currentNesting()?.id,
+    caller: numberOfAttempt,
     around: inScopesOf,
   });
   if (isPrisma) freeDisconnect(tx);
+}
+
+/** Prisma merges the `findUnique` calls of one tick. A handler's read may join its transaction, so it must not serve other code. */
+function numberOfAttempt(): number | undefined {
+  const attempt = currentAttempt();
+  if (attempt === undefined) return undefined;
+  if (!numbers.has(attempt)) numbers.set(attempt, ++lastNumber);
+  return numbers.get(attempt);
 }
 
 /** The queries of a batch are merged or sent one at a time, so only the batcher sees them overlap. */

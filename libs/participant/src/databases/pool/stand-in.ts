@@ -32,17 +32,10 @@ const TRANSACTION_METHODS = { beginTransaction: 'BEGIN', commit: 'COMMIT', rollb
 const FORBIDDEN_METHODS = ['prepare', 'queryStream', 'importFile', 'changeUser', 'reset'];
 
 /**
- * Returns a connection proxy whose statements pass through `gate`. Releasing or closing it removes its listeners and calls `released`.
- * Cursors, streams and prepared statements are refused, unless `permitsUnseen` returns true.
+ * Returns a connection proxy whose statements go to `send`. Releasing or closing it removes its listeners and calls `released`. Cursors,
+ * streams and prepared statements are refused.
  */
-export function standIn(
-  driver: Driver,
-  connection: Connection,
-  gate: Gate,
-  released?: (how?: 'destroy') => void,
-  permitsUnseen?: (sql: string | undefined) => boolean,
-): object {
-  const send = senderOn(driver, connection, gate);
+export function standIn(driver: Driver, connection: Connection, send: Sender, released: () => void): object {
   const raw = connection.raw as Methods;
   // A client adds its listeners to every new stand-in, so they would pile up on the connection.
   const listeners: unknown[][] = [];
@@ -51,28 +44,19 @@ export function standIn(
     raw.on?.(...listener);
     return proxy;
   };
-  const giveBack = (callback: unknown, how?: 'destroy') => {
+  const release = (callback?: unknown) => {
     for (const listener of listeners.splice(0)) raw.off?.(...listener);
-    released?.(how);
+    released();
     if (typeof callback === 'function') (callback as Method)();
     return Promise.resolve();
   };
-  const destroy = (callback?: unknown) => giveBack(callback, 'destroy');
-  // pg closes a connection that is released with an error or with `true`.
-  const release = (reason?: unknown) => (reason && typeof reason !== 'function' ? destroy() : giveBack(reason));
-  const own: Methods = { on, release, end: destroy, destroy, close: destroy };
-  for (const method of driver.senders) {
-    own[method] = (...call) =>
-      isStreaming(driver, call) && permitsUnseen?.(textOf(call)) === true
-        ? raw[method]?.(...call)
-        : inCallersStyle(driver, method, call, send, released);
-  }
+  const own: Methods = { on, release, end: release, destroy: release, close: release };
+  for (const method of driver.senders) own[method] = (...call) => inCallersStyle(driver, method, call, send, released);
   for (const [method, sql] of Object.entries(TRANSACTION_METHODS))
     own[method] = (...call) => inCallersStyle(driver, 'query', [sql, ...call], send);
   for (const method of FORBIDDEN_METHODS) {
-    own[method] = (...call) => {
-      if (permitsUnseen?.(textOf(call)) === true) return raw[method]?.(...call);
-      released?.();
+    own[method] = () => {
+      released();
       throw noteRefusal(new StatementForbiddenError(`${method}()`, 'Use query() or execute().'));
     };
   }

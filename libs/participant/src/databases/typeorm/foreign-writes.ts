@@ -33,5 +33,5 @@ export class RunningHandlers {
 export function warnIfForeignWrite(sql: string, attempt = originalAttempt()): void {
   if (attempt === undefined) return;
   const handlers = handlersOf.get(attempt);
-  if (handlers?.hasOnlyOthersThan(attempt) === true && isWrite(sql, handlers.database)) conductOf(attempt)?.noteForeignWrite();
+  if (handlers?.hasOnlyOthersThan(attempt) === true && isWrite(sql, handlers.database)) conductOf(attempt)?.report('foreignWrite');
 }

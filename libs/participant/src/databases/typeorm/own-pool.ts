@@ -12,7 +12,7 @@ import { closeMigrationSession, mysqlPoolsOf } from './mysql-sessions.js';
 import { onOwnPool, setOwnDriver } from './own-driver.js';
 import { inheritListeners, openSecondPool } from './pools.js';
 import { postgresPoolsOf } from './postgres-pools.js';
-import { readSession, requireEscapes, requireFitSessions, type SessionSettings } from './session-comparison.js';
+import { readSession, requireEscapes, requireFitSessions, type SessionSettings, withoutLevel } from './session-comparison.js';
 import { databaseOf } from './tables.js';
 
 /** How long the check at startup may take. It needs a connection of the application, which may be holding all of them. */
@@ -119,7 +119,8 @@ class OwnPool {
     const library = await readSession(dataSource, runner);
     const connection = await connectionOf(runner);
     if (this.kind.connectionsOf(dataSource.driver).includes(connection)) throw new Error(BYPASSED);
-    requireFitSessions({ application, library, untouched }, this.kind.opened);
+    const hasLevel = hasLocalTransactions(dataSource) && LocalTransactions.of(dataSource).dialect.isolationLevel !== undefined;
+    requireFitSessions({ application: hasLevel ? withoutLevel(application) : application, library, untouched }, this.kind.opened);
     if (databaseOf(dataSource) === 'mysql') await checkMysqlListeners(dataSource);
   }
 

@@ -52,6 +52,11 @@ export function requireEscapes(session: SessionSettings): void {
   if (session.has('sql_mode NO_BACKSLASH_ESCAPES')) throw new Error(NO_ESCAPES);
 }
 
+/** Handlers whose isolation level has been chosen are not meant to get that of the application's sessions. */
+export function withoutLevel(session: SessionSettings): SessionSettings {
+  return new Map([...session].filter(([name]) => name !== 'transaction_isolation' && name !== 'tx_isolation'));
+}
+
 type Sessions = Readonly<Record<'application' | 'library' | 'untouched', SessionSettings>>;
 
 /**

@@ -1,5 +1,4 @@
 /** The option `repositories: 'transactional'`, with which existing services join a handler's transaction (docs/internals/participants.md). */
 
 export { withTransactionalRepositories } from './dialect.js';
-export { refuseWritesOfHandlers } from './other-data-sources.js';
-export { joinableOn } from './shared-transaction.js';
+export { currentTransaction, joinableOn } from './shared-transaction.js';
