@@ -1,5 +1,4 @@
 /** Writes that bypass a handler's transaction: late ones, those on a second pool, those of a flush, and those that a fallback repeats. */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { EntitySchema, type EventSubscriber } from '@mikro-orm/postgresql';
 import { BusinessRejection } from 'assent/participant/standalone';
 import type pg from 'pg';
@@ -41,7 +40,6 @@ function describeBypasses(stack: Stack): void {
       clients = {
         ...first,
         second: second.client,
-        adapter: [...adapters, ...drivers].includes(stack) ? 'built-in' : 'custom',
         execute: (through, sql) => (through === second.client ? other.execute : execute)(through, sql),
         async takeNotes() {
           const rows = await shop.query<{ name: string }>('SELECT name FROM note ORDER BY name');
@@ -68,30 +66,26 @@ describeShop('a second pool', postgres, (shop) => {
     return { database: closedLater(await drivers[0]!.open(shop.url())).database, second };
   };
 
-  it('takes a write that the handler has not awaited, and one through a function', async () => {
+  it('refuses a write that the handler has not awaited, and one through a function', async () => {
     const { database, second } = await pools();
     await shop.query(`CREATE FUNCTION add_tea() RETURNS void LANGUAGE sql AS $$ ${insert('tea')} $$`);
     let written: Promise<unknown> | undefined;
-    const response = await runHandler(database, () => {
-      written = second.query(insert('milk'));
+    await runHandler(database, () => {
+      written = second.query(insert('milk')).catch(({ name }: Error) => name);
       return soldOut();
     });
-    await written;
-    expect([response.code, await runHandler(database, () => second.query('SELECT add_tea()'))]).toEqual(['SOLD_OUT', { status: 204 }]);
-    expect(await shop.skus()).toEqual(['milk', 'tea']);
+    expect(await written).toBe('OutsideTransactionError');
+    expect(await runHandler(database, () => second.query('SELECT add_tea()'))).toMatchObject({ code: 'handler_invalid' });
+    expect(await shop.skus()).toEqual([]);
   });
 
-  it('runs transactions, but does not commit one after the rollback', async () => {
+  it('refuses a transaction', async () => {
     const { database, second } = await pools();
-    let commitLate = () => Promise.resolve<unknown>(undefined);
-    await runHandler(database, async () => {
+    const response = await runHandler(database, async () => {
       const connection: pg.PoolClient = await second.connect();
-      for (const sql of ['BEGIN', insert('kept'), 'COMMIT', 'BEGIN', insert('late')]) await connection.query(sql);
-      commitLate = AsyncLocalStorage.bind(() => connection.query('COMMIT').finally(() => connection.release()));
-      await soldOut();
+      for (const sql of ['BEGIN', insert('tea'), 'COMMIT']) await connection.query(sql);
     });
-    await expect(commitLate()).rejects.toThrow('outsideHandler');
-    expect([await shop.skus(), (await second.query('SELECT sku FROM stock')).rows]).toEqual([['kept'], [{ sku: 'kept' }]]);
+    expect([response.code, await shop.skus()]).toEqual(['handler_invalid', []]);
   });
 });
 

@@ -77,7 +77,7 @@ function describeLists<Tx>(client: string, open: Open<Tx>, queries: Queries<NoIn
 function openKysely(url: string) {
   const pool = pgPool(url);
   const db = new Kysely<{ stock: Stock; branch_barrier: object }>({ dialect: new PostgresDialect({ pool }) });
-  return { database: kyselyDatabase(db, pool), close: () => db.destroy() };
+  return { database: { ...kyselyDatabase(db, pool), isolationLevel: 'READ COMMITTED' as const }, close: () => db.destroy() };
 }
 
 describeLists('Kysely', openKysely, {

@@ -61,17 +61,10 @@ for (const [server, open] of [
       expect(response.status).toBe(500);
     });
 
-    it('rejects a write through a second client for the same database under strict, but lets it read', async () => {
+    it('rejects a write through a second client for the same database, but lets it read', async () => {
       const [{ database }, { client: second }] = [closedLater(open(shop.url())), closedLater(open(shop.url()))];
-      expect(await runHandler(database, () => second.stock.create({ data }), { strict: true })).toMatchObject(invalid('`tx`'));
+      expect(await runHandler(database, () => second.stock.create({ data }))).toMatchObject(invalid('`tx`'));
       expect([await runHandler(database, () => second.stock.findMany()), await shop.skus()]).toEqual([{ status: 204 }, []]);
-    });
-
-    it('allows a write to another database', async () => {
-      const other = await server.createDatabase();
-      const [{ database }, { client: second }] = [closedLater(open(shop.url())), closedLater(open(other.url))];
-      closedLater({ close: () => other.drop() });
-      expect(await runHandler(database, () => second.$executeRaw`CREATE TABLE audit (id INT)`)).toEqual({ status: 204 });
     });
 
     it.each(['handler', 'request'])('tells a handler from a request in the same tick, if the %s comes first', async (first) => {

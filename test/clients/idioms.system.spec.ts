@@ -72,7 +72,7 @@ describeShop('the options of a Prisma client', postgres, (shop) => {
     const { pool, prisma } = open({ timeout: 1 });
     const extended = prisma.$extends({ result: { stock: { label: { needs: { sku: true }, compute: ({ sku }) => `label of ${sku}` } } } });
     let label: string | undefined;
-    const response = await runHandler(prismaDatabase(extended, pool), async (tx) => {
+    const response = await runHandler({ ...prismaDatabase(extended, pool), isolationLevel: 'READ COMMITTED' }, async (tx) => {
       await pause(20);
       ({ label } = await tx.stock.create({ data: article('tea') }));
     });
@@ -83,7 +83,12 @@ describeShop('the options of a Prisma client', postgres, (shop) => {
   it('fail the start if they set an isolation level, or another pool', async () => {
     const { pool, prisma } = open({ isolationLevel: 'Serializable' });
     const other = open({});
-    const start = (client: PrismaClient) => createParticipant({ name: 'shop', keys: KEY, database: prismaDatabase(client, pool) }).start();
+    const start = (client: PrismaClient) =>
+      createParticipant({
+        name: 'shop',
+        keys: KEY,
+        database: { ...prismaDatabase(client, pool), isolationLevel: 'READ COMMITTED' },
+      }).start();
     await expect(start(prisma)).rejects.toThrow('database.isolationLevel');
     await expect(start(other.prisma)).rejects.toThrow('Give the result of guardPool to the database client');
     await Promise.all([pool.end(), other.pool.end()]);

@@ -57,7 +57,7 @@ Action()(Sell.prototype, 'sell', Object.getOwnPropertyDescriptor(Sell.prototype,
 Compensate()(Sell.prototype, 'restock', Object.getOwnPropertyDescriptor(Sell.prototype, 'restock'));
 SagaStep('sell')(Sell);
 
-const useFactory = (prisma) => ({ name, keys, database: prismaDatabase(prisma, pool) });
+const useFactory = (prisma) => ({ name, keys, database: { ...prismaDatabase(prisma, pool), isolationLevel: 'READ COMMITTED' } });
 const participant = ParticipantModule.forRootAsync({ imports: [PrismaModule], inject: [PrismaService], useFactory });
 class AppModule {}
 Module({ imports: [PrismaModule, participant], providers: [Sell] })(AppModule);

@@ -70,7 +70,7 @@ async function openShop({ open, execute }: Stack) {
     branch: () => callTwice('sell'),
     'rejected branch': () => callTwice('doubt'),
     movement: () => callTwice('move'),
-    'transaction()': () => shop.transaction(sell),
+    'transaction()': () => shop.transaction(sell, { retry: true }),
     'event handler': () => shop.inbox.receive(event).then(() => shop.inbox.receive(event)),
     close: () => shop.stop().then(() => client.close()),
   };
@@ -80,13 +80,13 @@ async function openShop({ open, execute }: Stack) {
 async function withMariadb(settings: string, work: (tx: mariadb.PoolConnection, run: number) => Promise<unknown>): Promise<number> {
   const address = `${url.replace('mysql:', 'mariadb:')}?connectionLimit=1&resetAfterUse=false&connectTimeout=30000${settings}`;
   const pool = guardPool(mariadb.createPool(address), { size: 1 });
-  const shop = createParticipant({ ...options, database: poolDatabase(pool) });
+  const shop = createParticipant({ ...options, database: { ...poolDatabase(pool), isolationLevel: 'REPEATABLE READ' } });
   const readSession = () => pool.query<unknown[]>('SELECT CONNECTION_ID(), @@autocommit');
   let runs = 0;
   try {
     await shop.start();
     const session = await readSession();
-    await shop.transaction((tx) => work(tx, ++runs));
+    await shop.transaction((tx) => work(tx, ++runs), { retry: true });
     expect(await readSession()).toEqual(session);
     return runs;
   } finally {

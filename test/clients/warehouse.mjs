@@ -86,7 +86,7 @@ function moving(from, to) {
   };
 }
 
-const warehouse = createParticipant({ name, keys, database: client.database });
+const warehouse = createParticipant({ name, keys, database: { ...client.database, isolationLevel: 'READ COMMITTED' } });
 warehouse.tcc('reserve', {
   try: moving('available', 'reserved'),
   confirm: moving('reserved', 'sold'),

@@ -3,7 +3,7 @@ import { PrismaClient as MysqlPrismaClient } from '@generated/mysql';
 import { PrismaClient } from '@generated/postgresql';
 import { PrismaMariaDb } from '@prisma/adapter-mariadb';
 import { PrismaPg } from '@prisma/adapter-pg';
-import { drizzleDatabase, guardPool, kyselyDatabase, poolDatabase, prismaDatabase } from 'assent/participant/standalone';
+import { type Database, drizzleDatabase, guardPool, kyselyDatabase, poolDatabase, prismaDatabase } from 'assent/participant/standalone';
 import { sql } from 'drizzle-orm';
 import { drizzle as drizzleOnMysql } from 'drizzle-orm/mysql2';
 import { drizzle } from 'drizzle-orm/node-postgres';
@@ -30,6 +30,11 @@ function mariadbPool(anyUrl: string): mariadb.Pool {
   return pool;
 }
 
+/** Adds the level that MariaDB has by default. */
+function atUsualLevel<Tx>(database: Database<Tx>): Database<Tx> {
+  return { ...database, isolationLevel: 'REPEATABLE READ' };
+}
+
 export function openPrisma(url: string) {
   const pool = pgPool(url);
   const prisma = new PrismaClient({ adapter: new PrismaPg(pool) });
@@ -42,7 +47,7 @@ export function openPrismaOnMariadb(url: string) {
   // The adapter pins an older version of the driver, whose types differ.
   const adapter = new PrismaMariaDb(pool as unknown as ConstructorParameters<typeof PrismaMariaDb>[0]);
   const prisma = new MysqlPrismaClient({ adapter });
-  return { database: prismaDatabase(prisma, pool), client: prisma, close: () => prisma.$disconnect().then(() => pool.end()) };
+  return { database: atUsualLevel(prismaDatabase(prisma, pool)), client: prisma, close: () => prisma.$disconnect().then(() => pool.end()) };
 }
 
 export function openDrizzle(url: string) {
@@ -62,7 +67,7 @@ export const adapters: readonly Stack[] = [
     open(url) {
       const pool = mysqlPool(url);
       const db = drizzleOnMysql(pool);
-      return { database: drizzleDatabase(db, pool), client: db, close: () => pool.end() };
+      return { database: atUsualLevel(drizzleDatabase(db, pool)), client: db, close: () => pool.end() };
     },
     execute: (tx, text) => tx.execute(sql.raw(text)),
   }),
@@ -83,7 +88,7 @@ export const adapters: readonly Stack[] = [
     open(uri) {
       const pool = guardPool(createPool({ uri, connectionLimit: POOL_SIZE }));
       const db = new Kysely({ dialect: new MysqlDialect({ pool }) });
-      return { database: kyselyDatabase(db, pool), client: db, close: () => db.destroy() };
+      return { database: atUsualLevel(kyselyDatabase(db, pool)), client: db, close: () => db.destroy() };
     },
     execute: (tx, text) => tx.executeQuery(CompiledQuery.raw(text)),
   }),
@@ -92,7 +97,7 @@ export const adapters: readonly Stack[] = [
     server: mariadbServer,
     open(url) {
       const pool = mariadbPool(url);
-      return { database: poolDatabase(pool), client: pool, close: () => pool.end() };
+      return { database: atUsualLevel(poolDatabase(pool)), client: pool, close: () => pool.end() };
     },
     execute: (tx, text) => tx.query(text),
   }),
@@ -105,7 +110,7 @@ export const drivers: readonly Stack[] = [
     server: postgres,
     open(url) {
       const pool = pgPool(url);
-      const database = poolDatabase(pool);
+      const database = { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' as const };
       return { database, client: pool, close: () => pool.end() };
     },
     execute: (tx, text) => tx.query(text),
@@ -115,7 +120,7 @@ export const drivers: readonly Stack[] = [
     server: mariadbServer,
     open(url) {
       const pool = mysqlPool(url);
-      return { database: poolDatabase(pool), client: pool, close: () => pool.end() };
+      return { database: atUsualLevel(poolDatabase(pool)), client: pool, close: () => pool.end() };
     },
     execute: (tx, text) => tx.query(text),
   }),

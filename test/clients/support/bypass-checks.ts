@@ -16,28 +16,22 @@ export interface Clients {
   readonly client: unknown;
   /** Another client of the same kind, with its own pool. */
   readonly second: unknown;
-  readonly adapter: 'built-in' | 'custom';
   execute(through: unknown, sql: string): PromiseLike<unknown>;
   /** Returns and deletes the committed notes. */
   takeNotes(): Promise<string[]>;
 }
-
-type Strict = { readonly participant?: boolean; readonly handler?: boolean };
 
 class Shop {
   readonly warnings: string[] = [];
   readonly participant;
   private handler: (tx: unknown) => unknown = () => undefined;
 
-  constructor(
-    readonly clients: Clients,
-    strict: Strict,
-  ) {
+  constructor(readonly clients: Clients) {
     const logger = { info() {}, warn: (line: string) => void this.warnings.push(line), error() {} };
     const { database } = clients;
-    this.participant = createParticipant({ name: 'shop', keys: KEY, database, logger, createTables: true, strict: strict.participant });
+    this.participant = createParticipant({ name: 'shop', keys: KEY, database, logger, createTables: true });
     const action = async (_: unknown, { tx }: { readonly tx: unknown }) => void (await this.handler(tx));
-    this.participant.step('order', { action, compensate: 'none', strict: strict.handler });
+    this.participant.step('order', { action, compensate: 'none' });
   }
 
   /** Returns the code of a rejection, or else the status. */
@@ -77,8 +71,8 @@ function soldOut(): never {
   throw new BusinessRejection('SOLD_OUT', 'Sold out');
 }
 
-async function inShop(clients: Clients, strict: Strict, use: (shop: Shop) => Promise<void>): Promise<void> {
-  const shop = new Shop(clients, strict);
+async function inShop(clients: Clients, use: (shop: Shop) => Promise<void>): Promise<void> {
+  const shop = new Shop(clients);
   await use(shop).finally(() => shop.participant.stop());
 }
 
@@ -91,7 +85,7 @@ async function later<T>(aheadMs: number, work: () => Promise<T>): Promise<T> {
 
 export const bypassChecks: Readonly<Record<string, (clients: Clients) => Promise<void>>> = {
   'logs and counts the writes that it refuses after a rollback': (clients) =>
-    inShop(clients, {}, async (shop) => {
+    inShop(clients, async (shop) => {
       const registry = new Registry();
       await shop.participant.registerMetrics(registry);
       const write = await shop.leaveWriter();
@@ -100,47 +94,24 @@ export const bypassChecks: Readonly<Record<string, (clients: Clients) => Promise
       assert.match(await registry.getSingleMetricAsString('assent_service_late_writes_total'), /\{service="shop"\} 2$/);
     }),
 
-  'lets a background loop recover after workMs only with a built-in adapter, and never lets a single late write escape': (clients) =>
-    inShop(clients, {}, async (shop) => {
-      const write = await shop.leaveWriter();
-      assert.equal(await later(2 * WORK_MS, () => write('first')), 'refused');
-      assert.equal(await later(2.5 * WORK_MS, () => write('early')), 'refused');
-      await later(4 * WORK_MS, () => write('recovered'));
-      const expected = clients.adapter === 'built-in' ? [['recovered'], 1] : [[], 0];
-      assert.deepEqual([await clients.takeNotes(), shop.warningsAbout(/no longer refused.*outsideHandler/)], expected);
-    }),
-
-  'never ends the refusals of a strict handler': (clients) =>
-    inShop(clients, { handler: true }, async (shop) => {
+  'never ends those refusals': (clients) =>
+    inShop(clients, async (shop) => {
       const write = await shop.leaveWriter();
       assert.deepEqual([await write('a'), await later(9 * WORK_MS, () => write('b'))], ['refused', 'refused']);
     }),
 
-  'lets a running handler write through a second pool, with one warning': (clients) =>
-    inShop(clients, {}, async (shop) => {
+  'lets a handler read through a second pool, and write there only in outsideHandler': (clients) =>
+    inShop(clients, async (shop) => {
       assert.equal(await shop.call(() => clients.execute(clients.second, 'SELECT 1')), 204);
       assert.equal(await shop.call(() => outsideHandler(() => shop.write(clients.second, 'intended'))), 204);
       assert.deepEqual(shop.warnings, []);
-      assert.equal(await shop.call((tx) => shop.write(clients.second, 'attempt 1').then(() => shop.write(tx, 'order'))), 204);
-      assert.equal(await shop.call(() => shop.write(clients.second, 'attempt 2').then(soldOut)), 'SOLD_OUT');
+      assert.equal(await shop.call(() => shop.write(clients.second, 'attempt')), 'handler_invalid');
       assert.equal(await (await shop.leaveWriter(clients.second))('late'), 'refused');
-      assert.deepEqual(await clients.takeNotes(), ['attempt 1', 'attempt 2', 'intended', 'order']);
-      assert.equal(shop.warningsAbout(/second pool.*tx.*outsideHandler/), 1);
+      assert.deepEqual(await clients.takeNotes(), ['intended']);
     }),
 
-  async 'refuses a second pool under strict, unless the handler overrides that'(clients) {
-    const cases: [Strict, string | number][] = [
-      [{ participant: true }, 'handler_invalid'],
-      [{ handler: true }, 'handler_invalid'],
-      [{ participant: true, handler: false }, 204],
-    ];
-    for (const [strict, response] of cases)
-      await inShop(clients, strict, async (shop) => assert.equal(await shop.call(() => shop.write(clients.second, 'attempt')), response));
-    assert.deepEqual(await clients.takeNotes(), ['attempt']);
-  },
-
   'forgives a refused write only if the same one goes through tx': (clients) =>
-    inShop(clients, { participant: true }, async (shop) => {
+    inShop(clients, async (shop) => {
       const drop = (name: string) => shop.write(clients.client, name).catch(() => undefined);
       assert.equal(await shop.call((tx) => drop('same').then(() => shop.write(tx, 'same'))), 204);
       assert.equal(await shop.call((tx) => drop('one').then(() => shop.write(tx, 'other'))), 'handler_invalid');

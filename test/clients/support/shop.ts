@@ -65,12 +65,8 @@ export async function callStep(
 }
 
 /** Runs `action` as the handler of a step. */
-export async function runHandler<Tx>(
-  database: Database<Tx>,
-  action: (tx: Tx) => PromiseLike<unknown>,
-  options: { readonly strict?: boolean } = {},
-): Promise<Record<string, unknown>> {
-  const shop = createParticipant({ name: 'shop', keys: KEY, database, logger: quiet, ...options });
+export async function runHandler<Tx>(database: Database<Tx>, action: (tx: Tx) => PromiseLike<unknown>): Promise<Record<string, unknown>> {
+  const shop = createParticipant({ name: 'shop', keys: KEY, database, logger: quiet });
   shop.step('run', { action: async (_, { tx }) => void (await action(tx)), compensate: 'none' });
   try {
     return await callStep(shop, 'shop.run');

@@ -29,7 +29,11 @@ async function openCls(server: TestServer, url: string) {
   const host = module.get<TransactionHost<TransactionalAdapterPrisma<PrismaClient>>>(TransactionHost);
   const run = (sql: string) => host.withTransaction(async () => host.tx.$executeRawUnsafe(sql));
   const transaction: Database<Service>['transaction'] = (work) => host.withTransaction({ timeout: 60_000 }, () => work({ run }));
-  return { database: { pool: database.pool, transaction }, client: { run: (sql: string) => client.$executeRawUnsafe(sql) }, close };
+  return {
+    database: { pool: database.pool, isolationLevel: 'READ COMMITTED' as const, transaction },
+    client: { run: (sql: string) => client.$executeRawUnsafe(sql) },
+    close,
+  };
 }
 
 async function openTypeorm({ type }: TestServer, url: string) {
@@ -40,7 +44,11 @@ async function openTypeorm({ type }: TestServer, url: string) {
   const pool = guardPool(Reflect.get(dataSource.driver, member) as object);
   Reflect.set(dataSource.driver, member, pool);
   const run = (sql: string) => runInTransaction(() => dataSource.query(sql));
-  const database: Database<Service> = { pool, transaction: (work) => runInTransaction(() => work({ run })) };
+  const database: Database<Service> = {
+    pool,
+    isolationLevel: 'READ COMMITTED',
+    transaction: (work) => runInTransaction(() => work({ run })),
+  };
   const client = {
     run(sql: string) {
       const runner = dataSource.createQueryRunner();

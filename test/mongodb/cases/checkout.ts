@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { SagaHandle } from 'assent/client';
 import { outsideHandler } from 'assent/participant/standalone';
 import { TestCoordinator } from 'assent/testing';
+import { useProductionMode } from '../../../libs/participant/test/support/production-mode.js';
 import { captureWarnings } from '../../support/warnings.js';
 import { type Ground, type Shop, useShop } from '../support/shop.js';
 
@@ -10,6 +11,7 @@ type Sagas = Record<'reading' | 'writing', SagaHandle>;
 
 export function describeCheckout(ground: Ground): void {
   describe('a checkout', () => {
+    useProductionMode();
     const coordinator = new TestCoordinator();
     const shop = useShop(ground, () => ({ coordinator, keys: undefined, lockWaitMs: 20_000 }));
     const sagas = {} as Sagas;
@@ -65,6 +67,17 @@ function describeCommits(shop: Shop, coordinator: TestCoordinator): void {
     expect([work.mock.calls.length, await books()]).toEqual([1, { orders: 0, available: 20 }]);
   });
 
+  it('aborts if its work forgets to execute its query, unless that returns true', async () => {
+    await expect(checkout(shop, async () => void shop.take())).rejects.toThrow('has sent no statement');
+    expect(await books()).toEqual({ orders: 0, available: 20 });
+    const { participant } = shop;
+    const reserve = () => participant.client.try('shop.work', {});
+    await participant.client.globalTransaction('checkout', () =>
+      reserve().then(() => participant.commitWith(async () => true, { retry: true })),
+    );
+    expect(await books()).toEqual({ orders: 0, available: 19 });
+  });
+
   it('needs the option retry, and refuses an isolation level', async () => {
     const assent = shop.participant.client;
     const work = async () => undefined;
@@ -109,6 +122,18 @@ function describeOwnWrites(shop: Shop, sagas: Sagas): void {
     ];
     for (const write of writes) await expect(inMethod(write)).rejects.toThrow('checkout writes to the collection "stock"');
     expect(await shop.available()).toBe(20);
+  });
+
+  it('refuses a write through an outer transaction inside commitWith', async () => {
+    const session = await shop.connection.startSession();
+    session.startTransaction();
+    const work = () =>
+      orders(shop)
+        .insertOne({}, { session })
+        .catch(() => true);
+    await expect(checkout(shop, work)).rejects.toThrow('is written through another connection or session');
+    await session.commitTransaction().finally(() => session.endSession());
+    expect(await orders(shop).countDocuments()).toBe(0);
   });
 
   it('may read, and write a pending row in outsideTransaction', async () => {

@@ -123,7 +123,7 @@ function describeOperators(shop: Shop, broker: Broker): void {
   });
 
   it('treats a second publisher as on SQL', async () => {
-    const outbox = { publish: broker.publish, strict: true };
+    const outbox = { publish: broker.publish };
     await shop.create({ name: 'shop', outbox }).start();
     await expect(shop.create({ name: 'other', outbox }).start()).rejects.toThrow('The service shop publishes events from the same outbox');
   });

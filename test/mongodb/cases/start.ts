@@ -54,7 +54,7 @@ export function describeStart(ground: Ground): void {
       ['The option "grouped" of the branch "g"', {}, (one) => one.step('g', { grouped: true, action: nothing, compensate: nothing })],
       ['The branch "m", which declares movements,', {}, (one) => one.tcc('m', { moves: { try: () => [], confirm: () => [] } } as never)],
       ['The shared total "sold"', {}, (one) => one.sharedTotal('sold', async () => [])],
-      ['onMessage()', { outcomes: { nats: null } }, (one) => one.onMessage('order.placed', nothing)],
+      ['onMessage()', { outcomes: { nats: null } }, (one) => one.onMessage('order.placed', { consumer: 'points' }, nothing)],
       ['The option "ordered" of the outbox', { outbox: { publish: nothing, ordered: true } }, nothing],
     ])('says that %s needs SQL', async (feature, options, declare) => {
       const participant = shop.create(options);
@@ -70,7 +70,7 @@ export function describeStart(ground: Ground): void {
     });
 
     it('creates its collections and indexes', async () => {
-      await shop.create({ strict: true, outbox: { publish: nothing } }).start();
+      await shop.create({ outbox: { publish: nothing } }).start();
       const indexes = async (name: string) => (await shop.connection.collection(name).indexes()).length;
       expect(await Promise.all(['branch_barrier', 'outbox_message', 'outbox_used_id'].map(indexes))).toEqual([2, 4, 2]);
     });

@@ -14,7 +14,7 @@ const URL = 'http://coordinator.invalid';
 let asked: Settings[];
 
 class Settings
-  implements onTypeorm.ParticipantOptionsFactory, onTypeorm.OutboxOptionsFactory, onTypeorm.OutcomesOptionsFactory, AssentOptionsFactory
+  implements onPool.ParticipantOptionsFactory, onTypeorm.OutboxOptionsFactory, onTypeorm.OutcomesOptionsFactory, AssentOptionsFactory
 {
   constructor(@Inject('name') private readonly name: string) {}
 
@@ -39,7 +39,13 @@ class Settings
   }
 }
 
-@Module({ providers: [Settings, { provide: 'name', useValue: 'shop' }], exports: [Settings, 'name'] })
+class TypeOrmSettings extends Settings implements onTypeorm.ParticipantOptionsFactory {
+  override async createParticipantOptions() {
+    return { ...(await super.createParticipantOptions()), isolationLevel: 'READ COMMITTED' as const };
+  }
+}
+
+@Module({ providers: [Settings, TypeOrmSettings, { provide: 'name', useValue: 'shop' }], exports: [Settings, TypeOrmSettings, 'name'] })
 class SettingsModule {}
 
 beforeEach(() => {
@@ -47,19 +53,20 @@ beforeEach(() => {
 });
 
 describe.each([
-  { way: 'useClass', given: { useClass: Settings }, instances: 4 },
-  { way: 'useExisting', given: { useExisting: Settings }, instances: 1 },
+  { way: 'useClass', given: <T>(useClass: T) => ({ useClass }), instances: 4 },
+  { way: 'useExisting', given: <T>(useExisting: T) => ({ useExisting }), instances: 1 },
 ] as const)('$way', ({ given, instances }) => {
-  const source = { ...given, imports: [SettingsModule] };
+  const sourceOf = <T>(type: T) => ({ ...given(type), imports: [SettingsModule] });
 
   it.each([
-    ['TypeORM', onTypeorm],
-    ['other clients', onPool],
-  ] as const)('configures all modules for %s', async (_, { ParticipantModule, OutboxModule, OutcomesModule }) => {
+    ['TypeORM', onTypeorm, TypeOrmSettings, () => onTypeorm.ParticipantModule.forRootAsync(sourceOf(TypeOrmSettings))],
+    ['other clients', onPool, Settings, () => onPool.ParticipantModule.forRootAsync(sourceOf(Settings))],
+  ] as const)('configures all modules for %s', async (_, { OutboxModule, OutcomesModule }, type, participantModule) => {
+    const source = sourceOf(type);
     const { options, drop } = await openSqlite()();
     const imports = [
       TypeOrmModule.forRoot(options),
-      ParticipantModule.forRootAsync(source),
+      participantModule(),
       OutboxModule.forRootAsync(source),
       OutcomesModule.forRootAsync(source),
       AssentModule.forRootAsync(source),
@@ -72,7 +79,7 @@ describe.each([
   });
 
   it('configures the deprecated AssentModule', async () => {
-    const app = await Test.createTestingModule({ imports: [FormerAssentModule.forRootAsync(source)] }).compile();
+    const app = await Test.createTestingModule({ imports: [FormerAssentModule.forRootAsync(sourceOf(Settings))] }).compile();
     await app.close();
     expect(app.get(AssentClient)).toBeInstanceOf(AssentClient);
   });

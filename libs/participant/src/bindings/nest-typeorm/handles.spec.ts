@@ -73,7 +73,10 @@ export async function mistakes(saga: SagaContext, assent: AssentClient): Promise
 it('runs a saga whose steps and children are classes', async () => {
   const { options, drop } = await openSqlite()();
   const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
-  const imports = [TypeOrmModule.forRoot(options), ParticipantModule.forRoot({ name: 'shop', coordinator })];
+  const imports = [
+    TypeOrmModule.forRoot(options),
+    ParticipantModule.forRoot({ name: 'shop', isolationLevel: 'READ COMMITTED', coordinator }),
+  ];
   const app = await Test.createTestingModule({ imports, providers: [Take, Charge, Checkout] }).compile();
   const early = app.get<AssentClient>(AssentClient).handle(Checkout);
   await app.init();

@@ -8,10 +8,10 @@ const keys = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
 
 afterEach(() => jest.useRealTimers());
 
-it.each([undefined, '0.6'] as const)('commits under the fake timers of the test runner (defaults: %s)', async (defaults) => {
+it('commits under the fake timers of the test runner', async () => {
   const imports = [
     TypeOrmModule.forRoot({ type: 'better-sqlite3', database: ':memory:', driver: sqliteDriver() }),
-    ParticipantModule.forRoot({ name: 'shop', keys, defaults, createTables: true }),
+    ParticipantModule.forRoot({ name: 'shop', keys, isolationLevel: 'READ COMMITTED', createTables: true }),
   ];
   const module = await Test.createTestingModule({ imports }).compile();
   const app = await module.createNestApplication({ logger: false }).init();

@@ -71,7 +71,12 @@ describeOn(postgres, 'the tables of the library', (server) => {
     const dataSource = await new DataSource(optionsWith({ migrationsRun: true, ...more })).initialize();
     const imports = [
       TypeOrmModule.forRootAsync({ useFactory: () => dataSource.options, dataSourceFactory: () => Promise.resolve(dataSource) }),
-      ParticipantModule.forRoot({ name: 'shop', keys: [], coordinator: { urls: [coordinatorUrl], key: 'unused' } }),
+      ParticipantModule.forRoot({
+        name: 'shop',
+        isolationLevel: 'READ COMMITTED',
+        keys: [],
+        coordinator: { urls: [coordinatorUrl], key: 'unused' },
+      }),
       OutboxModule.forRoot(),
       OutcomesModule.forRoot({ name: 'shop', nats: null }),
     ];

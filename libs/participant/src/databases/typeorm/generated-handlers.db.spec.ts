@@ -16,7 +16,7 @@ import { LocalTransactions } from './local-transactions.js';
 
 function targetOn(dataSource: DataSource, lockWaitMs: number): Omit<HandlerTarget<EntityManager>, 'database'> {
   const long = LocalTransactions.of(dataSource, { lockWaitMs });
-  oversee(long.dialect, new Oversight({ isStrict: false, warn: () => undefined }));
+  oversee(long.dialect, new Oversight({ warn: () => undefined }));
   const transactions = { long, short: long.within(long.dialect.limited(200)) };
   return {
     async call(gid, handler, limit) {

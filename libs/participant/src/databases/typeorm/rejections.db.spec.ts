@@ -40,7 +40,7 @@ describeOn([sqlites, mainServers], 'a handler with TypeORM', (dbms) => {
 
   it('cannot write after its rollback however much time has passed, and that is logged', async () => {
     const warnings: string[] = [];
-    oversee(LocalTransactions.of(dataSource).dialect, new Oversight({ isStrict: false, warn: (line) => void warnings.push(line) }));
+    oversee(LocalTransactions.of(dataSource).dialect, new Oversight({ warn: (line) => void warnings.push(line) }));
     let write = () => Promise.resolve<unknown>(undefined);
     await call('try', () => {
       write = AsyncLocalStorage.bind(() => dataSource.manager.insert(Seat, { name: 'late' }));

@@ -33,14 +33,13 @@ function loseDatabase(): Promise<never> {
 }
 
 it.each([
-  ['warns of a step that ends with it', '0.7', () => save(fail), 'succeeded', true],
-  ['does not warn of a commit', '0.7', () => save(), 'succeeded', false],
-  ['does not warn of a step that tries again', '0.7', () => save(fail).then(() => save()), 'succeeded', false],
-  ['does not warn of a step that then rejects', '0.7', () => save(fail).then(reject), 'SOLD_OUT', false],
-  ['does not warn of a step that will be retried', '0.7', () => save(loseDatabase), 'failed', false],
-  ['does not warn under the earlier defaults', '0.6', () => save(fail), 'succeeded', false],
-] as const)('%s', async (_name, defaults, script, outcome, warns) => {
-  service = await startScriptedService(openSqlite(), { ...TRANSACTIONAL, defaults });
+  ['warns of a step that ends with it', () => save(fail), 'succeeded', true],
+  ['does not warn of a commit', () => save(), 'succeeded', false],
+  ['does not warn of a step that tries again', () => save(fail).then(() => save()), 'succeeded', false],
+  ['does not warn of a step that then rejects', () => save(fail).then(reject), 'SOLD_OUT', false],
+  ['does not warn of a step that will be retried', () => save(loseDatabase), 'failed', false],
+] as const)('%s', async (_name, script, outcome, warns) => {
+  service = await startScriptedService(openSqlite(), TRANSACTIONAL);
   expect(await service.step(script)).toBe(outcome);
   expect(service.logged().includes('has rolled back its own transaction')).toBe(warns);
 });
