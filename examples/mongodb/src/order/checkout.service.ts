@@ -34,7 +34,8 @@ export class CheckoutService {
   }
 
   async storedOrder(order: Order) {
-    if ((await this.orders.exists(order)) === null) throw new ConflictException('This id belongs to another order');
+    // A secondary may not have the order yet.
+    if ((await this.orders.exists(order).read('primary')) === null) throw new ConflictException('This id belongs to another order');
     return order;
   }
 }
