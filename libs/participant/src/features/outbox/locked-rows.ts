@@ -1,6 +1,7 @@
 /** The queries on the outbox's start requests that have a lock (docs/internals/events.md#locked-starts). */
 import { queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 import { messageState } from './message.js';
+import { oldestWaiting } from './message-sql.js';
 import type { SignalAddress } from './signal-messages.js';
 import { lockAnswer, lockKeyOf, placeholders, readMessages, SELECT_MESSAGES, type StartMessage } from './start-message.js';
 
@@ -14,9 +15,10 @@ const PENDING = `kind = 'transaction' AND state IN (${waiting}, ${failed}) AND e
 export class LockedRows {
   constructor(private readonly transactions: Transactions) {}
 
-  /** Returns the oldest waiting starts of each of these locks, whichever instance has committed them. Index: (order_key, state). */
+  /** Returns the oldest waiting starts of each of these locks, whichever instance has committed them. Index: either with the state. */
   async oldestOf(lockKeys: readonly string[], limit: number): Promise<readonly StartMessage[]> {
-    const oldest = `SELECT * FROM (${SELECT_MESSAGES} WHERE order_key = ? AND state = ${waiting} ORDER BY seq LIMIT ${limit}) t`;
+    const { isWaiting, order } = oldestWaiting(this.transactions.dialect.name);
+    const oldest = `SELECT * FROM (${SELECT_MESSAGES} WHERE kind = 'transaction' AND order_key = ? AND ${isWaiting} ${order} LIMIT ${limit}) t`;
     return readMessages(this.transactions, lockKeys.map(() => oldest).join(' UNION ALL '), [...lockKeys]);
   }
 

@@ -28,7 +28,9 @@ const AFTER = '(d.consumer > ? OR (d.consumer = ? AND d.id > ?)) ORDER BY d.cons
 const DUE = `SELECT consumer, id FROM dead_letter d WHERE due_at <= ? AND state = 'waiting' AND ${AFTER}`;
 const HELD = `SELECT consumer, id, awaits_consumer AS "awaitsConsumer", awaits_id AS "awaitsId" FROM dead_letter d
   WHERE state = 'waiting' AND awaits_id IS NOT NULL`;
-const AWAITED = "SELECT 1 FROM dead_letter p WHERE p.consumer = d.awaits_consumer AND p.id = d.awaits_id AND p.state = 'waiting'";
+/** Without the function, PostgreSQL would scan all waiting letters for each one, until its statistics have caught up with a held key. */
+const IS_WAITING = "LOWER(p.state) = 'waiting'";
+const AWAITED = `SELECT 1 FROM dead_letter p WHERE p.consumer = d.awaits_consumer AND p.id = d.awaits_id AND ${IS_WAITING}`;
 const FIRST_HELD = `${HELD} AND NOT EXISTS (${AWAITED} AND p.awaits_id IS NOT NULL)`;
 const STALLED = `${HELD} AND due_at IS NULL AND failed_at <= ? AND NOT EXISTS (${AWAITED} AND (p.awaits_id IS NOT NULL OR p.due_at IS NOT NULL))`;
 
@@ -85,7 +87,7 @@ export class HeldRows {
 
   /** One page of the held events whose cause calls a predecessor missing that is now a letter of one of these consumers. */
   outdated(consumers: readonly string[], after: DeadLetterKey, limit: number): Promise<FirstHeld[]> {
-    const stored = `SELECT 1 FROM dead_letter p WHERE p.consumer IN ${listOf(consumers)} AND p.id = d.awaits_id AND p.state = 'waiting'`;
+    const stored = `SELECT 1 FROM dead_letter p WHERE p.consumer IN ${listOf(consumers)} AND p.id = d.awaits_id AND ${IS_WAITING}`;
     return this.page(`${HELD} AND cause LIKE ? AND EXISTS (${stored})`, [`%${NOT_ARRIVED}`, ...consumers], after, limit);
   }
 

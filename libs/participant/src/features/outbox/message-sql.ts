@@ -1,0 +1,45 @@
+/** The parts of statements that the relays share. They keep a statement's cost the same however many rows the outbox has. */
+import { type DatabaseKind, queryOwn, type Statements } from '../../core/sql/index.js';
+import { messageState, type OutboxMessage } from './message.js';
+import { placeholders } from './start-message.js';
+
+/**
+ * The condition and the order for the oldest waiting messages of one kind. With an equality, PostgreSQL would walk the primary key if it
+ * expects a backlog, and pass all kept messages at each read. With a range, MariaDB would sort the whole backlog.
+ */
+export function oldestWaiting(database: DatabaseKind): { readonly isWaiting: string; readonly order: string } {
+  const { waiting } = messageState;
+  return database === 'postgres'
+    ? { isWaiting: `state BETWEEN ${waiting} AND ${waiting}`, order: 'ORDER BY state, seq' }
+    : { isWaiting: `state = ${waiting}`, order: 'ORDER BY seq' };
+}
+
+/** The table for a statement with `seqsOf`. MySQL would scan a small one, and an update would then wait for uncommitted messages. */
+export function tableBySeq(database: DatabaseKind): string {
+  return database === 'mysql' ? 'outbox_message FORCE INDEX (PRIMARY)' : 'outbox_message';
+}
+
+/** The condition for these messages. If PostgreSQL saw their number, it would scan a table of several thousand rows for each batch. */
+export function seqsOf(
+  database: DatabaseKind,
+  messages: readonly Pick<OutboxMessage, 'seq'>[],
+): { sql: string; values: (string | number)[] } {
+  const seqs = messages.map(({ seq }) => seq);
+  return database === 'postgres'
+    ? { sql: 'seq = ANY (ARRAY(SELECT UNNEST(CAST(? AS BIGINT[]))))', values: [`{${seqs.join(',')}}`] }
+    : { sql: `seq IN (${placeholders(seqs)})`, values: seqs };
+}
+
+/**
+ * Returns a function that updates the rows of messages which an earlier transaction has read. Its `update` ends where a condition can
+ * follow. The ids are compared too, because a database that has lost these rows in a failover gives their `seq` to new messages.
+ * Index: primary.
+ */
+export function updaterOf(database: DatabaseKind, statements: Statements) {
+  return async (messages: readonly Pick<OutboxMessage, 'seq' | 'id'>[], update: string, values: readonly unknown[]): Promise<void> => {
+    if (messages.length === 0) return;
+    const chosen = seqsOf(database, messages);
+    const sql = `${update} ${chosen.sql} AND id IN (${placeholders(messages)})`;
+    await queryOwn(statements, sql, [...values, ...chosen.values, ...messages.map(({ id }) => id)]);
+  };
+}
