@@ -20,6 +20,7 @@ export interface Reply {
   readonly response?: unknown;
   readonly err?: Readonly<Record<string, unknown>>;
   readonly id?: string;
+  readonly busy?: boolean;
 }
 
 export async function runServiceOnNats(
