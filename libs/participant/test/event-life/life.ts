@@ -1,5 +1,5 @@
 /**
- * Months in the life of a strict publisher and its consumer, in virtual time and by random numbers from one seed. Each life uses only some
+ * Months in the life of a publisher and its consumer, in virtual time and by random numbers from one seed. Each life uses only some
  * kinds of incident, so that one kind does not hide the others. The incidents do not depend on how the services react.
  */
 import type { DataSource } from 'typeorm';

@@ -1,7 +1,6 @@
 /** Messages that no handler can deal with: events that crash the process, and messages of other programs. */
 
 import { until } from '../../../../test/support/until.js';
-import type { OutcomesOptions } from '../../src/features/outcomes/index.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { EventStage, keyOf, MINUTE_MS } from '../support/event-stage.js';
 
@@ -12,10 +11,10 @@ export function describeBadMessages(open: OpenDatabase): void {
     const stage = new EventStage(open);
 
     /** Restarts the consumer for as long as `e2` kills it, at most five times, and returns the number of crashes. */
-    async function crashes(options: Partial<OutcomesOptions>, work: (consumer: Consumer) => Promise<unknown>): Promise<number> {
+    async function crashes(work: (consumer: Consumer) => Promise<unknown>): Promise<number> {
       for (let count = 0; count < 5; count += 1) {
         stage.nowMs += 1;
-        const consumer = await stage.consumer({ retry: { attempts: 2, initialIntervalMs: 0 }, ...options });
+        const consumer = await stage.consumer({ retry: { attempts: 2, initialIntervalMs: 0 } });
         let hasCrashed = (): void => undefined;
         const crash = new Promise<void>((resolve) => {
           hasCrashed = resolve;
@@ -32,9 +31,9 @@ export function describeBadMessages(open: OpenDatabase): void {
       return 5;
     }
 
-    it('that crashes the process becomes a dead letter with strict, and holds its key', async () => {
+    it('that crashes the process becomes a dead letter, and holds its key', async () => {
       const [e1, e2, e3] = stage.events();
-      expect(await crashes({}, ({ receive }) => receive(e1, e2, e3))).toBe(2);
+      expect(await crashes(({ receive }) => receive(e1, e2, e3))).toBe(2);
       const { letters, deadLetters } = await stage.consumer();
       const cause = 'EventCrashError: the process ended 2 times while it was handling this event';
       expect(await letters()).toMatchObject([{ ...keyOf(e2), cause }, { awaits: keyOf(e2) }]);
@@ -47,15 +46,14 @@ export function describeBadMessages(open: OpenDatabase): void {
       const [e1, e2] = stage.events();
       await (await stage.consumer()).receive(e2);
       await stage.stopAll();
-      expect(await crashes({}, ({ receive, pass }) => receive(e1).then(() => pass(MINUTE_MS)))).toBe(2);
+      expect(await crashes(({ receive, pass }) => receive(e1).then(() => pass(MINUTE_MS)))).toBe(2);
       expect(await (await stage.consumer()).deadLetters.counts()).toMatchObject([{ failed: 1, held: 0 }]);
     });
 
-    it('that crashes the process is found behind any number of repeated events, and only with strict', async () => {
+    it('that crashes the process is found behind any number of repeated events', async () => {
       const [e1, e2] = stage.events();
       const repeated = Array.from({ length: 70 }, () => e1);
-      expect(await crashes({ strict: false }, ({ receive }) => receive(e1, e2))).toBe(5);
-      expect(await crashes({}, ({ receive }) => receive(...repeated, e2))).toBe(2);
+      expect(await crashes(({ receive }) => receive(...repeated, e2))).toBe(2);
     });
 
     it('is not suspected after a single crash or ordinary failures, and leaves no count behind', async () => {
@@ -73,7 +71,7 @@ export function describeBadMessages(open: OpenDatabase): void {
     });
 
     it('from another program keeps its bytes, and gets a true cause', async () => {
-      const { receive, letters, deadLetters } = await stage.consumer({ strict: false });
+      const { receive, letters, deadLetters } = await stage.consumer();
       const binary = [
         [0xff, 1],
         [0xfe, 1],

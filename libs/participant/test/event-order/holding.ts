@@ -2,7 +2,7 @@
 import { Registry } from 'prom-client';
 import { until } from '../../../../test/support/until.js';
 import type { OpenDatabase } from '../support/data-sources.js';
-import { EventStage, keyOf, MINUTE_MS, PAID, PLACED } from '../support/event-stage.js';
+import { EventStage, keyOf, MINUTE_MS, PAID, PLACED, REPORTING } from '../support/event-stage.js';
 
 const BOTH = { [PLACED]: {}, [PAID]: {} };
 
@@ -11,7 +11,7 @@ export function describeReporting(open: OpenDatabase): void {
     const stage = new EventStage(open);
 
     it('handles overtaken events, counts each, and warns once a minute', async () => {
-      const { receive, letters, metrics } = await stage.consumer({ strict: false });
+      const { receive, letters, metrics } = await stage.consumer({}, REPORTING);
       const registry = new Registry();
       metrics.registerIn(registry);
       const [e1, e2, e3, e4, e5] = stage.events();
@@ -26,7 +26,7 @@ export function describeReporting(open: OpenDatabase): void {
     });
 
     it('warns when an event passes a dead letter, but not when it passes another topic', async () => {
-      const { receive } = await stage.consumer({ strict: false }, BOTH);
+      const { receive } = await stage.consumer({}, { ...REPORTING, [PAID]: { order: 'report' } });
       const [placed, paid, next] = [stage.event(), stage.event({ topic: PAID }), stage.event()];
       stage.failOn('e1');
       await receive(paid, placed, next);
@@ -34,7 +34,7 @@ export function describeReporting(open: OpenDatabase): void {
     });
 
     it('handles an event whose check fails', async () => {
-      const { receive, letters } = await stage.consumer({ strict: false });
+      const { receive, letters } = await stage.consumer({}, REPORTING);
       const [, e2] = stage.events();
       await stage.dataSource.query('ALTER TABLE outcome_newest RENAME TO away');
       await receive(e2).finally(() => stage.dataSource.query('ALTER TABLE away RENAME TO outcome_newest'));
@@ -43,10 +43,10 @@ export function describeReporting(open: OpenDatabase): void {
 
     it('warns at the start if its attempts do not fit into receive', async () => {
       const retry = { attempts: 3, initialIntervalMs: 5_000, multiplier: 1 };
-      await stage.consumer({ strict: false, retry });
+      await stage.consumer({ retry }, REPORTING);
       await stage.consumer({ retry: { ...retry, attempts: 4 } });
       expect(stage.lines).toEqual([]);
-      await stage.consumer({ strict: false, retry: { ...retry, attempts: 4 } });
+      await stage.consumer({ retry: { ...retry, attempts: 4 } }, REPORTING);
       expect(stage.lines).toEqual([expect.stringMatching(/^warn: placed: the retries do not fit/)]);
     });
   });
@@ -189,7 +189,7 @@ export function describeHolding(open: OpenDatabase): void {
       const pairs = Array.from({ length: 205 }, (_, key) => [stage.event({ key: `k${key}` }), stage.event({ key: `k${key}` })]);
       await holder.receive(...pairs.map(([, second]) => second));
       await holder.pass();
-      await (await stage.consumer({ strict: false })).receive(...pairs.map(([first]) => first));
+      await (await stage.consumer({}, REPORTING)).receive(...pairs.map(([first]) => first));
       const running = { now: 0, most: 0 };
       stage.handle = async (_event, { tx }) => {
         running.now += 1;

@@ -1,7 +1,7 @@
 /** Events that would take effect late or twice, and the programs whose events only look like that. */
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import type { OpenDatabase } from '../support/data-sources.js';
-import { DAY_MS, EventStage, keyOf, MINUTE_MS, PAID, PLACED } from '../support/event-stage.js';
+import { DAY_MS, EventStage, keyOf, MINUTE_MS, PAID, PLACED, REPORTING } from '../support/event-stage.js';
 
 const BOTH = { [PLACED]: {}, [PAID]: {} };
 const causeWith = (text: string) => ({ cause: expect.stringContaining(text) as string });
@@ -127,7 +127,7 @@ export function describeLateEvents(open: OpenDatabase): void {
     });
 
     it('is not a repaired failure behind 1,000 that fail again, which the second call reaches', async () => {
-      const { receive, deadLetters } = await stage.consumer({ strict: false });
+      const { receive, deadLetters } = await stage.consumer({}, REPORTING);
       stage.failOn('e1', 'e2');
       await receive(stage.event());
       await copyLetter('placed', 999);
@@ -161,7 +161,7 @@ export function describeLastEvents(open: OpenDatabase): void {
     });
 
     it('does not object to clocks that differ by ten minutes, even if only every other instance records it', async () => {
-      const instances = [await stage.consumer(), await stage.consumer({ strict: false })];
+      const instances = [await stage.consumer(), await stage.consumer({}, REPORTING)];
       for (const [at, event] of skewed(10, 0, 0, 10, 10, 0, 10, 0).entries()) await instances[at < 4 ? at % 2 : 0]!.receive(event);
       expect([stage.handled.length, stage.lines]).toEqual([8, []]);
     });

@@ -1,7 +1,7 @@
 /** The programs for which a missing predecessor is normal, and which must therefore neither be blocked nor get a wrong result. */
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import type { OpenDatabase } from '../support/data-sources.js';
-import { DAY_MS, EventStage, keyOf, MINUTE_MS, PAID, PLACED } from '../support/event-stage.js';
+import { DAY_MS, EventStage, keyOf, MINUTE_MS, PAID, PLACED, REPORTING } from '../support/event-stage.js';
 
 const unlinked = ({ after: _after, ...event }: ServiceEvent) => event;
 
@@ -53,7 +53,7 @@ export function describeOpposites(open: OpenDatabase): void {
 
     it('a reporting consumer that joins does not warn', async () => {
       const [, e2] = stage.events();
-      await (await stage.consumer({ strict: false })).receive(e2);
+      await (await stage.consumer({}, REPORTING)).receive(e2);
       expect([stage.handled, stage.lines]).toEqual([['e2'], []]);
     });
 
@@ -106,7 +106,7 @@ export function describeOpposites(open: OpenDatabase): void {
       expect(stage.handled).toEqual(['e1', 'e2', 'e4']);
     });
 
-    it('events beyond the retention have no second effect after a reset of the offsets, or get a warning without strict', async () => {
+    it('events beyond the retention have no second effect after a reset of the offsets, or get a warning if their handler only reports', async () => {
       const { receive, letters } = await stage.consumer();
       const events = [stage.event(), stage.event(), stage.event({ key: null })];
       await receive(...events);
@@ -118,7 +118,7 @@ export function describeOpposites(open: OpenDatabase): void {
       const old = { cause: expect.stringContaining('may have been handled before') as string };
       expect([stage.handled.length, await letters()]).toMatchObject([3, [old, old, old]]);
       await stage.dataSource.query('DELETE FROM dead_letter');
-      await (await stage.consumer({ strict: false })).receive(...events);
+      await (await stage.consumer({}, REPORTING)).receive(...events);
       expect([stage.handled.length, stage.logged('was handled, although').length]).toEqual([6, 1]);
     });
 

@@ -95,6 +95,11 @@ export function onMessage(topic: string, handle: Handle, options: Partial<OnMess
   return { type: 'Test', method: 'handle', isOnlyDeclaration: true, topic, options: named, handle: handle as DeclaredConsumer['handle'] };
 }
 
+/** The name that the start prints for a handler of `onMessage` that lacks one. */
+export function derivedName(service: string, topic: string): string {
+  return `${service}-${topic.replaceAll('.', '_')}-handle`;
+}
+
 export function consumersOn({ storage }: Process, options: Partial<OutcomesOptions>, lines: string[]): OutcomesService {
   const settings = resolveOptions('the test', outcomesOptions, { name: 'shop', nats: null, ...options });
   return new OutcomesService(settings, { owner: 'the test', storage, logger: logInto(lines) });

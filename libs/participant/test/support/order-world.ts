@@ -63,7 +63,7 @@ export class OrderWorld {
     seed: number,
     private readonly inbox: DataSource,
     private readonly outboxes: Readonly<Record<string, DataSource>>,
-    private readonly consumer: { readonly strict: boolean },
+    private readonly order?: 'report',
   ) {
     this.random = new SimRandom(seed);
   }
@@ -191,8 +191,8 @@ export class OrderWorld {
   private async startConsumer(): Promise<Instance<OutcomesService>> {
     const process = new Process(this.inbox);
     const retry = { attempts: 50, initialIntervalMs: RETRY_MS, multiplier: 1 };
-    const service = consumersOn(process, { ...this.consumer, retry, now: () => this.nowMs }, this.lines);
-    await service.start(TOPICS.map((topic) => onMessage(topic, this.handle)));
+    const service = consumersOn(process, { retry, now: () => this.nowMs }, this.lines);
+    await service.start(TOPICS.map((topic) => onMessage(topic, this.handle, { order: this.order })));
     if (this.hasFaults) process.fuse = Math.ceil(this.random.between(20, 250));
     return { process, service };
   }

@@ -32,15 +32,12 @@ export function aSignal(seq: number, target: SignalAddress = 'g1', name = 'add',
 
 export const built = (gid: string, fields: object = {}) => ({ request: () => ({ gid, ...fields }) });
 
-export function outboxTables(
-  stage: EventStage,
-  options: Partial<ConstructorParameters<typeof Outbox<EntityManager>>[0] & { isStrict: boolean }> = {},
-) {
+export function outboxTables(stage: EventStage, options: Partial<ConstructorParameters<typeof Outbox<EntityManager>>[0]> = {}) {
   const transactions = LocalTransactions.of(stage.dataSource);
   const now = () => stage.nowMs;
   const commits = new CommitListener(() => undefined);
   const parts = {
-    appender: new SqlAppender(transactions.dialect, { now, ...options }),
+    appender: new SqlAppender(transactions.dialect, { now }),
     commits,
     now,
     hasCoordinator: true,

@@ -18,6 +18,8 @@ import type { ServiceEvent } from '../outbox/index.js';
 import { DeadLetterService, type OnMessageOptions, type OutcomesOptions } from './index.js';
 
 const STREAM = serviceEvents.name;
+/** The name that the start of the service `loyalty` prints for a listener of `placed` without one. */
+const PRINTED = { consumer: 'loyalty-placed-take' };
 
 describeOnNats('the consumer of a service', () => {
   let server: NatsServer;
@@ -47,7 +49,7 @@ describeOnNats('the consumer of a service', () => {
   });
 
   /** A class with one consumer. Its name is that of a build: minifiers choose it. */
-  function listener(who: string, topic: string, options: OnMessageOptions = {}, className = 'Listener'): new () => object {
+  function listener(who: string, topic: string, options: OnMessageOptions, className = 'Listener'): new () => object {
     const { [className]: Listener } = {
       [className]: class {
         take({ id }: ServiceEvent): void {
@@ -157,12 +159,15 @@ describeOnNats('the consumer of a service', () => {
     expect([...got('billing'), ...byEarlier].sort()).toEqual(ids);
   });
 
-  it('keeps its position without a name of its own, although each build calls its class otherwise', async () => {
+  it('keeps its position under the printed name, although each build calls its class otherwise', async () => {
     await publish('placed', 'first', 'second');
     await anEarlierOne('loyalty-c-take', 'placed', 1);
-    await stop(await start('loyalty', [listener('c', 'placed', {}, 'f')]));
+    await stop(await start('loyalty', [listener('c', 'placed', PRINTED, 'f')]));
     await publish('placed', 'third');
-    const app = await start('loyalty', [listener('f', 'placed', {}, 'g'), listener('x', 'paid', {}, 'f')]);
+    const app = await start('loyalty', [
+      listener('f', 'placed', PRINTED, 'g'),
+      listener('x', 'paid', { consumer: 'loyalty-paid-take' }, 'f'),
+    ]);
     await until('it has the last', () => [...got('c'), ...got('f')].includes('third'));
     expect([...got('c'), ...got('f')]).toEqual(['second', 'third']);
     const inboxes = await app.get<DataSource>(getDataSourceToken()).query('SELECT DISTINCT consumer FROM outcome_inbox');
@@ -178,7 +183,7 @@ describeOnNats('the consumer of a service', () => {
     await until('it has the first', () => got('earlier').length === 1);
     await stop(earlier);
     if (state === 'upgraded') {
-      const upgraded = await start('loyalty', [listener('points', 'placed', {}, className)]);
+      const upgraded = await start('loyalty', [listener('points', 'placed', PRINTED, className)]);
       await publish('placed', 'second');
       await until('it has the second', () => got('points').includes('second'));
       const transactions = LocalTransactions.of(upgraded.get<DataSource>(getDataSourceToken()));
@@ -189,13 +194,13 @@ describeOnNats('the consumer of a service', () => {
     await manager.streams.delete(STREAM);
     await ensureEventStream(manager, {}, serviceEvents);
     await publish('placed', 'first', 'second', 'third');
-    await start('loyalty', [listener('points', 'placed', { concurrency: 1 }, className)]);
+    await start('loyalty', [listener('points', 'placed', { ...PRINTED, concurrency: 1 }, className)]);
     await until('it has the last', () => got('points').includes('third'));
     expect(got('points')).toEqual(['second', 'third']);
   });
 
-  it('is named after its events and its method, and finds the dead letters of its former name', async () => {
-    const app = await start('loyalty', [listener('loyalty', 'order.placed', {}, 'Points')]);
+  it('finds the dead letters of its former name under the printed one', async () => {
+    const app = await start('loyalty', [listener('loyalty', 'order.placed', { consumer: 'loyalty-order_placed-take' }, 'Points')]);
     await until('it exists', () =>
       find('loyalty=loyalty-order_placed-take').then(
         () => true,
@@ -209,23 +214,54 @@ describeOnNats('the consumer of a service', () => {
     expect(await app.get(DeadLetterService).replay({ consumer: 'loyalty-Points-take', id: 'e1:0' })).toEqual({ kind: 'handled' });
   });
 
-  it('keeps its name when another class gets a method like it, and warns of names that depend on classes', async () => {
+  it('keeps its position under the name that is printed when another class gets a method like it', async () => {
     await publish('placed', 'first');
-    const alone = await start('shop', [listener('points', 'placed', {}, 'Points')]);
+    const alone = await start('shop', [listener('points', 'placed', { consumer: 'shop-placed-take' }, 'Points')]);
     await until('it has it', () => got('points').length === 1);
     await until('it has acknowledged it', async () => (await find('shop=shop-placed-take')).num_ack_pending === 0);
     await stop(alone);
-    await start('shop', [listener('points', 'placed', {}, 'Points'), listener('mail', 'placed', {}, 'Mail')]);
+    const byClass = (who: string, type: string) => listener(who, 'placed', { consumer: `shop-${type}-take` }, type);
+    await start('shop', [byClass('points', 'Points'), byClass('mail', 'Mail')]);
     await publish('placed', 'second');
     await until('both have the next', () => got('points').length === 2 && got('mail').length === 2);
-    expect(warnings.filter((text) => text.includes('Set its option "consumer"'))).toHaveLength(2);
+    expect([got('points'), got('mail')]).toEqual([
+      ['first', 'second'],
+      ['first', 'second'],
+    ]);
+  });
+
+  it('handles no event again that it has under an inherited name, after its method has been renamed', async () => {
+    await publish('placed', 'first');
+    const shop = await start('shop', [listener('shop', 'placed', { consumer: 'shop-placed-take' })], {}, 'one');
+    await until('it has the first', () => got('shop').length === 1);
+    await stop(shop);
+    const renamed = await start('loyalty', [listener('renamed', 'placed', PRINTED)], { formerly: ['shop'] }, 'one');
+    await publish('placed', 'second');
+    await until('it has the second', () => got('renamed').length === 1);
+    await stop(renamed);
+    await manager.streams.delete(STREAM);
+    await ensureEventStream(manager, {}, serviceEvents);
+    await publish('placed', 'first', 'second', 'third');
+    @Injectable()
+    class Points {
+      @OnMessage('placed', { ...PRINTED, concurrency: 1 })
+      award({ id }: ServiceEvent): void {
+        taken.set('award', [...got('award'), id]);
+      }
+    }
+    await start('loyalty', [Points], {}, 'one');
+    await until('it has the last', () => got('award').includes('third'));
+    expect(got('award')).toEqual(['third']);
   });
 
   it('keeps its position when the service is renamed', async () => {
-    const consumers = (who: string) => [listener(who, 'placed', { consumer: 'orders' }), listener(`${who} unnamed`, 'placed')];
+    const consumers = (who: string) => [
+      listener(who, 'placed', { consumer: 'orders' }),
+      listener(`${who} derived`, 'placed', { consumer: `${who}-placed-take` }),
+    ];
     await publish('placed', 'first');
     const shop = await start('shop', consumers('shop'));
-    await until('both have it', () => got('shop').length + got('shop unnamed').length === 2);
+    await until('both have it', () => got('shop').length + got('shop derived').length === 2);
     await until('both have acknowledged it', async () => {
       const infos = await Promise.all(['shop=orders', 'shop=shop-placed-take'].map(find));
       return infos.every(({ num_ack_pending }) => num_ack_pending === 0);
@@ -233,8 +269,8 @@ describeOnNats('the consumer of a service', () => {
     await stop(shop);
     await start('store', consumers('store'), { formerly: ['shop'] }, 'another');
     await publish('placed', 'second');
-    await until('both have the next', () => got('store').length + got('store unnamed').length === 2);
-    expect([got('store'), got('store unnamed')]).toEqual([['second'], ['second']]);
+    await until('both have the next', () => got('store').length + got('store derived').length === 2);
+    expect([got('store'), got('store derived')]).toEqual([['second'], ['second']]);
   });
 
   it('does not take the events of a running application with the same names, and says what to do', async () => {

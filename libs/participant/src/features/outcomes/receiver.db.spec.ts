@@ -33,7 +33,7 @@ let handle: (event: ServiceEvent) => unknown;
 
 @Injectable()
 class Warehouse {
-  @OnMessage('order.placed', { concurrency: 2 })
+  @OnMessage('order.placed', { consumer: 'warehouse', concurrency: 2 })
   async pack(event: ServiceEvent) {
     await handle(event);
     handled.push(event.id);
@@ -59,7 +59,7 @@ describeOn([sqlites, postgresFirst], 'events on any broker', (dbms) => {
     const source = { provide: getDataSourceToken(), useValue: database.dataSource };
     const imports = [
       { module: class Database {}, global: true, providers: [source], exports: [source] },
-      ParticipantModule.forRoot({ name: 'order', keys: [] }),
+      ParticipantModule.forRoot({ name: 'order', isolationLevel: 'READ COMMITTED', keys: [] }),
       OutboxModule.forRoot(outbox),
       OutcomesModule.forRoot({ name: 'shop', nats: null, retry: { attempts: 3, initialIntervalMs: 1 }, ...outcomes }),
     ];

@@ -142,9 +142,8 @@ it("reports the age of each topic's oldest event in progress, once it has receiv
 it.each<[Partial<OutcomeHandler>, number, string[]]>([
   [{}, 3, []],
   [{}, 4, ['placed']],
-  [{ order: 'hold', isStrict: false }, 4, []],
+  [{ order: 'hold' }, 4, []],
   [{ order: 'ignore' }, 4, []],
-  [{ order: 'ignore', isStrict: false }, 4, ['placed']],
   [{ topic: null }, 4, []],
 ])('names the consumers whose attempts do not fit into the timeout (%j, %d attempts)', (fields, attempts, consumers) => {
   expect(receiverOf([handlerOf(fields, attempts, MINUTE_MS)]).receiver.shortOfTime()).toEqual(consumers);

@@ -1,6 +1,6 @@
-/** A renamed service whose handlers share one method name, as all handlers of a standalone participant do. */
+/** A renamed service whose handlers share one method name, as all handlers of a standalone participant do, and take the printed names. */
 import { openDataSource, openSqlite } from '../../../test/support/data-sources.js';
-import { consumersOn, eventMigrations, onMessage, Process } from '../../../test/support/event-instances.js';
+import { consumersOn, derivedName, eventMigrations, onMessage, Process } from '../../../test/support/event-instances.js';
 import type { OutcomesService } from '../../service/outcomes-service.js';
 
 describe('a handler without a method of its own', () => {
@@ -25,7 +25,7 @@ describe('a handler without a method of its own', () => {
   async function restartAs(name: string, ...formerly: string[]): Promise<OutcomesService> {
     await service?.stop();
     service = consumersOn(new Process(database.dataSource), { name, formerly, retry: { attempts: 1 } }, []);
-    await service.start([{ ...onMessage('order.placed', handle), options: {}, isOnlyDeclaration }]);
+    await service.start([{ ...onMessage('order.placed', handle, { consumer: derivedName(name, 'order.placed') }), isOnlyDeclaration }]);
     return service;
   }
 

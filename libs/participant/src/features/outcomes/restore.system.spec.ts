@@ -52,7 +52,7 @@ describeOnNats('after a restore', () => {
     const nats = { servers: [`127.0.0.1:${server.port}`] };
     const imports = [
       TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ ...names, keys: [] }),
+      ParticipantModule.forRoot({ ...names, keys: [], isolationLevel: 'READ COMMITTED' }),
       OutboxModule.forRoot({ nats, mode: 'development' }),
       OutcomesModule.forRoot({ name: 'figures', nats, mode: 'development' }),
     ];
