@@ -1,6 +1,6 @@
 /** `@Invariant` and `@SharedTotal`, with which a service declares the consistency checks that the coordinator runs on its data. */
 
-import { shared, unknownOptionsOf } from '@assent/context';
+import { reportUnknownOptions, shared, unknownOptionsOf } from '@assent/context';
 import type { DiscoveryService } from '@nestjs/core';
 import type { HandleName } from '../../core/local/index.js';
 import {
@@ -67,8 +67,8 @@ export function SharedTotal(
   options: SharedTotalOptions = {},
 ): DecoratorOf<AnySnapshot & CountedSnapshot<never>, TotalOfName> {
   const { part = false } = options;
-  const unknownOptions = unknownOptionsOf(`@SharedTotal("${name}")`, sharedTotalOptions, options);
-  return (prototype, method) => declare(prototype, { kind: 'shared total', name, method, isPart: part, unknownOptions });
+  reportUnknownOptions(unknownOptionsOf(`@SharedTotal("${name}")`, sharedTotalOptions, options));
+  return (prototype, method) => declare(prototype, { kind: 'shared total', name, method, isPart: part });
 }
 
 function declare(prototype: object, declared: Declared): void {

@@ -1,8 +1,14 @@
 /** `@OnOutcome` and `@OnMessage`, which declare the event handlers of a service. They only store metadata, which is read at boot. */
 
-import { shared } from '@assent/context';
+import { reportUnknownOptions, shared, unknownOptionsOf } from '@assent/context';
 import type { DiscoveryService } from '@nestjs/core';
-import type { DeclaredConsumer, OnMessageOptions, OnOutcomeOptions, OutcomeDeclaration } from '../../features/outcomes/index.js';
+import {
+  type DeclaredConsumer,
+  handlerOptions,
+  type OnMessageOptions,
+  type OnOutcomeOptions,
+  type OutcomeDeclaration,
+} from '../../features/outcomes/index.js';
 import { warnOfControllerHabits } from './controller-habits.js';
 import { boundMethod, declaredIn, staticProviders } from './providers.js';
 
@@ -23,6 +29,7 @@ const declarations = shared('outcome-declarations.v1', () => new WeakMap<object,
  * ```
  */
 export function OnOutcome(transaction: string, options: OnOutcomeOptions): MethodDecorator {
+  reportUnknownOptions(unknownOptionsOf(`@OnOutcome("${transaction}")`, handlerOptions, options));
   return declare({ transaction, options: options ?? {} });
 }
 
@@ -39,6 +46,7 @@ export function OnOutcome(transaction: string, options: OnOutcomeOptions): Metho
  * ```
  */
 export function OnMessage(topic: string, options: OnMessageOptions): MethodDecorator {
+  reportUnknownOptions(unknownOptionsOf(`@OnMessage("${topic}")`, handlerOptions, options));
   return declare({ topic, options: options ?? {} });
 }
 
