@@ -1,5 +1,5 @@
 /**
- * With `strict`, real brokers that reorder or lose events, and disturbances of the consumer, give all effects in order or hold the key
+ * Real brokers that reorder or lose events, and disturbances of the consumer, give all effects in order or hold the key
  * visibly. These tests wait for real outages and timeouts, so they run only in the matrix.
  */
 import { type BankService, BrokerBank, OPERATOR_KEY, type Style } from '../support/broker-bank.js';
@@ -240,7 +240,7 @@ const onKafka = {
 };
 
 for (const { name, title, isInstalled, start } of brokerKinds) {
-  (isInstalled() && postgres.url !== null ? describeInMatrix : describe.skip)(`With strict, ${title}`, () => {
+  (isInstalled() && postgres.url !== null ? describeInMatrix : describe.skip)(title, () => {
     beforeAll(async () => {
       broker = await start();
     });

@@ -23,7 +23,8 @@ async function publish(event) {
   await send(event);
   if (round.events.set(event.messageId, event).size === count) round.end();
 }
-const service = createParticipant({ name: 'bench', keys: [], database: poolDatabase(pool), outbox: { publish } });
+const database = { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' };
+const service = createParticipant({ name: 'bench', keys: [], database, outbox: { publish } });
 const rateSince = (startedAtMs) => (count * 1_000) / (performance.now() - startedAtMs);
 
 async function relay() {

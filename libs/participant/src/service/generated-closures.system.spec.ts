@@ -2,7 +2,6 @@
  * Generated programs give the same tables with and without conflicts, or an error and no change. Their closures change outer variables and
  * loaded entities, and their handlers change their payloads, none of which a rollback restores.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { AssentClient } from '@assent/client';
 import type { EntityManager } from 'typeorm';
 import { describeOn, mariadbFirst, sqlites } from '../../../../test/support/databases.js';
@@ -95,8 +94,8 @@ function loseOnSqlite(): Promise<never> {
   return Promise.reject(Object.assign(new Error('database is locked'), { driverError: { code: 'SQLITE_BUSY' } }));
 }
 
-function usePrograms(open: OpenDatabase, database: string, defaults: '0.8' | '0.9') {
-  const { order, service, coordinator } = useCheckout(open, { defaults }, { providers: [GeneratedBranch] });
+function usePrograms(open: OpenDatabase, database: string) {
+  const { order, service, coordinator } = useCheckout(open, {}, { providers: [GeneratedBranch] });
   beforeAll(() => database === 'sqlite' || service.dataSource.query(conflictFunction(database === 'postgres')));
   const tables = async () => ({ units: await service.units(), notes: await service.names() });
 
@@ -134,7 +133,7 @@ function usePrograms(open: OpenDatabase, database: string, defaults: '0.8' | '0.
 }
 
 describeOn([sqlites, mariadbFirst], 'generated programs', (dbms) => {
-  const play = usePrograms(openOn(dbms), dbms.type, '0.9');
+  const play = usePrograms(openOn(dbms), dbms.type);
 
   itForSeeds(
     { always: 20, inMatrix: SEEDS.length },
@@ -148,18 +147,4 @@ describeOn([sqlites, mariadbFirst], 'generated programs', (dbms) => {
       expect({ program, ...disturbed }).toEqual({ program, ...(runsOnce ? { status: 'rejected', units: 10, notes: [] } : calm) });
     },
   );
-});
-
-describeOn([sqlites, mariadbFirst], 'generated programs with unasked reruns', (dbms) => {
-  const play = usePrograms(openOn(dbms), dbms.type, '0.8');
-
-  it('can show wrong tables without an error', async () => {
-    const programs = SEEDS.map(generate).filter(({ form, retry }) => form === 'commitWith' && retry === undefined);
-    let isWrong = false;
-    for (let next = programs.pop(); next !== undefined && !isWrong; next = programs.pop()) {
-      const [calm, disturbed] = [await play({ ...next, conflicts: [] }), await play(next)];
-      isWrong = disturbed.status === 'fulfilled' && !isDeepStrictEqual(calm, disturbed);
-    }
-    expect(isWrong).toBe(true);
-  });
 });

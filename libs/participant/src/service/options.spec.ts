@@ -19,7 +19,8 @@ async function readAtBoot(module: { readonly providers?: readonly unknown[] }): 
 }
 
 describe('the options of a participant', () => {
-  const participant = (options: object) => readAtBoot(ParticipantModule.forRoot({ name: 'theatre', keys: KEY, ...options }));
+  const participant = (options: object) =>
+    readAtBoot(ParticipantModule.forRoot({ name: 'theatre', keys: KEY, isolationLevel: 'READ COMMITTED', ...options }));
 
   it.each([
     [{ workMs: 2_592_000_000 }, 'workMs is 2592000000, but must be a whole number from 1 to 2147483647'],
@@ -33,7 +34,7 @@ describe('the options of a participant', () => {
     [{ name: 'theatre.seat' }, 'name is "theatre.seat"'],
     [{ keys: undefined }, 'keys is undefined'],
     [{ http: 'no' }, 'http is "no", but must be "served" or "off"'],
-    [{ strict: 'true' }, 'strict is "true", but must be true or false'],
+    [{ batches: 'true' }, 'batches is "true", but must be true or false'],
     [{ nats: { servers: [] } }, 'nats of ParticipantModule: servers is []'],
     [{ nats: { servers: 'nats:4222', pingInterval: -1 } }, 'pingInterval is -1'],
     [{ announce: { endpoints: ['theatre:4102'] } }, 'endpoints is ["theatre:4102"]'],
@@ -113,7 +114,7 @@ describe('the options of consumers', () => {
     [{ retry: { initialIntervalMs: '20' as unknown as number } }, 'retry of Ledger.note: initialIntervalMs is "20"'],
   ])('reject %p of one consumer', (options, problem) => {
     class Ledger {
-      @OnOutcome('checkout', options)
+      @OnOutcome('checkout', { consumer: 'ledger', ...options })
       note(): void {}
     }
     const [declaration] = outcomesOf(Ledger);

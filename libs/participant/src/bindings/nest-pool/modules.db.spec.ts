@@ -60,7 +60,7 @@ class Books {
     for (const { gid, changes } of movements) await writeEffect(tx, { gid, op: `moved ${changes[0]?.available}` });
   }
 
-  @OnMessage('tea.sold')
+  @OnMessage('tea.sold', { consumer: 'sales' })
   pack({ id }: ServiceEvent, { tx }: EventContext<Sql>): Promise<void> {
     return writeEffect(tx, { gid: id, op: 'packed' });
   }

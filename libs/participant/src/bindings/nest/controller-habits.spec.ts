@@ -51,7 +51,7 @@ it('warns of saga functions and event handlers, also of inherited ones', async (
     @UsePipes(pipe)
     async run(_line: LineDto): Promise<void> {}
 
-    @OnMessage('order.placed')
+    @OnMessage('order.placed', { consumer: 'mailer' })
     @UsePipes(pipe)
     pack(_event: LineDto): void {}
   }
@@ -110,7 +110,7 @@ it('names an injected property that makes an event handler request-scoped', asyn
   class Packing {
     @Inject(Audit) audit!: Audit;
 
-    @OnMessage('order.placed')
+    @OnMessage('order.placed', { consumer: 'mailer' })
     pack(): void {}
   }
   await expect(warningsOf(Packing, Audit)).rejects.toThrow('but it depends on Audit, which is request-scoped.');

@@ -37,7 +37,7 @@ describe.each([{}, { rawBody: true }, { bodyParser: false }])('a participant on 
     const module = await Test.createTestingModule({
       imports: [
         TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-        ParticipantModule.forRoot({ name: 'theatre', keys: KEY }),
+        ParticipantModule.forRoot({ name: 'theatre', isolationLevel: 'READ COMMITTED', keys: KEY }),
         OutboxModule.forRoot({ mode: 'development' }),
         OutcomesModule.forRoot({ name: 'theatre', nats: null, mode: 'development' }),
       ],

@@ -243,7 +243,10 @@ describe('starting a participant', () => {
     const module = await Test.createTestingModule({
       imports: [
         TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-        ParticipantModule.forRootAsync({ inject: [], useFactory: async () => ({ name: 'theatre', keys: KEY }) }),
+        ParticipantModule.forRootAsync({
+          inject: [],
+          useFactory: async () => ({ name: 'theatre', keys: KEY, isolationLevel: 'READ COMMITTED' as const }),
+        }),
         ElsewhereModule,
       ],
     }).compile();
@@ -258,7 +261,7 @@ describe('starting a participant', () => {
     @Module({
       imports: [
         TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-        ParticipantModule.forRoot({ name: 'theatre', keys: KEY }),
+        ParticipantModule.forRoot({ name: 'theatre', isolationLevel: 'READ COMMITTED', keys: KEY }),
       ],
     })
     class Script {}
@@ -272,7 +275,7 @@ describe('starting a participant', () => {
     const imports = [
       TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
       OutcomesModule.forRoot({ name: 'theatre', nats: null }),
-      ParticipantModule.forRoot({ name: 'theatre', keys: KEY, workMs: 10 }),
+      ParticipantModule.forRoot({ name: 'theatre', isolationLevel: 'READ COMMITTED', keys: KEY, workMs: 10 }),
     ];
     const module = await Test.createTestingModule({ imports }).compile();
     const endless = module.get(LocalTransactions).run(() => new Promise(() => undefined));

@@ -48,7 +48,7 @@ describe('a participant without a database', () => {
   it.each<[string, (participant: Participant<never>) => void, Partial<StandaloneOptions<never>>?]>([
     ['The branch "a"', (one) => one.step('a', { action: nothing, compensate: 'none' }), {}],
     ['The invariant "a"', (one) => one.invariant('a', nothing), {}],
-    ['onOutcome()', (one) => one.onOutcome('*', nothing), {}],
+    ['onOutcome()', (one) => one.onOutcome('*', { consumer: 'all' }, nothing), {}],
     ['The outbox', () => undefined, { outbox: {} }],
     ['placesOf', () => undefined, { places: [placesOf('stock', { columns: ['sold'], refuse: 'SHORT' })] }],
   ])('fails to start if it has more: %s', async (what, declare, options) => {
@@ -78,8 +78,10 @@ describe('the declarations of a standalone participant', () => {
 
   it('must name one of two consumers of the same events', () => {
     const participant = create();
-    participant.onMessage('order.placed', nothing);
-    expect(() => participant.onMessage('order.placed', nothing)).toThrow('Set the option "consumer"');
+    // @ts-expect-error The types require `consumer`.
+    const declare = () => participant.onMessage('order.placed', nothing);
+    declare();
+    expect(declare).toThrow('Set the option "consumer"');
   });
 
   it('name createParticipant if an option is invalid', () => {

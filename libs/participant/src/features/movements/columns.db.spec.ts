@@ -28,7 +28,8 @@ async function shopOn(columns: string, options: object = {}, on = pool) {
   const table = `odd_${++tables}`;
   await sql(`CREATE TABLE ${table} (${columns})`);
   const places = placesOf(table, { columns: ['a', 'b'], refuse: 'SHORT', ...options });
-  const shop = createParticipant({ name: 'shop', keys: KEY, database: poolDatabase<Sql>(on), places: [places], logger: keptLog() });
+  const database = { ...poolDatabase<Sql>(on), isolationLevel: 'READ COMMITTED' } as const;
+  const shop = createParticipant({ name: 'shop', keys: KEY, database, places: [places], logger: keptLog() });
   let planned: Record<'forward' | 'confirm', Move[]>;
   shop.tcc('move', { moves: { try: () => planned.forward, confirm: () => planned.confirm } });
   closers.push(() => shop.stop());

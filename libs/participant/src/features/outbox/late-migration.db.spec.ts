@@ -12,7 +12,7 @@ it('A start adds what a service lacks that lists the migrations of an earlier re
   const database = await openSqlite()({ migrations: listed });
   const modules = [
     OutcomesModule.forRoot({ name: 'shop', nats: null }),
-    ParticipantModule.forRoot({ name: 'shop', keys: [] }),
+    ParticipantModule.forRoot({ name: 'shop', isolationLevel: 'READ COMMITTED', keys: [] }),
     OutboxModule.forRoot(),
   ];
   const start = async () => {

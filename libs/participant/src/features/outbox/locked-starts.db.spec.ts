@@ -66,11 +66,10 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
     for (const table of ['outbox_message', 'outbox_used_id']) await transactions.run((manager) => manager.query(`DELETE FROM ${table}`));
   });
 
-  function startRelay(mode: 'strict' | 'lenient', lateAfterMs = 0): void {
+  function startRelay(lateAfterMs = 0): void {
     const locks = new LockedStarts({
       rows: new LockedRows(transactions),
       questions: new LockQuestions(coordinator),
-      isStrict: mode === 'strict',
       warn: ({ id }) => warnings.push(id),
     });
     const log = { sent: jest.fn(), held: jest.fn(), waiting: jest.fn(), recovered: jest.fn(), failed: jest.fn() };
@@ -107,7 +106,7 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
   }
 
   it('are sent in their order, also those that an instance has left behind', async () => {
-    startRelay('lenient', 3_600_000);
+    startRelay(3_600_000);
     await commit(start('first', 'other'));
     relay!.send(['first']);
     await untilIs('first', 'sent');
@@ -121,7 +120,7 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
   it('wait for one that has no ticket yet, which holds up no other lock', async () => {
     coordinator.locks.set('a', { state: 'waiting' });
     await commit(start('a'), start('b'), start('c', 'other'));
-    startRelay('lenient');
+    startRelay();
     await untilHeldUp('a', 'not in the queue');
     await untilIs('c', 'sent');
     expect(coordinator.received).not.toContain('b');
@@ -130,30 +129,25 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
   });
 
   /** Sends a saga of each kind, and restores the coordinator. */
-  async function sentAndLost(mode: 'strict' | 'lenient'): Promise<void> {
+  async function sentAndLost(): Promise<void> {
     coordinator.locks.set('missed', { state: 'missed' }).set('waited', { state: 'waiting', holder: 'ran' });
     await commit(...['ran', 'missed', 'waited', 'begun', 'old', 'last'].map((gid) => start(gid)), start('free', null));
     await transactions.run(async (manager) => {
       await outbox().markBegun(manager, ['begun', 'old']);
       await manager.query("UPDATE outbox_message SET order_key = NULL WHERE id = 'old'");
     });
-    startRelay(mode);
+    startRelay();
     await untilIs('last', 'sent');
     coordinator.locks.clear();
     await restore();
     await untilIs('last', 'sent');
   }
 
-  it('are resent with a warning if they may never have run, and not at all if they did not', async () => {
-    await sentAndLost('lenient');
-    expect(coordinator.received.filter((gid) => gid !== 'free')).toEqual(['ran', 'waited', 'begun', 'old', 'last']);
-    expect(warnings).toEqual(['waited', 'begun', 'old']);
-  });
-
-  it('are left to an operator by a strict service if they may never have run', async () => {
-    await sentAndLost('strict');
+  it('are left to an operator if they may never have run, and not resent if they did not', async () => {
+    await sentAndLost();
     expect(coordinator.received.toSorted()).toEqual(['free', 'last', 'ran']);
     expect((await messages().list('failed', 0, 10)).map(({ id }) => id)).toEqual(['waited', 'begun', 'old']);
+    expect(warnings).toEqual([]);
     await messages().republish('transaction', 'waited');
     await untilIs('waited', 'sent');
     expect(coordinator.received.at(-1)).toBe('waited');
@@ -162,7 +156,7 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
   it('need neither an operator nor each other if the coordinator still has them', async () => {
     coordinator.locks.set('a', { state: 'held' }).set('b', { state: 'waiting', holder: 'a' });
     await commit(start('a'), start('b'));
-    startRelay('strict');
+    startRelay();
     await untilIs('b', 'sent');
     expect(await messages().resendTransactions(0)).toBe(2);
     await untilIs('b', 'sent');
@@ -172,7 +166,7 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
   it('do not hold up a resent signal by key that the holder of their lock had accepted', async () => {
     await commit(start('a'), start('b'));
     await transactions.run((manager) => outbox().signal(manager, { saga: 'shop.b', key: KEY }, 'approved'));
-    startRelay('strict');
+    startRelay();
     await until('all are sent', async () => (await messages().list('sent', 0, 10)).length === 3);
     const toHolder = `UPDATE outbox_message SET payload = REPLACE(payload, '"recipient":"signal"', '"recipient":"a"')`;
     await transactions.run((manager) => manager.query(toHolder));
@@ -203,7 +197,7 @@ describeOn([sqlites, inMatrix(allServers)], 'starts with a lock', (dbms) => {
     async (target) => {
       await commit(start('a'), start('b'));
       await transactions.run((manager) => outbox().signal(manager, target, 'approved'));
-      startRelay('strict');
+      startRelay();
       await until('all are sent', async () => (await messages().list('sent', 0, 10)).length === 3);
       coordinator.locks.set('a', { state: 'held' });
       await restore();

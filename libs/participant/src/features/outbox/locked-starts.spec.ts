@@ -7,7 +7,7 @@ const { held, missed, waiting } = lockAnswer;
 const locked = (seq: number, answer: LockAnswer | null = null, lockKey = 'seat') =>
   aStart(seq, { answer, lockKey, payload: '{"lock":"seat"}' });
 
-function locksOf(states: Record<string, 'unfinished' | 'final'> = {}, isStrict = false) {
+function locksOf(states: Record<string, 'unfinished' | 'final'> = {}) {
   const rows = { oldestOf: jest.fn(), firstUnsentSeq: async () => 5, unsentStartOf: jest.fn().mockResolvedValue(locked(5)) };
   const questions = {
     stateOf: jest.fn(async (gid: string) => states[gid] ?? ('absent' as const)),
@@ -16,7 +16,7 @@ function locksOf(states: Record<string, 'unfinished' | 'final'> = {}, isStrict =
   };
   const warn = jest.fn();
   const send = jest.fn(async () => SENT);
-  const locks = new LockedStarts({ rows, questions, isStrict, warn });
+  const locks = new LockedStarts({ rows, questions, warn });
   const sendQueue = async (...answers: (LockAnswer | null)[]) => {
     const { delivered } = await locks.sendQueue(
       answers.map((answer, at) => locked(at + 1, answer)),
@@ -69,8 +69,8 @@ describe('a resent start', () => {
     expect(send).toHaveBeenCalledTimes(requests);
   });
 
-  it('holds up neither a new start nor one that had missed its lock, even in a strict service', async () => {
-    expect(await locksOf({}, true).sendQueue(held, missed, null)).toBe('sent sent sent');
+  it('holds up neither a new start nor one that had missed its lock', async () => {
+    expect(await locksOf().sendQueue(held, missed, null)).toBe('sent sent sent');
   });
 
   it.each([
@@ -86,13 +86,17 @@ describe('a resent start', () => {
   it.each<[LockAnswer, StartDelivery, string[]]>([
     [held, SENT, []],
     [held, { ...SENT, answer: missed }, ['Run a reconciliation']],
-    [waiting, SENT, ['may never have run']],
-    [waiting, notSent('away'), []],
   ])('causes a warning if its result may differ from the first (%d, then %j)', async (answer, delivery, warnings) => {
     const { send, warn, sendQueue } = locksOf();
     send.mockResolvedValue(delivery);
     await sendQueue(answer);
     expect(warn.mock.calls).toEqual(warnings.map((text) => [locked(1, answer), expect.stringContaining(text)]));
+  });
+
+  it('is left to an operator if it may never have run', async () => {
+    const { send, sendQueue } = locksOf();
+    expect(await sendQueue(waiting)).toBe('failed');
+    expect(send).not.toHaveBeenCalled();
   });
 
   it('waits while the coordinator cannot tell its state', async () => {

@@ -52,7 +52,7 @@ describeOnNats('the outbox of an application', () => {
     const nats = { servers: [`127.0.0.1:${server.port}`] };
     const imports = [
       TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'order', keys: [] }),
+      ParticipantModule.forRoot({ name: 'order', isolationLevel: 'READ COMMITTED', keys: [] }),
       OutboxModule.forRoot({ nats, mode: 'development' }),
       OutcomesModule.forRoot({ name: 'order', nats }),
       WarehouseModule,
@@ -126,7 +126,7 @@ describeOnNats('the outbox of an application', () => {
     const orders = await openSqlite()({ migrations: outboxMigrations });
     const imports = [
       OutboxModule.forRoot({ dataSource: 'orders', nats: { servers: [`127.0.0.1:${server.port}`] } }),
-      ParticipantModule.forRoot({ name: 'shop', keys: [] }),
+      ParticipantModule.forRoot({ name: 'shop', isolationLevel: 'READ COMMITTED', keys: [] }),
       TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }),
       TypeOrmModule.forRoot({ ...orders.options, name: 'orders', retryAttempts: 0 }),
     ];

@@ -78,12 +78,11 @@ describe('the outbox', () => {
     expect(await stage.dataSource.query('SELECT id FROM outbox_used_id')).toEqual([]);
   });
 
-  it('refuses a transaction on another database only if it is strict', async () => {
+  it('refuses a transaction on another database', async () => {
     const { dataSource, close } = await openDataSource(openSqlite(), { migrations: eventMigrations });
-    const publish = (isStrict: boolean) => dataSource.transaction((tx) => outboxTables(stage, { isStrict }).outbox.publish(tx, PLACED, {}));
+    const publish = () => dataSource.transaction((tx) => outboxTables(stage).outbox.publish(tx, PLACED, {}));
     try {
-      await expect(publish(true)).rejects.toMatchObject({ code: 'no_local_transaction' });
-      expect(await publish(false)).toBe(true);
+      await expect(publish()).rejects.toMatchObject({ code: 'no_local_transaction' });
     } finally {
       await close();
     }

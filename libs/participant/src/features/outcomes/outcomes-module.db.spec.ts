@@ -368,11 +368,11 @@ describe('an application with invalid consumers', () => {
   it('does not start if a handler could never get an event', async () => {
     @Injectable()
     class Wildcard {
-      @OnMessage('order.*') one(): void {}
+      @OnMessage('order.*', { consumer: 'all' }) one(): void {}
     }
     @Injectable()
     class Misspelt {
-      @OnOutcome('a', { statuses: ['comitted' as 'committed'] }) one(): void {}
+      @OnOutcome('a', { consumer: 'a', statuses: ['comitted' as 'committed'] }) one(): void {}
     }
     expect(await boot([Wildcard])).toMatch(/^Wildcard\.one: topic is "order\.\*", but must be/);
     expect(await boot([Misspelt])).toMatch(/^Misspelt\.one: statuses is \["comitted"\], but must be/);

@@ -73,7 +73,7 @@ describeOn([sqlites, mainServers], 'a consumer of events', (dbms) => {
     return manager.query('INSERT INTO effect (gid, branch, op) VALUES (?, ?, ?)', [gid, consumer, `v${version}`]);
   }
 
-  function aHandler(options: OnOutcomeOptions = {}, transaction = 'checkout'): OutcomeHandler {
+  function aHandler(options: Partial<OnOutcomeOptions> = {}, transaction = 'checkout'): OutcomeHandler {
     const retry = { attempts: 3, initialIntervalMs: 100, multiplier: 10, maxIntervalMs: 5_000 };
     const declaration = { method: 'note', transaction, options: { consumer: 'books', ...options } };
     const handler = handlerOf({ name: 'shop', retry }, consumerOf(declaration, new Books()));

@@ -56,7 +56,7 @@ describeOn([sqlites, inMatrix(allServers)], 'a consumer of events of several ser
     }
   }
 
-  function aListener(options: OnMessageOptions = {}): OutcomeHandler {
+  function aListener(options: Partial<OnMessageOptions> = {}): OutcomeHandler {
     const declaration = { method: 'pack', topic: 'sold', options: { consumer: 'warehouse', ...options } };
     const handler = handlerOf({ name: 'shop', retry: { attempts: 3 } }, consumerOf(declaration, new Warehouse()));
     handlers.push(handler);

@@ -35,9 +35,9 @@ afterAll(async () => {
   await database.drop();
 });
 
-async function start(handlers: Handlers, defaults: '0.6' | '0.7' = '0.7'): Promise<void> {
+async function start(handlers: Handlers): Promise<void> {
   received = 0;
-  shop = await startShop(database.options, { defaults }, handlers);
+  shop = await startShop(database.options, {}, handlers);
 }
 
 const send = async (method: string) => (await fetch(`http://${host}/cards/4242`, { method })).text();
@@ -64,13 +64,12 @@ async function useOwnClient(): Promise<void> {
 }
 
 it.each([
-  ['a GET', { try: () => send('GET') }, '0.7'],
-  ['outsideHandler', { try: () => outsideHandler(post) }, '0.7'],
-  ['a confirm', { confirm: post }, '0.7'],
-  ["the library's own request", { try: useOwnClient }, '0.7'],
-  ['earlier defaults', { try: post }, '0.6'],
-] as const)('logs nothing for %s', async (_case, handlers, defaults) => {
-  await start(handlers, defaults);
+  ['a GET', { try: () => send('GET') }],
+  ['outsideHandler', { try: () => outsideHandler(post) }],
+  ['a confirm', { confirm: post }],
+  ["the library's own request", { try: useOwnClient }],
+] as const)('logs nothing for %s', async (_case, handlers) => {
+  await start(handlers);
   await shop.reach('try');
   expect(received).toBe(1);
   expect(shop.warnings).toEqual([]);

@@ -1,4 +1,4 @@
-/** All rows of `defaults: '0.6'` in one application, judged by their effects, and each of them set back by itself. */
+/** What a service gets that sets no option, judged by its effects, also if it has only event handlers. */
 import { AssentClient } from '@assent/client';
 import { AssentModule } from '@assent/client/nest';
 import { TestCoordinator } from '@assent/testing';
@@ -8,6 +8,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { defer, of } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { describeOn, mariadb } from '../../../../test/support/databases.js';
+import { until } from '../../../../test/support/until.js';
 import { migrations, type OpenedDatabase, openOn } from '../../test/support/data-sources.js';
 import { writeEffect } from '../../test/support/plain-pools.js';
 import { newGid, readersOf } from '../../test/support/running-service.js';
@@ -37,20 +38,19 @@ class Take {
 
 @Injectable()
 class Orders {
-  /** A date that becomes a string is one of the doubts at which `strict` stops. */
+  /** A date that becomes a string is one of the doubts that stop a saga. */
   @Saga('shop.date')
   async date(_order: object, saga: SagaContext) {
     await saga.value('now', () => new Date());
   }
 
-  @OnMessage('order.placed')
+  @OnMessage('order.placed', { consumer: 'notes' })
   note({ id }: ServiceEvent, { manager }: OutcomeContext) {
     return defer(() => writeEffect(manager, { gid: id, op: 'note' }));
   }
 }
 
 const ALL = { strict: true, observables: true, toRejection: true, ownConnections: true, propagation: true };
-const SET_BACK = { strict: false, observables: 'warn', toRejection: false, ownConnections: false, propagation: false } as const;
 
 /** Rethrows any other error than the expected one. */
 async function failsWith(text: string, work: Promise<unknown>): Promise<boolean> {
@@ -77,7 +77,7 @@ async function effectsIn(app: INestApplication) {
       'PropagationError',
       assent.globalTransaction('lazy', async () => of(1)),
     ),
-    strict: await failsWith('stopped by strict', assent.saga('date').code('shop.date', {}).run({ wait: 'final' })),
+    strict: await failsWith('strict', assent.saga('date').code('shop.date', {}).run({ wait: 'final' })),
   };
 }
 
@@ -94,7 +94,7 @@ async function awaitsEventHandler(app: INestApplication): Promise<boolean> {
   return effects.length === 1;
 }
 
-describeOn(mariadb, "defaults: '0.6'", () => {
+describeOn(mariadb, 'a service without options', () => {
   let database: OpenedDatabase;
   let app: INestApplication;
 
@@ -105,8 +105,13 @@ describeOn(mariadb, "defaults: '0.6'", () => {
   afterAll(() => database.drop());
 
   const participant = (options: Partial<ParticipantSetup>) =>
-    ParticipantModule.forRoot({ name: 'shop', coordinator: new TestCoordinator({}, { handlerTimeoutMs: 60_000 }), ...options });
-  const consumers = (options = {}) => OutcomesModule.forRoot({ name: 'shop', nats: null, ...options });
+    ParticipantModule.forRoot({
+      name: 'shop',
+      isolationLevel: 'READ COMMITTED',
+      coordinator: new TestCoordinator({}, { handlerTimeoutMs: 60_000 }),
+      ...options,
+    });
+  const consumers = () => OutcomesModule.forRoot({ name: 'shop', nats: null });
 
   async function start(...modules: DynamicModule[]): Promise<void> {
     const imports = [TypeOrmModule.forRoot({ ...database.options, retryAttempts: 0 }), ...modules];
@@ -114,35 +119,31 @@ describeOn(mariadb, "defaults: '0.6'", () => {
     app = await module.createNestApplication({ logger: false }).init();
   }
 
-  it('changes nothing if it is omitted', async () => {
-    await start(participant({}), consumers());
-    expect(Object.values(await effectsIn(app))).not.toContain(true);
-    expect(await awaitsEventHandler(app)).toBe(false);
+  it.each([{}, { repositories: 'transactional' }] as const)('has every safeguard, with %j', async (more) => {
+    await start(participant(more));
+    expect(await effectsIn(app)).toEqual(ALL);
   });
 
-  it.each([{}, { repositories: 'transactional', isolationLevel: 'READ COMMITTED' }] as const)(
-    'turns on every row, with %j',
-    async (more) => {
-      await start(participant({ ...more }));
-      expect(await effectsIn(app)).toEqual(ALL);
-    },
-  );
-
-  it.each(Object.entries(SET_BACK))('reaches the other modules, except for %s: %j', async (row, value) => {
-    await start(AssentModule.forRoot(), consumers(), participant({ [row]: value }));
-    expect(await effectsIn(app)).toEqual({ ...ALL, [row]: false });
-    expect(await awaitsEventHandler(app)).toBe(row !== 'observables');
+  it.each(['toRejection', 'ownConnections'])('loses only %s if that is false, in all its modules', async (option) => {
+    await start(AssentModule.forRoot(), consumers(), participant({ [option]: false }));
+    expect(await effectsIn(app)).toEqual({ ...ALL, [option]: false });
+    expect(await awaitsEventHandler(app)).toBe(true);
   });
 
-  it('gives way to the options of the other modules', async () => {
-    await start(participant({}), AssentModule.forRoot({ propagation: false }), consumers({ observables: 'warn' }));
-    expect(await effectsIn(app)).toEqual({ ...ALL, propagation: false });
-    expect(await awaitsEventHandler(app)).toBe(false);
-  });
-
-  it('applies to consumers without a participant', async () => {
-    await start(consumers({}));
+  it("awaits the Observable of an event handler without a participant, and leaves the application's sessions alone", async () => {
+    await start(consumers());
     expect(await awaitsEventHandler(app)).toBe(true);
     expect(await hasUntouchedSessions(app)).toBe(true);
+  });
+
+  it('holds an event that has passed its predecessor without a participant', async () => {
+    await start(consumers());
+    const [key, firstId, secondId] = [newGid(), newGid(), newGid()];
+    const first = { service: 'order', topic: 'order.placed', id: firstId, key, seq: 1, atMs: Date.now() };
+    const { effects } = readersOf(app.get(DataSource));
+    await app.get(Inbox).receive({ ...first, id: secondId, seq: 2, after: [first] });
+    expect(await effects(secondId)).toEqual([]);
+    await app.get(Inbox).receive({ ...first, after: [] });
+    await until('the held event has taken effect', async () => (await effects(secondId)).length === 1);
   });
 });
