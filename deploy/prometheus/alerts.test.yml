@@ -1127,6 +1127,26 @@ tests:
               runbook: docs/alerts.md#assentcallskeepfailing
               console: /
 
+  - name: sagas that pile up at one service for half a minute and later for longer, and a few that wait for another
+    interval: 15s
+    input_series:
+      - series: 'assent_problems{kind="retrying",severity="critical",participant="payment"}'
+        values: '1 1 0 0 1x56'
+      - series: 'assent_problems{kind="retrying",severity="warning",participant="shipping"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 105s
+        alertname: AssentSagasStalled
+        exp_alerts: []
+      - eval_time: 120s
+        alertname: AssentSagasStalled
+        exp_alerts:
+          - exp_labels: { participant: 'payment', severity: 'critical' }
+            exp_annotations:
+              summary: 'Sagas pile up because their calls to payment keep failing'
+              runbook: docs/alerts.md#assentsagasstalled
+              console: /
+
   - name: a problem of the kind overloaded that the console shows for half a minute, and later for longer
     interval: 15s
     input_series:

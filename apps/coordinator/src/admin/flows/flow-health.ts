@@ -21,8 +21,8 @@ export type FlowState = (typeof flowStates)[number];
 const TOLERATED_SHARE = 0.05;
 /** Customers can cause a few invalid payloads, so the alert tolerates this many too. More suggest a broken contract. */
 const TOLERATED_PAYLOADS = 9;
-/** Fewer outcomes page nobody, so that one failed order at night can wait until the morning. */
-const MIN_OUTCOMES_TO_PAGE = 10;
+/** Fewer transactions do not page, so that one failed or stalled order at night can wait until the morning. */
+export const MIN_OUTCOMES_TO_PAGE = 10;
 
 /** A flow that has committed for this long since its latest fault has recovered. Shorter gaps occur while a part of it keeps failing. */
 const RECOVERED_AFTER_MS = 30_000;
@@ -115,6 +115,12 @@ export function mostlyFails(flow: Flow): boolean {
   const { total, series } = withoutTolerated(flow);
   const periods = [sumOf(null, series.slice(-2)), total];
   return periods.some((counts) => outcomesOf(counts) >= MIN_OUTCOMES_TO_PAGE && 2 * faultsOf(counts) > outcomesOf(counts));
+}
+
+/** Counts the commits of a flow in the present and the previous minute. */
+export function latestCommitsOf({ intervals }: Period, name: string): number {
+  const latest = intervals.slice(-2).flatMap(({ flows }) => flows.filter((flow) => flow.name === name));
+  return sumOf(name, latest).committed;
 }
 
 /** Counts at most `SEVERAL_FAULTS`. */

@@ -9,7 +9,8 @@ import { Injectable } from '@nestjs/common';
 import { Configuration } from '../../configuration/index.js';
 import { EngineHandle, Observers, StoreHandle } from '../../rest/handles.js';
 import { RefusedWaits } from '../../rest/http/problems.js';
-import { FlowHistory } from '../flows/flow-history.js';
+import { latestCommitsOf } from '../flows/flow-health.js';
+import { FlowHistory, type Period } from '../flows/flow-history.js';
 import {
   type DrivingNode,
   MINUTE_MS,
@@ -77,7 +78,7 @@ export class ProblemFinder {
       this.eventsSinceMs(others),
       this.flows.recent.get(),
     ]);
-    const problems = await this.problemsIn({
+    const situation: Situation = {
       nowMs: participants.asOfMs,
       causes: participants.causes,
       refusals: participants.refusals,
@@ -90,11 +91,12 @@ export class ProblemFinder {
       eventsSinceMs,
       clockJump,
       wrongClocks: this.wrongClocks(nodes, others),
-    });
+    };
+    const problems = await this.problemsIn(situation, recent);
     return { problems: [...problems, ...flowProblemsOf(recent)], participants, unfinished, nodes, hour, others, oldest, recent };
   }
 
-  private async problemsIn(situation: Situation): Promise<readonly Problem[]> {
+  private async problemsIn(situation: Situation, recent: Period): Promise<readonly Problem[]> {
     const known = problemsOf(situation);
     const needsOperator = situation.causes.some(({ kind }) => kind === 'parked' || kind === 'paused');
     const locks = needsOperator ? await readLockProblems(this.store.get()) : [];
@@ -104,7 +106,8 @@ export class ProblemFinder {
         .get()
         .get(gid, [])
         .catch(() => null);
-    return [...locks, ...(await readLossProblems(this.store)), ...known, ...(await readRetryProblems(situation, known, read))];
+    const retries = await readRetryProblems({ ...situation, commitsOf: (flow) => latestCommitsOf(recent, flow) }, known, read);
+    return [...locks, ...(await readLossProblems(this.store)), ...known, ...retries];
   }
 
   private readClockJump(): Promise<ClockJump | null> {

@@ -13,7 +13,7 @@ function causeWith(changes: Partial<AttentionCount>): AttentionCount {
 }
 
 function problemsFor(changes: Partial<AttentionCount>, known: readonly Problem[] = []) {
-  return readRetryProblems({ nowMs: NOW_MS, causes: [causeWith(changes)] }, known, async () => null);
+  return readRetryProblems({ nowMs: NOW_MS, causes: [causeWith(changes)], commitsOf: () => 0 }, known, async () => null);
 }
 
 describe('A call that is being retried', () => {
@@ -46,7 +46,7 @@ describe('A call that is being retried', () => {
     ];
     const end = { op: 'cancel', problem: { code: 'http_500', error: { code: 'external_repeating' } } };
     const sample = { gid: 'g', branches: [{ contract: 'payment.card', forward: null, end }] } as unknown as TransactionView;
-    const problems = await readRetryProblems({ nowMs: NOW_MS, causes }, [], async () => sample);
+    const problems = await readRetryProblems({ nowMs: NOW_MS, causes, commitsOf: () => 0 }, [], async () => sample);
     expect(problems).toMatchObject([{ title: 'payment.card is waiting for its provider', count: 4, firstDeadlineMs: 5 }]);
     expect(problems[0]!.query).not.toContain('op=');
   });
@@ -66,5 +66,46 @@ describe('A call that is being retried', () => {
 
   it('is not reported again if its participant does not respond at all', async () => {
     expect(await problemsFor({}, [{ kind: 'breaker_open', participant: 'payment' } as Problem])).toEqual([]);
+  });
+});
+
+describe('A step for which sagas wait in vain', () => {
+  const stalled = { op: 'action', code: 'http_500', count: 10 };
+  const repeating = { ...stalled, errorCode: 'external_repeating' };
+
+  async function severitiesOf(changes: readonly Partial<AttentionCount>[], commits = 0) {
+    const facts = { nowMs: NOW_MS, causes: changes.map(causeWith), commitsOf: (flow: string) => (flow === 'checkout' ? commits : 0) };
+    const sample = { gid: 'g', name: 'checkout', branches: [] } as unknown as TransactionView;
+    const problems = await readRetryProblems(facts, [], async () => sample);
+    return problems.map(({ severity }) => severity);
+  }
+
+  it.each([
+    ['a listed step', stalled],
+    ['an inline step', { ...stalled, op: 'run', saga: 'shop.order', step: 'card' }],
+    ['the try of a saga function', { ...stalled, op: 'try', saga: 'shop.order', step: 'payment.card' }],
+    ['a saga function that is not found', { ...stalled, op: 'next', code: 'http_404', saga: 'shop.order' }],
+    ['a step that waits for its provider', repeating],
+  ])('is critical for %s', async (_what, cause) => {
+    expect(await severitiesOf([cause], 9)).toEqual(['critical']);
+  });
+
+  it('is critical although its errors differ', async () => {
+    const halves = ['http_500', 'http_429'].map((code) => ({ ...stalled, code, count: 5 }));
+    expect(await severitiesOf(halves)).toEqual(['critical', 'critical']);
+  });
+
+  it('is not crowded out by older failures of single sagas', async () => {
+    const singles = [...'abcde'].map((participant) => ({ ...stalled, participant, count: 1, oldestMs: 0 }));
+    expect(await severitiesOf([...singles, stalled])).toContain('critical');
+  });
+
+  it.each([
+    ['few sagas wait', { ...stalled, count: 9 }, 0],
+    ['as many sagas of the flow have just committed', stalled, 10],
+    ['the transactions are already decided', { ...stalled, op: 'compensate' }, 0],
+    ['it is the try of a TCC transaction', { ...repeating, op: 'try' }, 0],
+  ])('is only a warning if %s', async (_why, cause, commits) => {
+    expect(await severitiesOf([cause], commits)).toEqual(['warning']);
   });
 });

@@ -74,6 +74,7 @@ export const criticalAlerts = {
   mixed: 'AssentMixed',
   findings: 'AssentFindingsOpen',
   failing: 'AssentCallsCannotSucceed',
+  retrying: 'AssentSagasStalled',
   flow_failing: 'AssentFlowFailing',
 } as const;
 
