@@ -4,6 +4,7 @@ import { type Finding, runSeed } from '../../libs/simulator/src/index.js';
 import { runAbsentInitiatorWorld } from './absent-initiators.js';
 import { Backends } from './backends.js';
 import { runBindingWorld } from './binding/world.js';
+import { runDefaultPolicyWorlds } from './default-policy.js';
 import { runExternalWorlds } from './external/world.js';
 import { runFailoverWorlds } from './failovers.js';
 import { runGatewayWorld } from './gateways.js';
@@ -23,7 +24,7 @@ export interface Kill {
 const SMALL_WORLD_SEEDS = 10;
 /** The worlds with hanging calls are large, so they run once, when the first seeds have missed the mutant. */
 const HANGING_WORLDS_RUN = 2;
-/** The same goes for the worlds with bound sagas, polled orders and absent initiators, which have these seeds. */
+/** The same goes for the worlds with bound sagas, polled orders, absent initiators and the default policy, which have these seeds. */
 const OUTAGE_SEEDS = [1, 2];
 
 /** Begins with the seeds in `first`. Returns `null` if no seed up to `max` has a finding. */
@@ -65,5 +66,7 @@ async function runSmallWorlds(seed: number): Promise<readonly string[]> {
 }
 
 async function runOutageWorlds(seed: number): Promise<readonly string[]> {
-  return [...(await runBindingWorld(seed)), ...(await runPolledWorld(seed)), ...(await runAbsentInitiatorWorld(seed))];
+  const findings: string[] = [];
+  for (const run of [runBindingWorld, runPolledWorld, runAbsentInitiatorWorld, runDefaultPolicyWorlds]) findings.push(...(await run(seed)));
+  return findings;
 }

@@ -90,6 +90,7 @@ describe('a simulated installation', () => {
     ['entry overtaken', 'batches'],
     ['step abandoned', 'batches'],
     ['waiter refused', 'crowd'],
+    ['limits adopted', 'default policy'],
   ] as const)('reaches the mark "%s" in its own worlds', async (mark, traffic) => {
     let reached = totals.reached.get(mark) ?? 0;
     for (let seed = 1; reached === 0 && seed <= 40; seed += 1) {

@@ -20,5 +20,6 @@ export function trafficOf(seed: number): WorldOptions['traffic'] {
   if ([1, 16].includes(seed % 32)) return 'batches';
   if ([12, 23].includes(seed % 32)) return 'waited';
   if ([7, 19].includes(seed % 32)) return 'batched calls';
+  if ([17, 27, 43, 54].includes(seed % 64)) return 'default policy';
   return seed % 32 === 14 ? 'crowd' : 'pools';
 }

@@ -2,6 +2,7 @@
 import { commitBranch, isFinal } from '@assent/protocol';
 import type { SimNode } from './coordinator/index.js';
 import { mixedEffects } from './invariants.js';
+import type { DeclaringPlan } from './participant/checkout.js';
 import { planRestore } from './restores.js';
 import type { WorldOptions } from './size.js';
 import { stirUp } from './troubles.js';
@@ -65,6 +66,7 @@ async function restoreAndJudge(world: World, restore: () => Promise<void>): Prom
   world.durable.distrust();
   await carryOut(world, restore());
   if (world.durable.unfinished > 0) await carryOut(world, world.resumePaused());
+  if (world.options.traffic === 'default policy') judgeLimits(world);
   world.shop?.judge();
   if (world.shop === null) judgeRestoredTries(world, before);
 }
@@ -154,6 +156,17 @@ async function judge(world: World): Promise<void> {
     if (row.version !== known.version || row.status !== known.status || row.owner !== known.owner) {
       findings.add('O', row.gid, `version ${known.version} was written last, but version ${row.version} (${row.status}) is there`);
     }
+  }
+}
+
+/** B: a saga whose function has requested anything has the limits that this function declares. */
+function judgeLimits({ durable, findings, marks }: World): void {
+  for (const gid of durable.gids) {
+    const { code, branches, policy, deadlineMs } = durable.state(gid)!.definition;
+    const { limits } = JSON.parse(code?.payload ?? '{}') as DeclaringPlan;
+    if (limits === undefined || branches.length + code!.notes.length === 0) continue;
+    if (policy.name === limits.policy && deadlineMs === limits.deadlineMs) marks.reach('limits adopted');
+    else findings.add('B', gid, `it has the policy ${policy.name} and the deadline ${deadlineMs}, but declares ${JSON.stringify(limits)}`);
   }
 }
 

@@ -51,7 +51,7 @@ export const machineMutants = [
   {
     name: 'treats a pending op as succeeded',
     file: `${protocol}/step/retry.ts`,
-    original: 'return afterPending(opState, rules, atMs, pollDelayMs(rules.policy, outcome.retryAfterMs));',
+    original: 'return outcome.isBusy ? asBusy(opState, next) : next;',
     mutated: "return { kind: 'succeeded', by: 'answer' };",
   },
   {

@@ -7,6 +7,7 @@ import { batchedCallMutants } from './batched-calls.mjs';
 import { bindingMutants } from './binding.mjs';
 import { byHandMutants } from './by-hand.mjs';
 import { chainMutants } from './chains.mjs';
+import { defaultPolicyMutants } from './default-policy.mjs';
 import { dispatchMutants } from './dispatch.mjs';
 import { engineMutants } from './engine.mjs';
 import { externalMutants } from './external.mjs';
@@ -54,6 +55,7 @@ export const mutants = [
   ...byHandMutants,
   ...tryMutants,
   ...bindingMutants,
+  ...defaultPolicyMutants,
   ...localCommitMutants,
   ...xaMutants,
   ...reconciliationMutants,

@@ -16,7 +16,7 @@ const FAVOURED = 0.75;
 
 export class RequestMaker {
   constructor(
-    private readonly random: SimRandom,
+    protected readonly random: SimRandom,
     private readonly shelves: Shelves,
     /** The policy of most transactions; `null`: all are equally likely. */
     private readonly favourite: string | null,

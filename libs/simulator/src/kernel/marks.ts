@@ -110,6 +110,7 @@ const reached = {
   'child abort': 'a child saga was aborted',
   'continuation sent': 'the response of a step carried the next response of its saga function',
   'engine unused_continuation': 'a continuation was dropped',
+  'limits adopted': 'a saga without a policy adopted the limits that its function declares',
   'steps named': 'the function of a saga named further steps',
   // Local transactions that decide.
   'local commit submitted': 'the initiator reported the commit of its local transaction',

@@ -21,6 +21,11 @@ export interface CheckoutPlan {
   readonly mood: 'follows its plan' | 'answers at random';
 }
 
+/** What the input of any function may have in addition to its plan. */
+export interface DeclaringPlan {
+  readonly limits?: { readonly policy: string; readonly deadlineMs?: number | undefined };
+}
+
 interface History {
   readonly payload: CheckoutPlan;
   readonly steps: Readonly<Record<string, { readonly refused?: { readonly code: string; readonly message: string } }>>;
@@ -38,6 +43,14 @@ export function answerNext(body: string, random: SimRandom): Outcome {
   if (isBatch(history)) return collect(history);
   if (usesJournal(history)) return runChains(history);
   return history.payload.mood === 'follows its plan' ? follow(history) : improvise(history, random);
+}
+
+/** A function declares the `limits` of its input. It sends them with every response, so the coordinator must ignore the later ones. */
+export function withDeclaredLimits(outcome: Outcome, body: string): Outcome {
+  if (outcome.kind !== 'pending' || outcome.named === undefined || !body.includes('"limits"')) return outcome;
+  const parsed = JSON.parse(body) as { readonly payload: DeclaringPlan; readonly history?: { readonly payload: DeclaringPlan } };
+  const { limits } = (parsed.history ?? parsed).payload;
+  return { ...outcome, named: JSON.stringify({ ...(JSON.parse(outcome.named) as object), limits }) };
 }
 
 /** Only sagas under rules 2 are invited to send continuations. */
