@@ -1,6 +1,8 @@
 import { EngineError } from '@assent/engine';
+import { readExactly } from '@assent/protocol';
 import { storeOn } from '../../../../test/contract/support/opened.js';
 import { describeOn, inMatrix, sqlite, storeServers } from '../../../../test/support/databases.js';
+import { writeBody } from './api/responses.js';
 import { ApiError } from './errors.js';
 import { StoreHandle } from './handles.js';
 import { IdempotencyKeys, runOnce } from './idempotency.js';
@@ -26,6 +28,21 @@ describeOn([sqlite, inMatrix(storeServers)], 'A request with an Idempotency-Key'
     expect(await runOnce(store, requested)).toEqual({ status: 200, body: { nth: 1 } });
     expect(await runOnce(store, requested)).toEqual({ status: 200, body: { nth: 1 } });
     expect(done).not.toContain(dead.actionId);
+  });
+
+  it('gets a long response again unchanged, as an object with its members', async () => {
+    const store = new StoreHandle().open(opened());
+    const body = { outcome: 'done', transaction: { note: 'x'.repeat(2_000), id: readExactly('9007199254740993') } };
+    const requested = {
+      principal: 'ada',
+      key: 'long',
+      content,
+      work: async () => ({ status: 200, body }),
+      recordedResult: async () => null,
+    };
+    await runOnce(store, requested);
+    const repeated = await runOnce(store, requested);
+    expect(writeBody({ ...repeated.body })).toBe(writeBody(body));
   });
 
   it('is answered from the audit log if its first response was too large to be stored', async () => {

@@ -1,4 +1,6 @@
 /** The payloads and results of a large saga as code are written once, beside its row (docs/internals/storage.md#large-sagas). */
+
+import { parsedValueOf } from '@assent/protocol';
 import { branch, codeSaga, initiatorTcc, under } from '../../test/requests.js';
 import { aTroubledWorld } from '../../test/troubled-world.js';
 import { PolicyCache } from '../rows.js';
@@ -83,7 +85,8 @@ it('compensates with the original payloads after loading the saga, and writes no
       .slice(before)
       .flatMap(({ texts = [] }) => texts),
   ).toEqual([]);
-  expect((await world.clock.settled(engine.get('g'))).branches[0]?.forward?.result).toMatchObject({ branch: 's0' });
+  const { branches: shown } = await world.clock.settled(engine.get('g'));
+  expect(parsedValueOf(shown[0]?.forward?.result)).toMatchObject({ branch: 's0' });
 });
 
 it('compensates every step of a saga with segments in reverse order after loading it', async () => {

@@ -1,6 +1,7 @@
 /**
  * A transaction ends correctly however large the answers of its participants are; definitions that would not fit are refused at the begin.
  */
+import { ExactJson } from '@assent/protocol';
 import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
 import { branch, initiatorTcc, saga } from '../../test/requests.js';
 import { World } from '../../test/world.js';
@@ -28,9 +29,9 @@ it('commits 200 steps with results of 64 KB, and reports the omitted results', a
   ]);
   expect(kept.length).toBeGreaterThan(150);
   expect(kept.length).toBeLessThan(200);
-  expect(kept[0]?.forward?.result).toEqual(JSON.parse(large));
+  expect(kept[0]?.forward?.result).toEqual(new ExactJson(large));
   const asked = await world.clock.settled(engine.get('g', ['step-150']));
-  expect(asked.branches[150]?.forward?.result).toEqual(JSON.parse(large));
+  expect(asked.branches[150]?.forward?.result).toEqual(new ExactJson(large));
 });
 
 it('aborts with a complete outcome, although results and refusals exceed a row', async () => {

@@ -1,4 +1,31 @@
-import { writeFiniteJson } from './exact-json.js';
+import { ExactJson, parsedValueOf, readExactly, readLeniently, writeFiniteJson, writeJson } from './exact-json.js';
+
+describe('readExactly', () => {
+  const textOf = (length: number) => `{"note":"${'x'.repeat(length - '{"note":""}'.length)}"}`;
+  const manyObjects = JSON.stringify(Array.from({ length: 20_000 }, () => ({})));
+
+  it('parses a value of up to 1,024 characters', () => {
+    expect(readExactly(textOf(1_024))).toEqual(JSON.parse(textOf(1_024)));
+  });
+
+  it.each([
+    ['one character longer', textOf(1_025)],
+    ['made of many empty objects', manyObjects],
+    ['a long string with replacement patterns', JSON.stringify('$& $1 "ü" '.repeat(200))],
+    ['short, but changed by a round trip', '{"id":9007199254740993}'],
+  ])('keeps a value as text that is %s, and writes it unchanged', (_what, text) => {
+    const value = readExactly(text);
+    expect(value).toStrictEqual(new ExactJson(text));
+    expect(writeJson({ value }, 'mark-')).toBe(`{"value":${text}}`);
+    expect(parsedValueOf(value)).toEqual(JSON.parse(text));
+  });
+
+  it('does not take a long text for JSON', () => {
+    const text = `{${'x'.repeat(2_000)}`;
+    expect(() => readExactly(text)).toThrow(SyntaxError);
+    expect(readLeniently(text)).toBe(text);
+  });
+});
 
 describe('writeFiniteJson', () => {
   it.each([{ left: null, lines: {} }, [], 'null', { at: new Date(0), until: null }])('writes %j as JSON.stringify does', (value) => {

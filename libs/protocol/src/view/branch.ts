@@ -18,7 +18,7 @@ export interface OpView {
    */
   readonly outcome: 'none' | 'waiting' | 'in_flight' | 'pending' | 'unknown' | 'succeeded' | 'rejected' | 'skipped' | 'by_hand' | 'failed';
   readonly attempts: number;
-  /** The participant's result. It is an `ExactJson`, which keeps the original text, if `JSON.parse` would lose precision or change it. */
+  /** The participant's result. It is an `ExactJson`, which keeps the original text, if it is long or `JSON.parse` would change it. */
   readonly result?: unknown;
   /** Set if the result was discarded because it was too large to store. */
   readonly resultLeftOut?: true;

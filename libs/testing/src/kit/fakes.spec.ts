@@ -77,3 +77,15 @@ it('runs the action of a stub after the pivot and in place of a child saga', asy
   expect((await order.run({})).result).toEqual(['paid', 'sent']);
   await shop.stop();
 });
+
+it('gives the caller and the check a long result as a plain value', async () => {
+  const lines = Array.from({ length: 200 }, (_, number) => ({ sku: `tea-${number}` }));
+  const coordinator = new TestCoordinator({ 'stock.list': { action: () => ({ lines }), compensate: () => undefined } });
+  const shop = createParticipant({ name: 'shop', coordinator });
+  const order = shop.saga('order', (_: object, saga) => saga.step('stock.list', {}));
+  expect((await order.run({})).result).toEqual({ lines });
+  const results: unknown[] = [];
+  await coordinator.underEveryFault({ run: () => order.run({}), check: ({ transactions }) => void results.push(transactions[0].result) });
+  expect(results[0]).toEqual({ lines });
+  await shop.stop();
+});

@@ -1,5 +1,5 @@
 /** Describes transactions for tests: finished ones for a scenario's `check`, and unfinished ones for the error that `settle` throws. */
-import { EXTERNAL_OUTCOME_UNKNOWN, type OpView, type TransactionView } from '@assent/protocol';
+import { EXTERNAL_OUTCOME_UNKNOWN, type OpView, parsedValueOf, type TransactionView } from '@assent/protocol';
 
 /** The outcome of a global transaction that a test scenario started, either directly or through an outbox or a parent saga. */
 export interface EndedTransaction {
@@ -24,7 +24,7 @@ export function endedTransactionsOf(views: readonly TransactionView[]): EndedTra
     const { gid, name, key, tags } = first;
     const latest = first.code?.latest;
     const { status, code, decision } = views.find((view) => view.gid === latest) ?? first;
-    const result = code?.call?.result;
+    const result = parsedValueOf(code?.call?.result);
     return {
       gid,
       name,
