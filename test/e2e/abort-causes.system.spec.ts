@@ -86,7 +86,7 @@ it('gives a cause for a deadline and for a request, and none without an abort', 
   const waiting = client.handle('flows.waiting');
   const late = await waiting.run({}, { deadlineMs: 100 });
   expect([late.rejection, late.cause]).toEqual([undefined, { kind: 'deadline', code: 'deadline', message: expect.any(String) }]);
-  const { gid, cause } = await waiting.start({}, { policy: 'patient' });
+  const { gid, cause } = await waiting.start({});
   expect(cause).toBeUndefined();
   expect((await client.abort(gid, 'changed my mind')).cause).toMatchObject({ kind: 'operator', message: 'changed my mind' });
 });

@@ -27,7 +27,8 @@ function takingBatches(kind: 'configured' | 'registered'): void {
     const call = { method: 'POST', headers: request.headers as Record<string, string>, body: await text(request) };
     const answer = await shop.fetch(new Request(`http://localhost${request.url}`, call));
     const body = await answer.text();
-    if (request.url === '/assent/shop._batch/calls') {
+    const isProbe = call.body === '[]';
+    if (request.url === '/assent/shop._batch/calls' && !isProbe) {
       batches += 1;
       onBatch(response, body.replaceAll(/"tookMs":\d+/g, '"tookMs":0'));
     } else response.writeHead(answer.status, { ...Object.fromEntries(answer.headers), 'assent-took-ms': '0' }).end(body);

@@ -38,7 +38,11 @@ async function behindProxies(directives: string) {
   shop.saga('equal', (_: object, saga) => Promise.all([quickThenNext(saga), step(saga, 'slow', 30_000, () => pause(SLOW_MS))]));
   shop.saga('longer', (_: object, saga) => Promise.all([quickThenNext(saga), step(saga, 'slow', 60_000, untilNext)]));
   const server = createServer(shop.listener).listen(0, '127.0.0.1');
-  server.on('request', ({ url }) => (seen.batches += Number(url?.includes('_batch'))));
+  server.on('request', ({ url, headers }) => {
+    if (url?.includes('_batch') !== true) return;
+    const isProbe = headers['content-length'] === String('[]'.length);
+    if (!isProbe) seen.batches += 1;
+  });
   cleanups.push(
     () => server.close(),
     () => shop.stop(),
@@ -64,7 +68,6 @@ async function behindProxies(directives: string) {
   const run = async (contract: string) => {
     const { body } = await assent.post('/v1/transactions', {
       pattern: 'saga',
-      policy: 'patient',
       code: { contract },
       wait: 'final',
       timeoutMs: 50_000,

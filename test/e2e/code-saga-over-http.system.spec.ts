@@ -188,7 +188,7 @@ it('A saga as code continues after its coordinator was killed, with the steps th
     first.signal('SIGKILL');
     return { status: 'none' };
   });
-  const request = begin({}, { policy: 'patient' });
+  const request = begin({});
   await first.post('/v1/transactions', request);
   await first.ended;
   participant.on('payment.charge', 'action', () => ({ status: 204 }));

@@ -5,7 +5,10 @@ import { ScriptedParticipant } from './support/scripted-participant.js';
 
 const LIMITS = { ASSENT_MAX_PAYLOAD_BYTES: '1000', ASSENT_MAX_BRANCHES: '2' };
 
-/** Starts a coordinator for the enclosing suite. `play` runs a saga as code whose function gives these answers and then returns. */
+/**
+ * Starts a coordinator for the enclosing suite. `play` runs a saga as code whose function gives these answers and then returns.
+ * That saga names `standard`, which aborts at a limit where the default policy would park.
+ */
 function aCoordinator(environment: Readonly<Record<string, string>>) {
   const folder = testFolder();
   let shop: ScriptedParticipant;
@@ -24,7 +27,7 @@ function aCoordinator(environment: Readonly<Record<string, string>>) {
     shop.on('shop.checkout', 'next', () =>
       answers.length === 0 ? { status: 200, body: {} } : { status: 202, body: { steps: answers.shift() } },
     );
-    const request = { pattern: 'saga', code: { contract: 'shop.checkout' }, wait: 'final', timeoutMs: 50_000 };
+    const request = { pattern: 'saga', policy: 'standard', code: { contract: 'shop.checkout' }, wait: 'final', timeoutMs: 50_000 };
     return (await assent.post('/v1/transactions', request)).body;
   };
   return { play, post: (path: string, body: object) => assent.post(path, body) };

@@ -164,7 +164,7 @@ it('ends a TCC transaction as a whole once its unknown reservation is registered
 
 it('tells the operator not to wait for messages that need the lock of a held saga', async () => {
   const code = { contract: 'theatre.checkout', payload: { place: 'seat' } };
-  await theatre.begin({ pattern: 'saga', policy: 'patient', code, lock: 'row-1', wait: 'suspended', timeoutMs: 60_000 });
+  await theatre.begin({ pattern: 'saga', code, lock: 'row-1', wait: 'suspended', timeoutMs: 60_000 });
   await theatre.assent.stop();
   expect((await theatre.command('restored', '--keep')).output).toContain('Do not wait for messages that wait for a lock');
   await theatre.start();

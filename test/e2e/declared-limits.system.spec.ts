@@ -50,8 +50,8 @@ describeOn(postgres, 'a repeated start', (server) => {
     assent.handle(createParticipant({ name: 'flows', keys: KEY }).saga('order', declared, async (_order: object) => undefined));
 
   it.each<[SagaDefaults, SagaDefaults]>([
-    [{}, { policy: 'patient' }],
-    [{ policy: 'patient' }, {}],
+    [{}, { policy: 'standard' }],
+    [{ policy: 'standard' }, {}],
     [{ policy: { name: 'patient', version: 1 }, deadlineMs: HOUR }, { deadlineMs: 2 * HOUR }],
     [{ deadlineMs: HOUR }, { policy: 'not-created-yet' }],
   ])('resumes a saga that declared %j and now declares %j, which keeps its own limits', async (before, after) => {
@@ -61,15 +61,20 @@ describeOn(postgres, 'a repeated start', (server) => {
 
   it('starts one saga if an old and a new instance send it at once', async () => {
     const gid = newGid();
-    const results = await Promise.all([{}, { policy: 'patient' }].map((declared) => deployed(declared).run({}, { gid })));
+    const results = await Promise.all([{}, { policy: 'standard' }].map((declared) => deployed(declared).run({}, { gid })));
     expect(results.filter(({ resumed }) => resumed)).toHaveLength(1);
+  });
+
+  it('resumes by name a saga that has started with its declared limits', async () => {
+    const { gid, deadlineAtMs } = await deployed({ policy: 'standard', deadlineMs: HOUR }).start({ id: 1 }, { gid: newGid() });
+    const repeated = await assent.handle('flows.order').start({ id: 1 }, { gid });
+    expect(repeated).toMatchObject({ resumed: true, policy: { name: 'standard' }, deadlineAtMs });
   });
 
   it.each([
     ['another payload', (gid: string) => deployed({}).start({ id: 2 }, { gid })],
     ['an explicit policy', (gid: string) => deployed({}).start({ id: 1 }, { gid, policy: 'standard' })],
     ['an explicit deadline', (gid: string) => deployed({}).start({ id: 1 }, { gid, deadlineMs: HOUR })],
-    ['the defaults of a start by name', (gid: string) => assent.handle('flows.order').start({ id: 1 }, { gid })],
   ])('conflicts with %s', async (_what, repeat) => {
     const { gid } = await deployed({ policy: 'patient' }).start({ id: 1 }, { gid: newGid() });
     await expect(repeat(gid)).rejects.toMatchObject({ code: 'gid_conflict' });

@@ -12,9 +12,8 @@ import { ScriptedParticipant } from './support/scripted-participant.js';
 
 /** Crashes the playground after its commit. Its transaction commits when the process has been started again. */
 async function survivesACrash(url: string): Promise<void> {
-  await send(url, 'POST', '/v1/policies', { name: 'patient', reason: 'tests', deadlineMs: null });
   const branches = [{ contract: 'playground.take', payload: { of: 'money', amount: 100, fault: 'crash' } }];
-  const { body } = await send(url, 'POST', '/v1/transactions', { pattern: 'saga', policy: 'patient', branches });
+  const { body } = await send(url, 'POST', '/v1/transactions', { pattern: 'saga', branches });
   const status = async () => (await send(url, 'GET', `/v1/transactions/${body.gid}`)).body.status;
   await until('the transaction is committed', async () => (await status()) === 'committed', { withinMs: STARTS_WITHIN_MS });
 }

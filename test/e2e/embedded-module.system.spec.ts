@@ -157,7 +157,7 @@ describe('A Nest application with an embedded coordinator', () => {
   });
 
   it('undoes an inline step and a child saga after a signal', async () => {
-    const { gid } = await assent.saga('order', { policy: 'patient' }).code('shop.order', { note: 'tea' }).run();
+    const { gid } = await assent.saga('order').code('shop.order', { note: 'tea' }).run();
     await assent.signal(gid, 'review', { isApproved: false });
     expect((await assent.wait(gid, 'final', untilFinal.timeoutMs)).status).toBe('aborted');
     expect([app.get(Sagas).outside, await notesOf(app, 'tea')]).toEqual([
@@ -168,7 +168,7 @@ describe('A Nest application with an embedded coordinator', () => {
 
   it('starts and signals a saga through its outbox', async () => {
     const [outbox, transactions] = [app.get(Outbox), app.get(LocalTransactions)];
-    const order = assent.saga('order', { policy: 'patient' }).code('shop.order', { note: 'milk' });
+    const order = assent.saga('order').code('shop.order', { note: 'milk' });
     await transactions.run((manager) => outbox.begin(manager, order));
     await transactions.run((manager) => outbox.signal(manager, order.gid, 'review', { isApproved: true }));
     await until('it is committed', async () => (await assent.get(order.gid))?.status === 'committed');
@@ -176,7 +176,7 @@ describe('A Nest application with an embedded coordinator', () => {
   });
 
   it('continues a saga after the application was renamed, on Fastify', async () => {
-    const later = assent.saga('later', { policy: 'patient' }).step('shop.restock', { note: 'rice' });
+    const later = assent.saga('later').step('shop.restock', { note: 'rice' });
     await later.run();
     await app.close();
     app = await listen({ options: { name: 'store', formerly: ['shop'] }, providers: [Restock] }, new FastifyAdapter());

@@ -43,7 +43,7 @@ describe('An application with an embedded coordinator, OpenTelemetry and prom-cl
   });
   const request = (card: string) =>
     tracer.startActiveSpan('request', async (span) => {
-      await checkout.run({ card }, { policy: 'patient', ...untilFinal });
+      await checkout.run({ card }, untilFinal);
       return span.spanContext().traceId;
     });
   let traceIds: readonly string[];

@@ -39,7 +39,7 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'erasing a transact
     return [...lines, complaint].join('\n');
   };
   const start = (gid: string, key: string, payload: object) =>
-    post('transactions', { gid, key, pattern: 'saga', policy: 'patient', code: { contract: 'shop.flow', payload } });
+    post('transactions', { gid, key, pattern: 'saga', code: { contract: 'shop.flow', payload } });
 
   beforeAll(async () => {
     shop = await ScriptedParticipant.start();

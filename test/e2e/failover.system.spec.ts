@@ -76,7 +76,7 @@ describeOn(mariadb, 'A service with two nodes', () => {
       await database.drop();
     });
 
-    const order = (key?: string) => assent.saga('order', { key, policy: 'patient' }).code('shop.deployed', {});
+    const order = (key?: string) => assent.saga('order', { key }).code('shop.deployed', {});
     const committed = (gid: string) => until(`${gid} commits`, async () => (await assent.get(gid))?.status === 'committed');
 
     it('starts a transaction once, although the first node stores it and loses its response', async () => {

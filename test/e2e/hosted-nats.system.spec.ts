@@ -111,6 +111,8 @@ describeOnNats('a saga that outgrows the messages of NATS', () => {
     await shop.start();
     const { gid } = await grow.start({});
     const shown = async () => (await node.get(`/v1/transactions/${gid}`)).body;
+    await until('the saga is parked', async () => JSON.stringify(await shown()).includes('history_too_large'));
+    await node.post(`/v1/transactions/${gid}/abort`, { reason: 'it has grown too large' });
     await until('the remedy is named', async () => JSON.stringify(await shown()).includes('set max_payload to 2MB'));
     writeFiles(folder, { settings: 'max_payload: 2MB' });
     await server.kill();

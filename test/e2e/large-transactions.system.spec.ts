@@ -23,7 +23,7 @@ async function run(databaseUrl: string, steps: number, kilobytes: number): Promi
   participant.on('inventory.count', 'action', () => ({ status: 200, body }));
   const gid = randomUUID();
   const branches = Array.from({ length: steps }, (_, index) => ({ id: `step-${index}`, contract: 'inventory.count' }));
-  const saga = { gid, pattern: 'saga', policy: 'patient', branches };
+  const saga = { gid, pattern: 'saga', branches };
   await node.post('/v1/transactions', saga);
   // The coordinator limits each wait, and a slow machine needs several.
   const wait = () => node.get(`/v1/transactions/${gid}/wait?until=final&timeoutMs=60000`);

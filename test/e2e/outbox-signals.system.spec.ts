@@ -56,7 +56,7 @@ beforeEach(() => {
 });
 
 const write = <T>(work: (manager: EntityManager) => Promise<T>) => app.get(LocalTransactions).run(work);
-const saga = (key: string) => assent.saga('order', { key, policy: 'patient' }).code('shop.deployed', {});
+const saga = (key: string) => assent.saga('order', { key }).code('shop.deployed', {});
 const messages = async (state: string) => (await app.inject({ url: `/assent/outbox?state=${state}` })).body;
 
 async function resultOf(gid: string): Promise<unknown> {
@@ -183,9 +183,7 @@ it('commits the sagas of a lock again after a restore, although each would rejec
     return context.signal('approved');
   };
   const locked = (gid: string) =>
-    assent
-      .saga('refund', { gid, key: 'order-7', policy: 'patient', lock: { name: 'order/7', ifHeld: 'reject' } })
-      .code('shop.deployed', {});
+    assent.saga('refund', { gid, key: 'order-7', lock: { name: 'order/7', ifHeld: 'reject' } }).code('shop.deployed', {});
   const [gids, since] = [['r1', 'r2', 'r3'], new Date().toISOString()];
   for (const gid of gids) {
     await write(async (manager) => {

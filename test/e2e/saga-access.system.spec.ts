@@ -49,7 +49,7 @@ function clientOf(who: Name): AssentClient {
 async function startWaiting(key: string): Promise<string> {
   const stages = [{ charge: { contract: 'payment.charge' } }, { approval: { signal: 'approved' } }];
   const { gid } = await clientOf('order')
-    .saga('trip', { key, policy: 'patient' })
+    .saga('trip', { key })
     .code('payment.staged', { stages }, { signalsFrom: { approved: ['backoffice'] } })
     .run();
   await until('the saga waits', async () => (await read(`/v1/transactions/${gid}`, 'ada')).includes('"approval"'));

@@ -55,7 +55,7 @@ afterAll(async () => {
 const targetOf = (gid: string) => ({ saga: 'billing.tab', key: `José & ${gid}` });
 const open = (gid: string) =>
   clients.shop
-    .saga('tab', { gid, key: targetOf(gid).key, policy: 'patient' })
+    .saga('tab', { gid, key: targetOf(gid).key })
     .code('billing.tab', { total: 0 }, { signalsFrom: { add: ['shop', 'bank'] } })
     .run(suspended);
 const add = (gid: string, id: string, amount: number) => clients.shop.signal(targetOf(gid), 'add', { amount }, { id, ...suspended });

@@ -91,7 +91,7 @@ async function expectRequestedDelay(): Promise<void> {
 describe('In playSaga, a saga function', () => {
   it.each(table)('%s', async (_name, sagaCase) => {
     effects.clear();
-    const { code, payload = {}, schema, policy = 'patient', signals = [], expected } = sagaCase;
+    const { code, payload = {}, schema, policy, signals = [], expected } = sagaCase;
     const fakes = {
       'shop.op': { action: work, deliver: work, compensate: undoWork },
       'shop.reserveAll': refuses('handler_invalid', 'shop.reserveAll is a saga and not a step'),
@@ -266,7 +266,7 @@ describeOnNats('Over NATS, a saga function', () => {
         () => 'paid',
         (error: StepRefusedError) => error.code,
       );
-    const { gid } = await shop.assent.saga('deployed', { policy: 'patient' }).code('shop.deployed', {}).run();
+    const { gid } = await shop.assent.saga('deployed').code('shop.deployed', {}).run();
     await untilShown(shop, gid, /"outcome":"pending"/);
     await end(gid);
     expect(await shop.assent.wait(gid, 'final', 60_000)).toMatchObject({ status: 'committed', result });
@@ -277,7 +277,7 @@ describeOnNats('Over NATS, a saga function', () => {
       await Promise.race([saga.signal('cancel'), saga.signal('approve')]);
       await saga.signal('close');
     };
-    const { gid } = await shop.assent.saga('deployed', { policy: 'patient' }).code('shop.deployed', {}).run();
+    const { gid } = await shop.assent.saga('deployed').code('shop.deployed', {}).run();
     await untilShown(shop, gid, /"name":"cancel"/);
     for (const name of ['approve', 'cancel', 'close']) await shop.assent.signal(gid, name, {});
     expect(await shop.assent.wait(gid, 'final', 60_000)).toMatchObject({ status: 'committed', unreadSignals: [{ name: 'cancel' }] });

@@ -149,7 +149,6 @@ describe('A try of a service without the library', () => {
     await assent.post('/v1/transactions', {
       gid,
       pattern: 'saga',
-      policy: 'patient',
       code: { contract: 'shop.order', payload },
       ...FINAL,
       wait,

@@ -58,11 +58,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'A saga with a jour
 
   async function begin(more: object = {}, steps: object = { wait: { signal: 'approved' } }, caller: Caller = 'order') {
     const code = { contract: 'order.checkout', payload: steps, signalsFrom: { approved: ['backoffice'] } };
-    const { body } = await assent.post(
-      '/v1/transactions',
-      { gid: randomUUID(), pattern: 'saga', policy: 'patient', code, ...more },
-      as(caller),
-    );
+    const { body } = await assent.post('/v1/transactions', { gid: randomUUID(), pattern: 'saga', code, ...more }, as(caller));
     return Object.assign(body, { gid: String(body.gid) });
   }
 

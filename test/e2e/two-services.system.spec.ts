@@ -1,5 +1,5 @@
 /**
- * Follows the tutorial of version 0.6.0, which users have copied: TCC over HTTP with API keys, a repair and Prometheus.
+ * Follows the steps in support/two-services.md: TCC over HTTP with API keys, a repair and Prometheus.
  * It compiles its files, and runs its commands in order, from this repository instead of an installed package.
  * Only the full matrix uses MySQL itself and starts Prometheus.
  */

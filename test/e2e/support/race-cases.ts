@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000;
 export function itRaces(shop: () => Shop): void {
   async function started(code: typeof deployment.code, wait?: 'suspended'): Promise<string> {
     deployment.code = code;
-    const builder = shop().assent.saga('race', { policy: 'patient' }).code('shop.deployed', {});
+    const builder = shop().assent.saga('race').code('shop.deployed', {});
     return (await builder.run(wait && { wait, timeoutMs: 60_000 })).gid;
   }
   const act = (gid: string, action: string) => shop().coordinator.post(`/v1/transactions/${gid}/actions/${action}`, { reason: 'a test' });

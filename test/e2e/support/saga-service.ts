@@ -80,7 +80,7 @@ export async function untilShown({ coordinator }: Shop, gid: string, text: RegEx
 
 export async function expectOnCoordinator(shop: Shop, sagaCase: SagaCase): Promise<void> {
   const { assent, sender, service } = shop;
-  const { payload = {}, policy = 'patient', signals = [], completes = {}, expected } = sagaCase;
+  const { payload = {}, policy, signals = [], completes = {}, expected } = sagaCase;
   const { gid } = await assent
     .saga('case', { policy })
     .code(`shop.case${sagaCases.indexOf(sagaCase)}`, payload)
@@ -103,10 +103,7 @@ export async function expectOnCoordinator(shop: Shop, sagaCase: SagaCase): Promi
 /** Runs a saga of two inline steps and an ordinary one, and returns the ops of the calls that the service has received for it. */
 export async function opsOfMixedSaga(assent: AssentClient): Promise<readonly string[]> {
   const answer = jest.spyOn(BranchEndpoint.prototype, 'answer');
-  const { gid, result } = await assent
-    .saga('mixed', { policy: 'patient' })
-    .code('shop.mixed', {})
-    .run({ wait: 'final', timeoutMs: 60_000 });
+  const { gid, result } = await assent.saga('mixed').code('shop.mixed', {}).run({ wait: 'final', timeoutMs: 60_000 });
   const ops = answer.mock.calls.flatMap(([{ op, headers }]) => (headers['webhook-id']?.includes(gid) ? [op] : []));
   answer.mockRestore();
   expect(result).toEqual({ echo: {} });
