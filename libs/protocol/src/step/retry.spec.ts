@@ -77,6 +77,15 @@ describe('the outcome of a call', () => {
     expect(judge(called, { kind: 'pending' }, rules, 0, 0)).toMatchObject({ kind: 'pending', notBeforeMs: 1_000 });
   });
 
+  it.each([
+    ['pending', {}, 5_000],
+    ['busy', { isBusy: true }, 1_000],
+    ['busy and asks for a pause', { isBusy: true, retryAfterMs: 3_000 }, 3_000],
+  ] as const)('sets the next poll of an op that is %s, if polls are five seconds apart', (_what, marks, notBeforeMs) => {
+    const patient = { ...rules, policy: { ...policy, pollIntervalMs: 5_000 } };
+    expect(judge(called, { kind: 'pending', ...marks }, patient, 0, 0)).toMatchObject({ kind: 'pending', notBeforeMs });
+  });
+
   it('parks an op that may not be refused after three refusals over ten seconds, with or without failures in between', () => {
     const refused = { kind: 'rejected', refusal: { code: 'NO', message: 'never' } } as const;
     const failed = { kind: 'unknown', code: 'http_500', message: '' } as const;

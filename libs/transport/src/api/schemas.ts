@@ -79,7 +79,8 @@ export const waitSchema = {
   enum: ['decided', 'final', 'suspended'],
   description:
     'State to wait for. `decided`: the decision to commit or abort is stored. `final`: in addition, all branches have finished. ' +
-    '`suspended`: the transaction is final or parked, or waits only for signals, sleeps, pending steps and suspended child sagas.',
+    '`suspended`: the transaction is final or parked, or waits only for signals, sleeps, pending steps and suspended child sagas. ' +
+    'A step whose handler is still running is not pending.',
 } as const;
 
 export type Milestone = BodyOf<typeof waitSchema>;
