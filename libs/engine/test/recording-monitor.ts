@@ -14,7 +14,7 @@ export class RecordingMonitor implements Monitor {
   readonly flushes: number[] = [];
   /** The number of transactions that the node has loaded to drive them; the keys are those of `Monitor.takenUp`. */
   readonly takenUpFrom = new Map<string, number>();
-  /** The gids of the bound sagas that have passed their default deadline. */
+  /** The gids of the bound sagas that have passed the standard deadline. */
   readonly overdueSagas: string[] = [];
   /** The reported signals as `gid id`. */
   readonly missedSignals: string[] = [];

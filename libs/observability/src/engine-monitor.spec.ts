@@ -40,7 +40,7 @@ describe('the log of a coordinator', () => {
     ]);
   });
 
-  it('warns of a bound saga that has passed its default deadline', () => {
+  it('warns of a bound saga that has passed the standard deadline', () => {
     const { monitor, lines } = monitorAt('info');
     monitor.overdue(aView());
     expect(lines).toMatchObject([{ level: 'warn', code: 'saga_overdue', gid: 'g-1', transaction: 'checkout' }]);

@@ -28,7 +28,7 @@ const AIMED_SAGAS = 6;
 const DEADLINE_MS = 30_000;
 /** Covers the takeover after a crash. */
 const LATE_MS = DEADLINE_MS + 10_000;
-/** The shorter outage outlasts the default deadline, and the longer one the default attempts too. */
+/** The shorter outage outlasts the standard deadline, and the longer one the default attempts too. */
 const [OUTAGE_MS, LONG_OUTAGE_MS] = [45_000, 480_000];
 const OPERATOR_AFTER_MS = 540_000;
 const SIGNAL_WAIT = 'waiting for the signal';
@@ -104,7 +104,7 @@ function troubleOf(random: SimRandom): Trouble {
   return { at, answer: { kind }, forMs: kind === 'fails' && random.chance(0.7) ? LONG_OUTAGE_MS : OUTAGE_MS };
 }
 
-/** Sagas whose last step is rejected after the default deadline, and sagas whose child uses up its attempts while they go on. */
+/** Sagas whose last step is rejected after the standard deadline, and sagas whose child uses up its attempts while they go on. */
 function aimedSagas(random: SimRandom) {
   const rejectedLate = many(AIMED_SAGAS, 'late').map((gid) => {
     const step: Entry = { id: `${gid}-1`, kind: random.pick(['credit', 'inline credit'] as const), program: [] };

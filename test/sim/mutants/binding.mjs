@@ -5,13 +5,13 @@ const binding = `${protocol}/model/binding.ts`;
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const bindingMutants = [
   {
-    name: 'aborts a bound saga at its default deadline',
+    name: 'aborts a bound saga at the standard deadline',
     file: `${protocol}/step/deadline.ts`,
     original: 'hasAsked || outlastsDeadline(tx) ?',
     mutated: 'hasAsked ?',
   },
   {
-    name: 'aborts a bound saga that sleeps past its default deadline',
+    name: 'aborts a bound saga that sleeps past the standard deadline',
     file: `${protocol}/step/decide.ts`,
     original: ' || outlastsDeadline(tx)) return tx;',
     mutated: ') return tx;',
