@@ -20,8 +20,8 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Starts a service whose saga runs a quick and a slow step together. */
-async function behindProxies(directives: string) {
+/** Starts a service whose sagas run a quick and a slow step together. */
+async function startShop() {
   const seen = { batches: 0, runs: [] as string[], log: keptLog() };
   const shop = createParticipant({ name: 'shop', keys: KEY, batches: true, logger: keptLog() });
   const step = (saga: SagaContext, id: string, callTimeoutMs: number, work: () => unknown) =>
@@ -37,6 +37,7 @@ async function behindProxies(directives: string) {
   const untilNext = () => until('the quick step has been answered', () => seen.runs.includes('next'));
   shop.saga('equal', (_: object, saga) => Promise.all([quickThenNext(saga), step(saga, 'slow', 30_000, () => pause(SLOW_MS))]));
   shop.saga('longer', (_: object, saga) => Promise.all([quickThenNext(saga), step(saga, 'slow', 60_000, untilNext)]));
+  shop.saga('quick', (_: object, saga) => Promise.all([quickThenNext(saga), step(saga, 'slow', 30_000, () => null)]));
   const server = createServer(shop.listener).listen(0, '127.0.0.1');
   server.on('request', ({ url, headers }) => {
     if (url?.includes('_batch') !== true) return;
@@ -48,7 +49,11 @@ async function behindProxies(directives: string) {
     () => shop.stop(),
   );
   await once(server, 'listening');
-  let { port } = server.address() as AddressInfo;
+  return { seen, port: (server.address() as AddressInfo).port };
+}
+
+async function behindProxies(directives: string) {
+  let { seen, port } = await startShop();
   for (const own of [ALWAYS_QUICK, '']) {
     const nginx = await startNginx(port, directives + own);
     cleanups.push(() => nginx.stop());
@@ -74,6 +79,9 @@ async function behindProxies(directives: string) {
     });
     expect([body.status, seen.runs.splice(0).sort()]).toEqual(['committed', ['next', 'quick', 'slow']]);
   };
+  // Calls travel singly until the coordinator's probe has passed.
+  await until('calls travel in batches', () => run('shop.quick').then(() => seen.batches > 0));
+  seen.batches = 0;
   return { run, seen, warnings: () => seen.log.lines.filter((line) => line.includes('batches_buffered')) };
 }
 
