@@ -41,7 +41,7 @@ describe('the response of an inline step', () => {
       (_saga, seen) => ({ seen, type: typeof seen }),
     );
     const end = { result: { seen: result, type: typeof result } };
-    expect(await run(code)).toEqual([207, { result, next: { steps: {}, wait: 'any', end } }]);
+    expect(await run(code)).toEqual([207, { result, next: { steps: {}, wait: 'any', binds: true, end } }]);
   });
 
   it('names the next step without running it', async () => {

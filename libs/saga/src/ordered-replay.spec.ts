@@ -135,9 +135,9 @@ it('does not record the failure of a value that it has not looked at yet', async
   expect(await journal.run(codeWith(() => 110))).toEqual({ kind: 'succeeded', result: '110' });
 });
 
-it('warns that a date in a value becomes text', async () => {
+it('warns with strict: false that a date in a value becomes text', async () => {
   const warn = jest.fn();
-  await new Journal().run((saga) => saga.value('ends', () => ({ at: new Date(0) })), { warn });
+  await new Journal().run((saga) => saga.value('ends', () => ({ at: new Date(0) })), { warn, strict: false });
   expect(warn.mock.calls).toEqual([[expect.stringContaining('"ends" contains a Date')]]);
 });
 

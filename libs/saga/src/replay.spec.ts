@@ -131,7 +131,7 @@ describe('the function of a saga', () => {
     let reads = 0;
     const read = () => {
       reads += 1;
-      return { at: new Date(reads) };
+      return { at: new Date(reads).toISOString() };
     };
     const code: Code = async (saga) => {
       const { at } = await saga.value('time', read);

@@ -18,19 +18,19 @@ describe('a decimal that is rounded', () => {
   const code = (saga: SagaContext) => saga.sleep(0);
 
   it.each([first, afterSleep(0)])('is refused when the function first sees it', async (body) => {
-    await expect(respond(code, body, { strict: true })).rejects.toThrow('outdated code: strict: a decimal was rounded');
+    await expect(respond(code, body, {})).rejects.toThrow('outdated code: strict: a decimal was rounded');
   });
 
   it('is only logged once the function has responded to it', async () => {
-    expect((await respond(code, afterSleep(1), { strict: true })).warnings).toEqual([expect.stringContaining('a decimal was rounded')]);
+    expect((await respond(code, afterSleep(1), {})).warnings).toEqual([expect.stringContaining('a decimal was rounded')]);
   });
 
   it.each(['numbers', 'strings'] as const)('is accepted with decimals: %s', async (decimals) => {
-    expect((await respond(code, first, { strict: true, decimals })).warnings).toEqual([]);
+    expect((await respond(code, first, { decimals })).warnings).toEqual([]);
   });
 
   it('does not fail the check of a history', async () => {
-    expect((await respond(code, afterSleep(0), { strict: true }, checkHistory)).answer.kind).toBe('succeeded');
+    expect((await respond(code, afterSleep(0), {}, checkHistory)).answer.kind).toBe('succeeded');
   });
 });
 
@@ -55,7 +55,7 @@ describe('a race that should abandon a step', () => {
       journal: ['late'],
       open: { think: { check } },
     };
-    return respond(code, JSON.stringify({ ...history, offers }), { strict: true });
+    return respond(code, JSON.stringify({ ...history, offers }), {});
   }
 
   it('asks a coordinator that offers it', async () => {
@@ -84,11 +84,11 @@ it('warns or refuses in every run on a runtime without promise hooks', async () 
     const code = (saga: SagaContext) => saga.step('shop.op', {});
     const body = '{"payload":{},"steps":{},"journal":[],"maxRules":2}';
     expect(library.missingHooksWarning()).toContain('Run saga functions on Node.js');
-    expect(await respond(code, body, {}, library.replay)).toMatchObject({
+    expect(await respond(code, body, { strict: false }, library.replay)).toMatchObject({
       answer: { kind: 'next' },
       warnings: [library.missingHooksWarning()],
     });
-    await expect(respond(code, body, { strict: true }, library.replay)).rejects.toThrow('promise hooks');
+    await expect(respond(code, body, {}, library.replay)).rejects.toThrow('promise hooks');
   });
 });
 
@@ -97,14 +97,14 @@ describe('a request to another service', () => {
   const request = () => new Promise((resolve) => setImmediate(resolve, 'done'));
 
   it('is only logged if the function itself awaits it', async () => {
-    const { answer, warnings } = await respond(async () => ({ reply: await request() }), first, { strict: true });
+    const { answer, warnings } = await respond(async () => ({ reply: await request() }), first, {});
     expect(JSON.stringify(answer)).toMatch(/reply.+done/);
     expect(warnings).toEqual([expect.stringContaining('which every replay repeats')]);
   });
 
   it('is logged if a listener that the function does not await reads the database', async () => {
     const listener = () => Promise.resolve().then(noteOutsideRead);
-    expect((await respond(() => void listener(), first, { strict: true })).warnings).toEqual([expect.stringContaining('a listener')]);
+    expect((await respond(() => void listener(), first, {})).warnings).toEqual([expect.stringContaining('a listener')]);
   });
 
   it.each<[string, (saga: SagaContext) => Promise<unknown>]>([
@@ -114,6 +114,6 @@ describe('a request to another service', () => {
     ['a value in a race', (saga) => saga.race({ reply: (scope) => scope.value('reply', request) })],
     ['a value after a settled promise', (saga) => Promise.resolve().then(() => saga.value('reply', request))],
   ])('gives no warning in %s', async (_place, work) => {
-    expect((await respond(async (saga) => ({ reply: await work(saga) }), first, { strict: true })).warnings).toEqual([]);
+    expect((await respond(async (saga) => ({ reply: await work(saga) }), first, {})).warnings).toEqual([]);
   });
 });

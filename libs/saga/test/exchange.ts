@@ -2,6 +2,7 @@
 import { historyOf, type Outcome } from '@assent/protocol';
 import { type Driven, FUNCTION, START_MS, saga } from '../../protocol/test/driven.js';
 import { findInlineStep, readHistory, replay, type SagaAnswer, type SagaCall, type SagaContext, type SagaFunction } from '../src/index.js';
+import { withoutOfferOfRules } from './earlier-rules.js';
 
 export type Code = (saga: SagaContext, input: never) => unknown;
 
@@ -21,24 +22,33 @@ export function mistake(words: string): object {
   return { rejected: { code: 'handler_invalid', message: expect.stringContaining(words) } };
 }
 
+/** With `storedRules`, the saga is like a stored one that follows these rules. */
+export type ExchangeOptions = Partial<SagaCall> & { readonly storedRules?: 1 };
+
+export const RULES_1 = { storedRules: 1 } as const;
+
 export class Exchange {
   readonly warnings: string[] = [];
   readonly call: SagaCall;
+  private readonly storedRules: 1 | undefined;
   /** The library remembers what it has logged by this object, so a deployment replaces only `code`. */
   readonly declared: SagaFunction = (input, context) => this.code(context, input as never);
 
   constructor(
     public code: Code,
-    call: Partial<SagaCall> = {},
+    { storedRules, ...call }: ExchangeOptions = {},
     readonly coordinator: Driven = saga({ canAbandon: true }),
   ) {
+    this.storedRules = storedRules;
     this.call = { gid: 'g', begunAtMs: START_MS, remainingMs: 20_000, warn: (warning) => this.warnings.push(warning), ...call };
   }
 
   /** Calls the function, which must be due, and applies its response. An error leaves it due. */
   async next(): Promise<Response> {
     const { coordinator, call } = this;
-    const answer = await replay(this.declared, readHistory(historyOf(coordinator.tx), call), call);
+    const offered = historyOf(coordinator.tx);
+    const body = this.storedRules === 1 ? withoutOfferOfRules(offered) : offered;
+    const answer = await replay(this.declared, readHistory(body, call), call);
     coordinator.functionEnds(outcomeOf(answer));
     if (coordinator.verdict.startsWith('bad_steps')) throw new Error(coordinator.verdict);
     return responseOf(answer);

@@ -1,5 +1,6 @@
 /** One saga function on the real engine, with deployments, outages and signals, for the tests of its warnings and of `strict`. */
 import { AssentClient, BusinessRejection, type SagaContext, type SagaOptions } from '@assent/client';
+import type { SagaDefaults } from '@assent/context';
 import { createParticipant } from '@assent/participant/standalone';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { TestCoordinator } from '../src/index.js';
@@ -8,7 +9,10 @@ export const MINUTE = 60_000;
 export const DAY = 86_400_000;
 
 export type Code<Payload = never> = (saga: SagaContext, payload: Payload) => Promise<unknown>;
-export type Options = SagaOptions & { readonly payload?: StandardSchemaV1 };
+export type Options = SagaOptions & SagaDefaults & { readonly payload?: StandardSchemaV1 };
+
+/** The options with which a doubt is only logged. */
+export const lenient = { strict: false };
 
 const TARGET = { saga: 'flows.main', key: 'ada' };
 
@@ -29,7 +33,7 @@ export class SagaStage {
     { handlerTimeoutMs: 20_000 },
   );
   /** The options of the next deployment's participant. */
-  service: Pick<Parameters<typeof createParticipant>[0], 'defaults' | 'toRejection'> = {};
+  service: Pick<Parameters<typeof createParticipant>[0], 'toRejection'> = {};
   private readonly client = new AssentClient({ coordinator: this.coordinator });
   private stop: (() => Promise<void>) | undefined;
   private signals = 0;
@@ -53,7 +57,7 @@ export class SagaStage {
 
   async start(code: Code, options: Options = {}, payload: object = {}): Promise<void> {
     await this.deploy(code, options);
-    await this.client.saga('main', { gid: 'g', key: 'ada', policy: 'patient' }).code('flows.main', payload).run();
+    await this.client.saga('main', { gid: 'g', key: 'ada' }).code('flows.main', payload).run();
   }
 
   /** Sends a signal, and lets `thenMs` pass. */
@@ -78,9 +82,9 @@ export class SagaStage {
     return (await this.client.get(TARGET))!;
   }
 
-  /** Repairs a saga that `strict` has stopped, as an operator would. */
+  /** Repairs a stopped saga, as an operator would. */
   async repair(code: Code, options: Options = {}): Promise<void> {
-    await this.deploy(code, { strict: true, ...options });
+    await this.deploy(code, options);
     await this.coordinator.retry((await this.client.get(TARGET))!.gid);
   }
 

@@ -1,4 +1,4 @@
-/** The time that a call of an inline step gets under `defaults: '0.7'`. */
+/** The time that a call of an inline step gets under the policy `standard`. */
 import { saga, standard } from '../../../protocol/test/driven.js';
 import { type Code, Exchange, step } from '../../test/exchange.js';
 import type { SagaCall } from '../index.js';
@@ -9,12 +9,12 @@ const inline =
     context.run('pay', () => 1, { undo: () => undefined, ...options });
 
 async function limitOf(code: Code, call: Partial<SagaCall> = {}, coordinator = saga({}, standard)): Promise<number | undefined> {
-  await new Exchange(code, { serviceSettings: { extendsInlineCalls: true }, ...call }, coordinator).next();
+  await new Exchange(code, call, coordinator).next();
   return coordinator.tx.definition.branches[0]!.callTimeoutMs;
 }
 
-it('is twenty seconds under the standard policy', async () => {
-  expect(await limitOf(inline())).toBe(20_000);
+it.each([{}, { policy: 'standard' }])('is twenty seconds for a function that declares %j', async (declared) => {
+  expect(await limitOf(inline(), declared)).toBe(20_000);
 });
 
 it("is the step's own limit if it has one", async () => {
@@ -22,10 +22,8 @@ it("is the step's own limit if it has one", async () => {
 });
 
 it.each([
-  ['earlier defaults', () => limitOf(inline(), { serviceSettings: {} })],
   ['a step with timeoutMs', () => limitOf(inline({ timeoutMs: 9_000 }))],
   ['a step that is not inline', () => limitOf((context) => step(context, 'pay'))],
-  ['a declared policy', () => limitOf(inline(), { policy: 'standard' })],
   ['another policy at the start', () => limitOf(inline(), {}, saga({}, { ...standard, name: 'flash-sale' }))],
   ['a standard policy that allows more', () => limitOf(inline(), {}, saga({}, { ...standard, forwardTimeoutMs: 25_000 }))],
   ['a saga that an older node may drive', () => limitOf(inline(), {}, saga({ maxEntries: undefined }, standard))],

@@ -1,11 +1,10 @@
 /** Which steps are held back and why (docs/reference/saga-rules.md#held-steps), and what happens to the losers of plain races. */
 import { sagaWithoutJournal } from '../../../protocol/test/driven.js';
-import { type Code, Exchange, irreversible, mistake, pivot, started, step } from '../../test/exchange.js';
+import { type Code, Exchange, irreversible, mistake, pivot, RULES_1, started, step } from '../../test/exchange.js';
 import type { SagaContext } from '../index.js';
 
 type Work = (saga: SagaContext) => Promise<unknown>;
 
-const RULES_1 = { rules: 1 } as const;
 const child = (saga: SagaContext, id: string) => saga.child('shop.part', {}, { id });
 const heldIn = async (exchange: Exchange) => {
   const { steps, held = [] } = await exchange.next();
@@ -109,7 +108,7 @@ describe('a step that follows a rejection', () => {
   });
 
   it('does not wait after a timeout, for an earlier step, or for another arm', async () => {
-    expect(await heldIn((await started(cleaning(cleanUp, { timeoutMs: 5 }))).wait(5))).toEqual(['cleanup']);
+    expect(await heldIn((await started(cleaning(cleanUp, { timeoutMs: 5 }), { strict: false })).wait(5))).toEqual(['cleanup']);
     const fallback: Work = (saga) => step(saga, 'a').catch(() => cleanUp(saga));
     const earlier = await started((saga) => Promise.all([step(saga, 'b'), step(saga, 'first').then(() => fallback(saga))]));
     await earlier.succeed('first').next();
@@ -152,14 +151,23 @@ describe('the loser of a plain race', () => {
     expect(await (await lost(loser, undefined, RULES_1)).succeed('pack').requests()).toEqual(['mail']);
   });
 
-  it('waits with a step without a compensation while the function runs a step, and then starts it with a warning', async () => {
+  it('waits with a step without a compensation while the function runs a step, and then starts it only with strict: false', async () => {
     const exchange = await lost(
       (saga) => fulfil(saga, mail),
       (saga) => step(saga, 'confirm').then(() => saga.signal('never')),
+      { strict: false },
     );
     expect(await heldIn(exchange.succeed('pack'))).toEqual(['mail waits for "confirm", because its own code has lost a race']);
     expect([exchange.warnings.length, await heldIn(exchange.succeed('confirm'))]).toEqual([0, ['mail', 'signal.never']]);
     expect(exchange.warnings).toEqual([expect.stringContaining('"mail" cannot be undone, and starts for code that has lost a race')]);
+  });
+
+  it('stops the saga before a step without a compensation, and names the way out for running sagas', async () => {
+    const exchange = await lost(
+      (saga) => fulfil(saga, mail),
+      (saga) => saga.signal('never'),
+    );
+    await expect(exchange.succeed('pack').next()).rejects.toThrow(/"mail" cannot be undone.*set "strict: false" on this saga/);
   });
 
   it('does not wait with an ordinary step, for a child, or for its own steps', async () => {
@@ -172,6 +180,7 @@ describe('the loser of a plain race', () => {
           await lost(
             (saga) => fulfil(saga, mail),
             (saga) => child(saga, 'confirm'),
+            { strict: false },
           )
         ).succeed('pack'),
       ),
@@ -180,6 +189,7 @@ describe('the loser of a plain race', () => {
     const own = await lost(
       (saga) => fulfil(saga, both),
       (saga) => saga.signal('never'),
+      { strict: false },
     );
     await own.succeed('pack').next();
     expect(await heldIn(own.succeed('weigh'))).toEqual(['mail']);

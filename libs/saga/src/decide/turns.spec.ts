@@ -2,10 +2,9 @@
 import { setImmediate as io } from 'node:timers/promises';
 import { BusinessRejection } from '@assent/context';
 import { saga as codeSaga, START_MS, sagaWithoutJournal } from '../../../protocol/test/driven.js';
-import { type Code, Exchange, started, step } from '../../test/exchange.js';
+import { type Code, Exchange, RULES_1, started, step } from '../../test/exchange.js';
 import { isInSagaFunction, type SagaContext, StepFailedError, StepRefusedError } from '../index.js';
 
-const RULES_1 = { rules: 1 } as const;
 const never = () => new Promise(() => undefined);
 
 describe('a timer that has just ended', () => {
@@ -30,7 +29,7 @@ describe('a timer that has just ended', () => {
     ['a longer timeout', wait(10), wait(20), { 'signal.paid': { forMs: 20 } }],
     ['no timeout', wait(10), wait(), { 'signal.paid': {} }],
   ])('is extended for %s', async (_what, before, after, extend) => {
-    expect(await (await deployedAtItsEnd(before, after)).next()).toEqual({ steps: {}, wait: 'any', extend });
+    expect(await (await deployedAtItsEnd(before, after)).next()).toEqual({ steps: {}, wait: 'any', binds: true, extend });
   });
 
   it.each<[string, Code, Code, object, number]>([
@@ -111,7 +110,7 @@ describe('a function that has returned', () => {
       {},
       codeSaga({ maxEntries: undefined }),
     );
-    expect(await exchange.signal('paid').succeed('a').next()).toEqual({ steps: {}, wait: 'none', unread: ['signal.paid'] });
+    expect(await exchange.signal('paid').succeed('a').next()).toEqual({ steps: {}, wait: 'none', unread: ['signal.paid'], binds: true });
     expect(await exchange.next()).toEqual({ steps: {}, end: {} });
   });
 

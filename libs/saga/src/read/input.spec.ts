@@ -136,21 +136,20 @@ describe('the body of a call', () => {
   });
 
   it.each([
-    [2, '"journal":[],"maxRules":2', {}],
-    [undefined, '"journal":[],"maxRules":2', { rules: 1 }],
-    [undefined, '"journal":[]', {}],
-    [undefined, '"maxRules":2', {}],
-    [undefined, '"journal":[],"maxRules":2,"open":{"a":{}}', {}],
-    [undefined, '"journal":[],"maxRules":2,"input":{"kind":"unchanged"}', {}],
-    [1, '"journal":[],"maxRules":2,"rules":1', {}],
-  ] as const)('gives the rules %s to a saga with %s and the options %j', (rules, members, options) => {
-    expect(readHistory(`{"steps":{},${members}}`, options).rules).toBe(rules);
+    [2, '"journal":[],"maxRules":2'],
+    [undefined, '"journal":[]'],
+    [undefined, '"maxRules":2'],
+    [undefined, '"journal":[],"maxRules":2,"open":{"a":{}}'],
+    [undefined, '"journal":[],"maxRules":2,"input":{"kind":"unchanged"}'],
+    [1, '"journal":[],"maxRules":2,"rules":1'],
+  ] as const)('gives the rules %s to a saga with %s', (rules, members) => {
+    expect(readHistory(`{"steps":{},${members}}`).rules).toBe(rules);
   });
 });
 
 describe('the options of a saga function', () => {
   it('are picked from a larger object', () => {
-    const options = { version: 2 ** 31 - 1, rules: 1, decimals: 'strings', strict: true } as const;
+    const options = { version: 2 ** 31 - 1, rules: 2, decimals: 'strings', strict: true } as const;
     expect(sagaOptionsIn('@Saga', { ...options, ...{ payload: 7 } })).toEqual(options);
   });
 

@@ -1,7 +1,7 @@
 /** What `saga.race` requests for its losers, and when it returns (docs/reference/saga-rules.md#races). */
 import { BusinessRejection } from '@assent/context';
 import { saga as codeSaga, FUNCTION } from '../../../protocol/test/driven.js';
-import { type Code, Exchange, irreversible, mistake, pivot, started, step } from '../../test/exchange.js';
+import { type Code, Exchange, irreversible, mistake, pivot, RULES_1, started, step } from '../../test/exchange.js';
 import { type RaceOptions, type SagaContext, StepFailedError } from '../index.js';
 
 type Arm = (scope: SagaContext) => unknown;
@@ -81,7 +81,7 @@ describe('a race returns', () => {
     const undoing: Arm = (scope) => scope.undo(step(scope, 'charge'));
     const exchange = new Exchange((saga) => saga.race({ undoing, cancelled, cached: () => 7 }).then((first) => step(saga, first.key)));
     expect(await exchange.requests()).toEqual(['_mark.charge', 'cached']);
-    expect(await exchange.succeed('cached').next()).toEqual({ steps: {}, wait: 'any', end: {} });
+    expect(await exchange.succeed('cached').next()).toEqual({ steps: {}, wait: 'any', binds: true, end: {} });
   });
 
   it('the error of an arm that throws before it awaits anything', async () => {
@@ -231,7 +231,7 @@ describe('saga.continueWith', () => {
       await step(saga, 'a');
       return saga.continueWith({ n: 1 });
     };
-    expect(await new Exchange(code, { rules: 1 }).finish()).toMatchObject({
+    expect(await new Exchange(code, RULES_1).finish()).toMatchObject({
       close: ['sleep', 'signal.cancel'],
       end: { continueWith: { n: 1 } },
     });

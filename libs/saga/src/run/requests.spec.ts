@@ -158,7 +158,7 @@ describe('a mistake in the arguments', () => {
   it('is not looked for in a sleep that has already begun, whose time may come from the clock', async () => {
     const exchange = await started((saga) => Promise.all([saga.sleep(1), saga.sleep(5), step(saga, 'a')]));
     exchange.wait(1).code = (saga) => Promise.all([saga.sleep(Number.NaN), saga.sleep(Number.NaN), step(saga, 'a')]);
-    expect(await exchange.next()).toEqual({ steps: {}, wait: 'any' });
+    expect(await exchange.next()).toEqual({ steps: {}, wait: 'any', binds: true });
   });
 });
 
@@ -182,9 +182,9 @@ describe('on an older coordinator', () => {
     await expect(notUpgraded(code).next()).rejects.toThrow(`${what} needs a saga with a journal, and a coordinator whose nodes`);
   });
 
-  it('a response has none of the newer members', async () => {
+  it('a response has none of the members that it would refuse', async () => {
     const response = await new Exchange(child({ detached: false }), { version: 2 }, codeSaga({ maxEntries: undefined })).next();
-    expect(Object.keys(response)).toEqual(['steps', 'wait', 'input']);
+    expect(Object.keys(response)).toEqual(['steps', 'wait', 'input', 'binds']);
   });
 
   it.each<Code>([(saga) => saga.sleep(new Date(5)), (saga) => saga.undo(step(saga, 'a')), (saga) => step(saga, 'a', { attempts: 2 })])(
@@ -202,7 +202,7 @@ describe('on an older coordinator', () => {
       };
       return new Exchange(code, {}, sagaWithoutJournal()).next();
     };
-    expect(await sleep(7 * DAY_MS)).toEqual({ steps: { sleep: { sleepMs: 7 * DAY_MS } } });
+    expect(await sleep(7 * DAY_MS)).toEqual({ steps: { sleep: { sleepMs: 7 * DAY_MS } }, binds: true });
     expect((await sleep(7 * DAY_MS + 1)).end).toEqual(mistake('(7 days)'));
   });
 });

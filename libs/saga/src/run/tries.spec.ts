@@ -143,8 +143,8 @@ describe('the warning about a reservation that nothing would release', () => {
   it.each<[string, Code]>([
     ['after', endless],
     ['beside', (saga) => Promise.all([hold(saga), saga.signal('paid')])],
-  ])('is only logged, even under strict, for a wait %s the try', async (_, code) => {
-    const exchange = new Exchange(code, { strict: true });
+  ])('is only logged for a wait %s the try', async (_, code) => {
+    const exchange = new Exchange(code);
     await exchange.finish();
     expect(exchange.warnings).toEqual([WARNING]);
   });

@@ -1,16 +1,19 @@
 /** What `saga.value` records of an error and what replays make of it, and the markers of `saga.patched`. */
 import { BusinessRejection } from '@assent/context';
 import { saga as codeSaga, sagaWithoutJournal } from '../../../protocol/test/driven.js';
-import { type Code, Exchange, mistake, started, step } from '../../test/exchange.js';
-import { checkHistory, readHistory, type SagaCall, type ValueOptions } from '../index.js';
+import { type Code, Exchange, type ExchangeOptions, mistake, RULES_1, started, step } from '../../test/exchange.js';
+import { checkHistory, readHistory, type ValueOptions } from '../index.js';
 
 class LookupError extends Error {}
 class NotFound extends LookupError {}
 
 const notFound = (fields: object = {}) => Object.assign(new NotFound('no such customer'), fields);
 
-/** The callback throws each of the outcomes that is an error, and returns the others. Returns what the two runs have caught. */
-async function twoRuns(outcomes: readonly unknown[], options: ValueOptions = {}, call: Partial<SagaCall> = {}) {
+/**
+ * The callback throws each of the outcomes that is an error, and returns the others. Returns what the two runs have caught. Only a saga
+ * with `strict: false` records an error that its value does not list.
+ */
+async function twoRuns(outcomes: readonly unknown[], options: ValueOptions = {}, call: ExchangeOptions = {}) {
   const caught: (Error & Record<string, unknown>)[] = [];
   const isLookupError: boolean[] = [];
   const read = jest.fn((): unknown => {
@@ -18,10 +21,13 @@ async function twoRuns(outcomes: readonly unknown[], options: ValueOptions = {},
     if (outcome !== 'found') throw outcome;
     return outcome;
   });
-  const exchange = new Exchange(async (saga) => {
-    await saga.value('customer', read, options).catch((error) => [caught.push(error), isLookupError.push(error instanceof LookupError)]);
-    await step(saga, 'a');
-  }, call);
+  const exchange = new Exchange(
+    async (saga) => {
+      await saga.value('customer', read, options).catch((error) => [caught.push(error), isLookupError.push(error instanceof LookupError)]);
+      await step(saga, 'a');
+    },
+    { strict: false, ...call },
+  );
   const { steps } = await exchange.next();
   await exchange.finish();
   return { record: steps['_failed.customer']?.value, caught, isLookupError, reads: read.mock.calls.length };
@@ -89,16 +95,17 @@ describe('the error of a value', () => {
   });
 
   it('is whatever the replay throws under rules 1, unless its class is listed', async () => {
-    const [other, rules] = [new TypeError('other'), { rules: 1 } as const];
-    const unlisted = await twoRuns([notFound(), other], {}, rules);
+    const other = new TypeError('other');
+    const unlisted = await twoRuns([notFound(), other], {}, RULES_1);
     expect([unlisted.record, unlisted.caught[1]]).toEqual([{ name: 'Error', message: 'no such customer' }, other]);
-    expect(await twoRuns([notFound(), 'found'], {}, rules)).toMatchObject({ isLookupError: [true, false] });
-    expect(await twoRuns([notFound(), other], { errors: [NotFound] }, rules)).toMatchObject({ isLookupError: [true, true], reads: 1 });
+    expect(await twoRuns([notFound(), 'found'], {}, RULES_1)).toMatchObject({ isLookupError: [true, false] });
+    expect(await twoRuns([notFound(), other], { errors: [NotFound] }, RULES_1)).toMatchObject({ isLookupError: [true, true], reads: 1 });
   });
 
   it('is recreated from its name if it was recorded before its class was listed', async () => {
     const exchange = await started((saga) => saga.value('v', () => Promise.reject(new RangeError('far'))).catch(() => step(saga, 'a')), {
-      rules: 1,
+      ...RULES_1,
+      strict: false,
     });
     exchange.code = (saga) =>
       saga.value('v', () => 'near', { errors: [RangeError] }).catch((error) => step(saga, 'a').then(() => error instanceof RangeError));
@@ -106,7 +113,9 @@ describe('the error of a value', () => {
   });
 
   it('advises to list its class if a replay gets stuck on the substitute, and leaves other errors as they are', async () => {
-    const exchange = await started((saga) => saga.value('v', () => Promise.reject(notFound())).catch(() => step(saga, 'a')));
+    const exchange = await started((saga) => saga.value('v', () => Promise.reject(notFound())).catch(() => step(saga, 'a')), {
+      strict: false,
+    });
     const replayWith = (handle: (error: unknown, saga: Parameters<Code>[0]) => unknown) => {
       exchange.code = (saga) => saga.value('v', () => 'found').catch((error) => handle(error, saga));
       return exchange.next();

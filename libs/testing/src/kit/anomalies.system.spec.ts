@@ -178,10 +178,10 @@ for (const [name, program] of Object.entries(CORRECT)) {
   itFor(name)(`accepts ${name}`, async () => expect((await overlap(program)).warnings).toEqual([]));
 }
 
-it.each(Object.entries(DOUBTFUL))('only warns with "%s"', async (text, program) => {
-  expect((await overlap(program)).warnings).toEqual([expect.stringContaining(text)]);
+it.each(Object.entries(DOUBTFUL))('only warns with "%s" if it is not strict', async (text, program) => {
+  expect((await overlap({ ...program, strict: false })).warnings).toEqual([expect.stringContaining(text)]);
 });
 
-it('fails a strict scenario with such a warning', async () => {
-  await expect(overlap({ ...DOUBTFUL['has changed nothing']!, strict: true })).rejects.toThrow('has changed nothing');
+it('fails a scenario with such a warning', async () => {
+  await expect(overlap(DOUBTFUL['has changed nothing']!)).rejects.toThrow('has changed nothing');
 });

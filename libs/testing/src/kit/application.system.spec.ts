@@ -29,7 +29,7 @@ async function totals() {
 }
 
 const checkout = (amount: number, key = 'order') =>
-  assent.saga('checkout', { gid: randomUUID(), key, policy: 'patient', deadlineMs: 20 * DAY }).code('store.checkout', { amount });
+  assent.saga('checkout', { gid: randomUUID(), key, deadlineMs: 20 * DAY }).code('store.checkout', { amount });
 const inTransaction = (work: (outbox: Outbox, manager: Parameters<Outbox['begin']>[0]) => Promise<unknown>) =>
   app.get(LocalTransactions).run((manager) => work(app.get(Outbox), manager));
 
@@ -68,6 +68,8 @@ describe('underEveryFault with an application', () => {
         expect(await totals()).toEqual(outcome === 'committed' ? { booked: amount, charged: amount } : { booked: 0, charged: 0 });
         for (const name of coordinator.callNames) faulted.add(name);
       },
+      // The check insists on one outcome.
+      without: ['abort'],
     });
     expect([...faulted]).toEqual(expect.arrayContaining(['store.split next', 'store.book action', 'store.checkout run']));
   }
@@ -77,15 +79,19 @@ describe('underEveryFault with an application', () => {
   it(`${reportsNothing} that is rejected at its last step`, () => expectNoReport(13, 'aborted'));
   itInMatrix(`${reportsNothing} that commits`, () => expectNoReport(5, 'committed'));
 
-  it('finds a charge inside an action that is never refunded', async () => {
+  it.each([
+    [{}, "1 of 14 runs failed.\n\ncoordinator.inject({ kind: 'abort', contract: 'store.chargeInAction', op: 'action' });"],
+    [
+      { policy: 'standard' },
+      "2 of 14 runs failed.\n\ncoordinator.inject({ kind: 'rolled_back', contract: 'store.chargeInAction', op: 'action', forMs: 60000 });",
+    ],
+  ])('finds a charge inside an action that is never refunded, in a saga with %j', async (options, failure) => {
     const scenario = coordinator.underEveryFault({
       before,
-      run: () => assent.saga('charge').step('store.chargeInAction', { amount: 5 }).run(),
+      run: () => assent.saga('charge', options).step('store.chargeInAction', { amount: 5 }).run(),
       check: async ({ transactions: [{ status }] }) => expect((await totals()).charged).toBe(status === 'committed' ? 5 : 0),
     });
-    await expect(scenario).rejects.toThrow(
-      "2 of 14 runs failed.\n\ncoordinator.inject({ kind: 'rolled_back', contract: 'store.chargeInAction', op: 'action', forMs: 60000 });",
-    );
+    await expect(scenario).rejects.toThrow(failure);
   });
 
   it('finds an inline step that is not idempotent', async () => {

@@ -52,12 +52,12 @@ const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
 const warnings: string[] = [];
 let app: INestApplication | undefined;
 
-async function deploy(defaults: '0.8' | '0.9'): Promise<AssentClient> {
+async function deploy(): Promise<AssentClient> {
   await app?.close();
   const module = await Test.createTestingModule({
     imports: [
       TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
-      ParticipantModule.forRoot({ name: 'bank', isolationLevel: 'READ COMMITTED', coordinator, defaults }),
+      ParticipantModule.forRoot({ name: 'bank', isolationLevel: 'READ COMMITTED', coordinator }),
     ],
     providers: [Debit, Credit, Transfer],
   }).compile();
@@ -82,23 +82,20 @@ describe.each([
   ['a saga function', (assent: AssentClient) => assent.handle(Transfer).start({})],
   ['a list of steps', (assent: AssentClient) => listed(assent).run()],
 ])('%s whose credit is not answered for 36 seconds', (_, start) => {
-  it.each([
-    ['0.9', 'committed', 90],
-    ['0.8', 'aborted', 100],
-  ] as const)('under %s ends %s', async (defaults, status, sender) => {
-    const assent = await deploy(defaults);
+  it('commits', async () => {
+    const assent = await deploy();
     loseResponses();
 
     const { gid } = await start(assent);
     await coordinator.settle();
 
-    expect(await assent.get(gid)).toMatchObject({ status, mixed: false });
-    expect(await accounts()).toEqual([{ sender, receiver: 10 }]);
+    expect(await assent.get(gid)).toMatchObject({ status: 'committed', mixed: false });
+    expect(await accounts()).toEqual([{ sender: 90, receiver: 10 }]);
   });
 });
 
 it('ends mixed if the caller has chosen the deadline', async () => {
-  const assent = await deploy('0.9');
+  const assent = await deploy();
   loseResponses();
 
   const { gid } = await assent.handle(Transfer).start({}, { deadlineMs: 30_000 });
@@ -107,20 +104,21 @@ it('ends mixed if the caller has chosen the deadline', async () => {
   expect(await assent.get(gid)).toMatchObject({ status: 'aborted', mixed: true });
 });
 
-it('resumes a list that was started before its policy became patient', async () => {
-  await listed(await deploy('0.8'), 'transfer-1').run({ wait: 'final' });
+it('resumes a list that an earlier release has started without a policy', async () => {
+  const assent = await deploy();
+  const { policy: _added, ...withoutPolicy } = listed(assent, 'transfer-1').request();
+  await assent.begin(withoutPolicy);
 
-  const repeated = await listed(await deploy('0.9'), 'transfer-1').run();
+  const repeated = await listed(assent, 'transfer-1').run();
 
-  expect(repeated).toMatchObject({ resumed: true, policy: { name: 'standard' } });
+  expect(repeated).toMatchObject({ resumed: true });
 });
 
 it.each([
-  ['0.9', false, 1],
-  ['0.9', true, 0],
-  ['0.8', false, 0],
-] as const)('under %s, with the option in the call: %s, warns %i times of the credit', async (defaults, isMarked, count) => {
-  const transfer = (await deploy(defaults)).handle(Transfer);
+  [false, 1],
+  [true, 0],
+])('with the option in the call: %s, warns %i times of the credit', async (isMarked, count) => {
+  const transfer = (await deploy()).handle(Transfer);
 
   await transfer.run({ isMarked });
   await transfer.run({ isMarked });

@@ -31,7 +31,6 @@ function testCheckout(afterTry: () => unknown, options: Partial<Scenario<unknown
   return coordinator.underEveryFault({
     run: () => assent.globalTransaction('checkout', checkout),
     check: () => undefined,
-    strict: true,
     ...options,
   });
 }

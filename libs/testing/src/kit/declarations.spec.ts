@@ -17,9 +17,9 @@ const nap = async ({ again }: { readonly again?: boolean }, saga: SagaContext): 
 };
 const patient = shop.saga('patient', { policy: 'patient' }, nap);
 const hasty = shop.saga('hasty', { policy: { name: 'patient', version: 1 }, deadlineMs: 1_000 }, nap);
-const parent = shop.saga('parent', (_: object, saga) => saga.child(hasty, {}));
-const careful = shop.saga('careful', { policy: 'patient' }, (_: object, saga) => saga.child(hasty, {}, { timeoutMs: 2 * MINUTE }));
-const busy = shop.saga('busy', { policy: 'patient' }, async (_: object, saga) => {
+const parent = shop.saga('parent', { policy: 'standard' }, (_: object, saga) => saga.child(hasty, {}));
+const careful = shop.saga('careful', (_: object, saga) => saga.child(hasty, {}, { timeoutMs: 2 * MINUTE }));
+const busy = shop.saga('busy', async (_: object, saga) => {
   const send = ({ attempt, retryAfter }: InlineAttempt) => (attempt < 3 ? retryAfter('90') : attempt);
   return saga.run('mail', send, { undo: 'none' });
 });
@@ -33,7 +33,7 @@ class Ship {
 }
 
 class Checkout {
-  @Saga('shop.patient', { policy: 'patient', deadlineMs: 2 * MINUTE, strict: true })
+  @Saga('shop.patient', { policy: 'patient', deadlineMs: 2 * MINUTE })
   async run({ minutes }: { readonly minutes: number }, saga: SagaContext) {
     await saga.sleep(minutes * MINUTE);
     await saga.step(Ship, {});
@@ -61,7 +61,7 @@ describe('the declared policy and deadline', () => {
   });
 
   it('leave the request of a saga without them as it was', () => {
-    expect(Object.keys(parent.build({}).request())).toEqual(['gid', 'name', 'pattern', 'code', 'branches']);
+    expect(Object.keys(careful.build({}).request())).toEqual(['gid', 'name', 'pattern', 'code', 'branches']);
   });
 
   it('reach the coordinator and the successors', async () => {

@@ -74,7 +74,7 @@ describe('underEveryFault', () => {
     const { coordinator, assent } = await open();
     const outcomes: string[] = [];
     await coordinator.underEveryFault({
-      run: () => assent.saga('greeting').step('mail.send', {}).run({ wait: 'final' }),
+      run: () => assent.saga('greeting', { policy: 'standard' }).step('mail.send', {}).run({ wait: 'final' }),
       check: ({ result, transactions: [{ status, rejection }] }) => outcomes.push(`${result?.status} ${status} ${rejection?.code}`),
     });
     const aborted = 'aborted aborted aborted_by_request';

@@ -4,6 +4,7 @@ import timers from 'node:timers';
 import { AssentClient, type SagaContext, type SagaOptions } from '@assent/client';
 import { Engine } from '@assent/engine';
 import { createParticipant } from '@assent/participant/standalone';
+import { underRules } from '../../test/earlier-rules.js';
 import { TestCoordinator } from '../index.js';
 
 type Code = (saga: SagaContext, payload: { readonly month?: number }) => Promise<unknown>;
@@ -24,7 +25,7 @@ async function deploy(functions: Readonly<Record<string, Code>>, options: SagaOp
   stop = () => flows.stop();
 }
 
-const begin = () => assent.saga('main', { gid: 'g', key: 'ada', policy: 'patient' }).code('flows.main', {}).run(suspended);
+const begin = () => assent.saga('main', { gid: 'g', key: 'ada' }).code('flows.main', {}).run(suspended);
 const warnings = () => JSON.stringify(warn.mock.calls).replaceAll('\\', '');
 
 /** Starts the saga and returns the engine, because `TestCoordinator` has neither operator actions nor access control. */
@@ -87,13 +88,13 @@ it('waits for the version that has run it', async () => {
   expect(await assent.get('g')).toMatchObject({ result: 'new' });
 });
 
-it.each<[SagaOptions, string]>([
-  [{}, 'number'],
-  [{ decimals: 'strings' }, 'string'],
-  [{ rules: 1 }, 'string'],
-])('declared with %j, receives a long decimal as a %s', async (options, result) => {
+it.each<[SagaOptions, 1 | 2, string]>([
+  [{ decimals: 'numbers' }, 2, 'number'],
+  [{ decimals: 'strings' }, 2, 'string'],
+  [{}, 1, 'string'],
+])('declared with %j, and under the rules %i, receives a long decimal as a %s', async (options, rules, result) => {
   await deploy({ main: async (saga) => typeof ((await saga.signal('price')) as { net: unknown }).net }, options);
-  const engine = await beginOnEngine();
+  const engine = await underRules(rules, beginOnEngine);
   const signal = { id: 'price', name: 'price', payload: '{"net":33.333333333333333333}', by: 'bank' };
   await Promise.all([engine.signal('g', signal), coordinator.advance(1_000)]);
   expect(await assent.get('g')).toMatchObject({ result });
@@ -142,8 +143,8 @@ it.each([1, 2] as const)('is parked at its limit under rules %i, and a patch res
       }
       return 'ended';
     };
-  await deploy({ main: billing(false) }, { rules });
-  const engine = await beginOnEngine();
+  await deploy({ main: billing(false) });
+  const engine = await underRules(rules, beginOnEngine);
   await expect(coordinator.settle()).rejects.toThrow('at most 200');
   await deploy({ main: billing(true) });
   const retry = {

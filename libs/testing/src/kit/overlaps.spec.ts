@@ -41,7 +41,7 @@ it('needs "state" or "check" for "meanwhile", and "meanwhile" for "state"', asyn
 });
 
 it('still runs a scenario that has a helper with the name "state"', async () => {
-  const report = await overlap({ run: correct.run, check: () => undefined, strict: true } as never);
+  const report = await overlap({ run: correct.run, check: () => undefined } as never);
   expect(report).not.toHaveProperty('ignored');
   expectWarning('"state" has no effect');
 });
@@ -64,13 +64,13 @@ it('lets "check" judge the overlaps if there is no "state"', async () => {
 });
 
 it('warns if "meanwhile" throws in every gap', async () => {
-  const { warnings } = await withoutState({ ...correct, meanwhile: () => change('stock', -9), check: () => undefined });
+  const { warnings } = await withoutState({ ...correct, meanwhile: () => change('stock', -9), check: () => undefined, strict: false });
   expect(warnings).toEqual([expect.stringContaining('has thrown in every gap')]);
 });
 
 it('warns if a request crashes on the data of half a saga', async () => {
   const meanwhile = () => data.stock === 5 || data.rows[0]!.count;
-  const { warnings } = await overlap({ run: listed({ take: 1, insert: 1 }), meanwhile });
+  const { warnings } = await overlap({ run: listed({ take: 1, insert: 1 }), meanwhile, strict: false });
   expect(warnings).toEqual([expect.stringContaining('"meanwhile" crashes only during an overlap')]);
 });
 

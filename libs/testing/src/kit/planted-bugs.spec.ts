@@ -119,7 +119,6 @@ it.each<[string, Case, RegExp]>([
     /"rate" fails with TypeError/,
   ],
   ['a restart that starts nothing', { restart: () => undefined }, /"restart" has failed: It must start a new application/],
-  ['a warning in a strict scenario', { strict: true, ...inOrder(take, charge, mail) }, /strict scenario has warnings/],
   ['an unknown kind of fault', { without: ['aborts' as FaultKind] }, /underEveryFault: without/],
 ])('fails for %s', async (_bug, given, message) => {
   await expect(underEveryFault(given)).rejects.toThrow(message);
@@ -174,8 +173,9 @@ it.each<[string, Case, RegExp]>([
     inOrder(take, () => Date.now(), charge),
     /reads the clock outside saga.value.*\n.*planted-bugs/,
   ],
-])('only warns about %s', async (_what, given, message) => {
-  const { warnings } = await underEveryFault(given);
+])('fails for %s, unless strict: false makes it a warning', async (_what, given, message) => {
+  await expect(underEveryFault(given)).rejects.toThrow(message);
+  const { warnings } = await underEveryFault({ ...given, strict: false });
   expect(warnings).toEqual([expect.stringMatching(message)]);
   expect(warned).toHaveBeenCalledWith(warnings[0], 'AssentTestWarning');
 });
@@ -210,8 +210,9 @@ it('lists the handlers that never ran, including a compensation that only the ba
   expect(warned).toHaveBeenLastCalledWith('These handlers never ran in the scenario: kiosk.take compensate.', 'AssentTestWarning');
 });
 
-it('passes a check that expects one of two competing orders to commit', async () => {
+it('only warns about a check that expects one of two competing orders to commit', async () => {
   const { warnings } = await underEveryFault({
+    strict: false,
     ...inOrder(take, (saga) => saga.sleep(60_000), charge),
     async take({ manager }) {
       const [{ sold }] = await manager.query<[{ sold: number }]>('SELECT sold FROM books');

@@ -45,22 +45,18 @@ describe('a step with a generated id', () => {
     expect(printed()).toEqual([]);
   });
 
-  it('only prints the warning about a simple fake, which fails a strict scenario with a fixed id', async () => {
-    const strict = { strict: true, without: [] };
-    await testPayment((saga, id) => saga.run(id, charge, { undo }), strict);
-    expect(printed()).toEqual([expect.stringContaining('arrives after its compensation')]);
-    const fixed = testPayment((saga) => saga.run('pay', charge, { undo }), strict);
-    await expect(fixed).rejects.toThrow('The strict scenario has warnings');
+  it('fails for a warning, as one with a fixed id does', async () => {
+    const report = testPayment((saga, id) => saga.run(id, charge, { undo }), { without: [] });
+    await expect(report).rejects.toThrow('arrives after its compensation');
   });
 
   it('fails if its compensation refunds nothing', async () => {
-    const report = testPayment((saga, id) => saga.run(id, charge, { undo: async () => undefined }), { strict: true });
+    const report = testPayment((saga, id) => saga.run(id, charge, { undo: async () => undefined }));
     await expect(report).rejects.toThrow('runs failed');
   });
 
-  it('gets only a warning if it comes last and has no compensation', async () => {
-    const { warnings } = await testPayment((saga, id) => saga.run(id, charge, { undo: 'none' }));
-    expect(warnings).toEqual([expect.stringContaining('has no compensation')]);
+  it('fails if it comes last and has no compensation', async () => {
+    await expect(testPayment((saga, id) => saga.run(id, charge, { undo: 'none' }))).rejects.toThrow('has no compensation');
   });
 });
 
@@ -70,7 +66,7 @@ it('prints the calls that only the first run has reached', async () => {
     if ((await saga.run('take', () => stock--, { undo: 'none' })) < 1) throw new BusinessRejection('SOLD_OUT', 'No');
     await saga.run('pay', charge, { pivot: true });
   };
-  await testPayment(pay, { strict: true });
+  await testPayment(pay);
   expect(printed()).toEqual([expect.stringContaining('did not reach these calls: flows.main run.')]);
 });
 
@@ -94,13 +90,13 @@ describe('a fake that charges again for a key that it has refunded', () => {
   const refund = unreliable(async (id: string) => refunds.has(id) || (refunds.add(id) && charges.delete(id)));
   const pay = (saga: SagaContext) => saga.run('pay', charge, { undo: refund });
 
-  it('gets only a warning', async () => {
-    const { warnings } = await testPayment(pay, { without: [] });
+  it('gets only a warning with strict: false', async () => {
+    const { warnings } = await testPayment(pay, { without: [], strict: false });
     expect(warnings.join()).toContain('if an action arrives after its compensation');
   });
 
   it('passes a strict scenario without late actions', async () => {
-    await testPayment(pay, { without: ['late'], strict: true });
+    await testPayment(pay, { without: ['late'] });
     expect(printed()).toEqual([]);
   });
 
@@ -129,12 +125,20 @@ describe('a request that never succeeds', () => {
   const order = listed({ take: 1 });
 
   it('gets a warning if it always misses its deadline', async () => {
-    const { warnings } = await overlap({ run: order, meanwhile: code((saga) => saga.sleep(60_000)) });
+    const { warnings } = await overlap({
+      run: order,
+      meanwhile: code((saga) => saga.sleep(60_000), { policy: 'standard' }),
+      strict: false,
+    });
     expect(warnings).toEqual([expect.stringContaining('"meanwhile" always aborts')]);
   });
 
   it('gets a warning if it crashes after its commit', async () => {
-    const { warnings } = await overlap({ run: () => order().then(() => Promise.reject(new TypeError('No body'))), meanwhile: order });
+    const { warnings } = await overlap({
+      run: () => order().then(() => Promise.reject(new TypeError('No body'))),
+      meanwhile: order,
+      strict: false,
+    });
     expect(warnings).toEqual([expect.stringContaining('"run" crashes even alone')]);
   });
 
@@ -152,7 +156,7 @@ describe('a request that leaves the state as it is', () => {
     ['meanwhile', { run: restoring, meanwhile: listed({ decline: 1 }) }],
     ['run', { run: listed({ decline: 1 }), meanwhile: restoring }],
   ])('is printed (%s, %#)', async (side, program) => {
-    await overlap({ ...program, strict: true });
+    await overlap({ ...program });
     expect(printed()).toEqual([expect.stringMatching(`never changed "state".*: "${side}"\\.$`)]);
   });
 
@@ -173,6 +177,6 @@ it.each([
   ['"check" has returned false', { check: () => false }],
   ['"meanWhile" has no effect', { meanWhile: () => undefined }],
 ])('prints that %s, and passes even if it is strict', async (text, slip) => {
-  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), { ...slip, strict: true });
+  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), { ...slip });
   expect(printed()).toEqual([expect.stringContaining(text)]);
 });

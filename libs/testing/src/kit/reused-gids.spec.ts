@@ -20,6 +20,7 @@ const overlap = (gid: string, without: readonly FaultKind[]) =>
     meanwhile: () => order(),
     state: () => kiosk.books(),
     without,
+    strict: false,
   });
 
 it('fails if an earlier run has compensated a step with the same gid', async () => {

@@ -86,5 +86,5 @@ it.each<[string, () => unknown]>([
   ['"state" is the same whether or not the requests run', () => []],
   ['The number state.sold differs between identical runs', () => ({ stock: data.stock, sold: counter++ })],
 ])('warns with: %s', async (text, state) => {
-  expect((await correct(state)).warnings).toEqual([expect.stringContaining(text)]);
+  expect((await overlap({ run: listed({ take: 2 }), meanwhile, state, strict: false })).warnings).toEqual([expect.stringContaining(text)]);
 });

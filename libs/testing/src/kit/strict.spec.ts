@@ -1,4 +1,4 @@
-/** How the test kits treat a saga function that earns a warning, with and without `strict`. */
+/** How the test kits treat a saga function that earns a warning, with and without `strict: false`. */
 import { createParticipant, type SagaContext, type SagaOptions } from 'assent/participant/standalone';
 import { playSaga, TestCoordinator } from '../index.js';
 
@@ -15,9 +15,9 @@ let stop: (() => Promise<void>) | undefined;
 const careless = async (saga: SagaContext) => [await saga.step('shop.take', {}), await saga.step(ship, {})];
 const correct = async (saga: SagaContext) => [await saga.step('shop.take', {}), await saga.step(ship, {}, { pivot: true })];
 
-async function deploy(code: (saga: SagaContext) => Promise<unknown>, ofParticipant: SagaOptions = {}, ofSaga: SagaOptions = {}) {
+async function deploy(code: (saga: SagaContext) => Promise<unknown>, ofSaga: SagaOptions = {}) {
   await stop?.();
-  const flows = createParticipant({ name: 'flows', coordinator, logger: { info: done, warn, error: warn }, ...ofParticipant });
+  const flows = createParticipant({ name: 'flows', coordinator, logger: { info: done, warn, error: warn } });
   const order = flows.saga('order', ofSaga, (_: object, saga) => code(saga));
   const parent = flows.saga('parent', (_: object, saga) => saga.child(order, {}, { compensate: 'none' }));
   stop = () => flows.stop();
@@ -34,30 +34,25 @@ afterEach(async () => {
 });
 afterAll(() => stop?.());
 
-describe.each<[string, SagaOptions, SagaOptions]>([
-  ['participant', { strict: true }, {}],
-  ['saga', { strict: false }, { strict: true }],
-])('a strict %s', (_what, ofParticipant, ofSaga) => {
-  it('fails playSaga and TestCoordinator at once', async () => {
-    const { order } = await deploy(careless, ofParticipant, ofSaga);
-    await expect(playSaga(order, {}, stubs)).rejects.toThrow(DOUBT);
-    const startedAt = coordinator.now;
-    await expect(order.run({})).rejects.toThrow(DOUBT);
-    expect([coordinator.now, coordinator.callNames.includes('shop.ship action')]).toEqual([startedAt, false]);
-  });
+it('fails playSaga and TestCoordinator at once', async () => {
+  const { order } = await deploy(careless);
+  await expect(playSaga(order, {}, stubs)).rejects.toThrow(DOUBT);
+  const startedAt = coordinator.now;
+  await expect(order.run({})).rejects.toThrow(DOUBT);
+  expect([coordinator.now, coordinator.callNames.includes('shop.ship action')]).toEqual([startedAt, false]);
 });
 
 it('fails a scenario with the text of the warning, and no advice about determinism', async () => {
-  const { order } = await deploy(careless, { strict: true });
+  const { order } = await deploy(careless);
   const message = await coordinator.underEveryFault({ run: () => order.start({}), check: done }).catch(String);
   expect(message).toMatch(DOUBT);
   expect(message).not.toContain('saga.value');
 });
 
 it('only logs the warning if the saga opts out, even in a strict scenario', async () => {
-  const { order } = await deploy(careless, { strict: true }, { strict: false });
+  const { order } = await deploy(careless, { strict: false });
   jest.spyOn(process, 'emitWarning').mockImplementation();
-  expect((await coordinator.underEveryFault({ run: () => order.start({}), check: done, strict: true })).warnings).toEqual([]);
+  expect((await coordinator.underEveryFault({ run: () => order.start({}), check: done })).warnings).toEqual([]);
   expect(logged()).toContain('is declared as a pivot');
   expect((await playSaga(order, {}, stubs)).status).toBe('committed');
 });
@@ -65,14 +60,16 @@ it('only logs the warning if the saga opts out, even in a strict scenario', asyn
 it('passes the option strict of playSaga on to the children', async () => {
   const children = { 'flows.order': (_: object, saga: SagaContext) => careless(saga) };
   const code = (_: object, saga: SagaContext) => saga.child('flows.order', {});
-  await expect(playSaga(code, {}, stubs, { strict: true, children })).rejects.toThrow(DOUBT);
+  jest.spyOn(process, 'emitWarning').mockImplementation();
+  await expect(playSaga(code, {}, stubs, { children })).rejects.toThrow(DOUBT);
+  expect((await playSaga(code, {}, stubs, { strict: false, children })).status).toBe('committed');
 });
 
 it.each(['order', 'parent'] as const)('parks the %s without a refund, and commits it after a deployment and retry', async (name) => {
-  const { gid } = await (await deploy(careless, { strict: true }))[name].start({}, { deadlineMs: 3 * HOUR });
+  const { gid } = await (await deploy(careless))[name].start({}, { deadlineMs: 3 * HOUR });
   await expect(coordinator.advance(HOUR)).rejects.toThrow(DOUBT);
   await expect(coordinator.settle(HOUR)).rejects.toThrow(/is parked.*strict_refusal/);
-  const repaired = await deploy(correct, { strict: true });
+  const repaired = await deploy(correct);
   await coordinator.retry(gid);
   await coordinator.settle();
   expect((await repaired[name].get(gid))?.status).toBe('committed');
@@ -80,11 +77,11 @@ it.each(['order', 'parent'] as const)('parks the %s without a refund, and commit
 });
 
 it('retries everything without a gid, and refuses an unknown one', async () => {
-  const { order } = await deploy(careless, { strict: true });
+  const { order } = await deploy(careless);
   await order.start({});
   await expect(coordinator.settle()).rejects.toThrow(DOUBT);
   await coordinator.advance(HOUR);
-  await deploy(careless);
+  await deploy(careless, { strict: false });
   await coordinator.retry();
   await coordinator.settle();
   await expect(coordinator.retry('typo')).rejects.toThrow('There is no transaction typo');
@@ -92,14 +89,14 @@ it('retries everything without a gid, and refuses an unknown one', async () => {
 
 describe('a step that is declared as a pivot needs no option', () => {
   it('after the pivot', async () => {
-    const { order } = await deploy(async (saga) => [await correct(saga), await saga.step(ship, {})], { strict: true });
+    const { order } = await deploy(async (saga) => [await correct(saga), await saga.step(ship, {})]);
     expect((await order.run({})).status).toBe('committed');
   });
 
   it('in a saga that has already run it', async () => {
     const code = async (saga: SagaContext) => [await careless(saga), await saga.sleep(1_000)];
-    const { gid } = await (await deploy(code)).order.run({}, { wait: 'suspended' });
-    expect((await (await deploy(code, { strict: true })).order.wait(gid)).status).toBe('committed');
+    const { gid } = await (await deploy(code, { strict: false })).order.run({}, { wait: 'suspended' });
+    expect((await (await deploy(code)).order.wait(gid)).status).toBe('committed');
   });
 });
 

@@ -26,7 +26,7 @@ it('is taken by every kind of start', async () => {
     (await assent.globalTransaction('global', async () => 1, { tags })).transaction,
   ];
   expect(started.map((transaction) => transaction.tags)).toEqual(started.map(() => tags));
-  expect(warnings).toEqual([]);
+  expect(warnings).toEqual([expect.stringContaining('has no database that Assent can see')]);
 });
 
 it('is no part of what a repeat must have in common with its start', async () => {
@@ -98,7 +98,10 @@ it('is left out of a request if it is empty, because older coordinators refuse t
 
 describe('on @GlobalTransaction', () => {
   const shared: GlobalTransactionOptions = { tags };
-  const derived: GlobalTransactionMethodOptions = { tags: (customer: { id: string }) => [`customer:${customer.id}`] };
+  const derived: GlobalTransactionMethodOptions = {
+    idempotencyKey: false,
+    tags: (customer: { id: string }) => [`customer:${customer.id}`],
+  };
   const joined = jest.fn(() => ['inner']);
 
   class Shop {
@@ -109,18 +112,18 @@ describe('on @GlobalTransaction', () => {
       return this.inner();
     }
 
-    @GlobalTransaction({ tags: joined })
+    @GlobalTransaction({ idempotencyKey: false, tags: joined })
     async inner() {
       return this.client.current().gid;
     }
 
-    @GlobalTransaction({ ...shared })
+    @GlobalTransaction({ ...shared, idempotencyKey: false })
     async fixed() {
       return this.inner();
     }
 
     // @ts-expect-error The compiler refuses an async function.
-    @GlobalTransaction({ tags: () => Promise.reject(new Error('too late')) })
+    @GlobalTransaction({ idempotencyKey: false, tags: () => Promise.reject(new Error('too late')) })
     async late() {
       return this.inner();
     }

@@ -48,7 +48,7 @@ class Reserve {
 
 @Injectable()
 class Checkout {
-  @Saga('shop.checkout', { policy: 'patient', strict: true })
+  @Saga('shop.checkout')
   async run(_order: object, saga: SagaContext) {
     const { held } = await saga.try(Reserve, { quantity: 2 }, { attempts: 5 });
     return held satisfies number;

@@ -16,8 +16,7 @@ type Code = (saga: SagaContext) => Promise<unknown>;
 const DAY = 86_400_000;
 const done = () => undefined;
 const asFunction = (code: Code) => (_payload: object, saga: SagaContext) => code(saga);
-const play = (code: Code, options: SagaOptions = {}) =>
-  playSaga(asFunction(code), {}, { 'shop.op': done }, { policy: 'patient', ...options });
+const play = (code: Code, options: SagaOptions = {}) => playSaga(asFunction(code), {}, { 'shop.op': done }, options);
 const call = { gid: 'g1', begunAtMs: 0, remainingMs: 20_000 };
 
 /** Returns a function that runs `before` once, and `after` from then on. */
@@ -114,7 +113,11 @@ describe('a failed value', () => {
     ['throws another class', throwing(new Timeout('slow'))],
     ['throws another message', throwing(new NotFound('again'))],
   ])('has the same error in a replay in which the callback %s', async (_what, again) => {
-    expect((await play(priced(changing(throwing(new NotFound('nobody')), again)))).result).toEqual([true, false, 'nobody']);
+    expect((await play(priced(changing(throwing(new NotFound('nobody')), again)), { strict: false })).result).toEqual([
+      true,
+      false,
+      'nobody',
+    ]);
     expect(Object.hasOwn(Error, Symbol.hasInstance)).toBe(false);
   });
 
@@ -122,7 +125,7 @@ describe('a failed value', () => {
     const read = changing<undefined, unknown>(throwing(new NotFound('nobody')), done);
     const others = [new NotFound(), new Timeout(), { name: 'NotFound' }, undefined];
     const code: Code = (saga) => priced(read)(saga).then(() => others.map((other) => other instanceof NotFound));
-    expect((await play(code)).result).toEqual([true, false, false, false]);
+    expect((await play(code, { strict: false })).result).toEqual([true, false, false, false]);
   });
 
   it('is not read again if its class is listed', async () => {
@@ -147,14 +150,14 @@ it('numbers repeated ids of values', async () => {
   expect((await play(code)).result).toEqual([1, 2, 3]);
 });
 
-it.each<[SagaOptions, string, number]>([
-  [{}, 'number', 1],
-  [{ decimals: 'strings' }, 'string', 0],
-  [{ rules: 1 }, 'string', 0],
-])('with %j, passes a long decimal as a %s and a long integer as a string', async (options, type, warnings) => {
+it.each<[SagaOptions, string, string, number]>([
+  [{ strict: false }, '"maxRules":2', 'number', 1],
+  [{ decimals: 'strings' }, '"maxRules":2', 'string', 0],
+  [{}, '"maxRules":2,"input":{"kind":"unchanged"}', 'string', 0],
+])('with %j and %s, passes a long decimal as a %s and a long integer as a string', async (options, members, type, warnings) => {
   const warn = jest.fn();
   const code = (payload: object) => Object.values(payload).map((value) => typeof value);
-  const body = '{"payload":{"net":33.333333333333333333,"id":9007199254740993},"steps":{},"journal":[],"maxRules":2}';
+  const body = `{"payload":{"net":33.333333333333333333,"id":9007199254740993},"steps":{},"journal":[],${members}}`;
   for (const gid of ['g1', 'g2'])
     expect(JSON.parse((await answerNext(code, body, { ...call, ...options, gid, warn })).body)).toMatchObject({
       end: { result: [type, 'string'] },

@@ -1,6 +1,7 @@
 /** Situations in which users of other workflow engines have reported lost signals, stuck runs or repeated steps. */
 import { BusinessRejection, type SagaContext } from '@assent/client';
 import { captureWarnings } from '../../../../test/support/warnings.js';
+import { underRules } from '../../test/earlier-rules.js';
 import { type PlayOptions, playSaga, refuses, replaySaga } from '../index.js';
 
 captureWarnings('has run after it lost a Promise.race', 'was dropped at the return');
@@ -13,7 +14,7 @@ const idsOf = ({ steps }: { readonly steps: readonly { readonly id: string }[] }
 const asFunction = (code: Code) => (_payload: object, saga: SagaContext) => code(saga);
 
 function play(code: Code, options: PlayOptions = {}) {
-  return playSaga(asFunction(code), {}, { 'shop.op': done, 'shop.refuse': refuses('NO') }, { policy: 'patient', ...options });
+  return playSaga(asFunction(code), {}, { 'shop.op': done, 'shop.refuse': refuses('NO') }, options);
 }
 
 describe('signals', () => {
@@ -85,8 +86,8 @@ describe('signals', () => {
 
     it('go to a new wait, but stay unread under the earlier rules', async () => {
       const code = afterRace((saga) => saga.signal('cancel', { timeoutMs: 10 }));
-      expect(await play(code, options)).toMatchObject({ result: { by: 'ada' }, unreadSignals: [] });
-      expect(await play(code, { ...options, rules: 1 })).toMatchObject({ status: 'committed', unreadSignals: ['cancel'] });
+      expect(await play(code, { ...options, strict: false })).toMatchObject({ result: { by: 'ada' }, unreadSignals: [] });
+      expect(await underRules(1, () => play(code, options))).toMatchObject({ status: 'committed', unreadSignals: ['cancel'] });
     });
 
     it('are unread if the function returns in the first call that contains them', async () => {
@@ -138,7 +139,7 @@ describe('races and pivots', () => {
       const pause = async () => saga.sleep(5_000);
       void pause().then(() => step(saga, 'remind'));
     };
-    expect(idsOf(await play(code, { rules: 1 }))).toEqual(['remind']);
+    expect(idsOf(await underRules(1, () => play(code)))).toEqual(['remind']);
     expect(idsOf(await play(code))).toEqual([]);
   });
 
@@ -219,6 +220,6 @@ describe('patches', () => {
   });
 
   it('allows adjacent patches to be removed once no older saga is left, under the earlier rules', async () => {
-    await expect(replaySaga(asFunction(after), (await play(patched, { rules: 1 })).history)).resolves.toBeUndefined();
+    await expect(replaySaga(asFunction(after), (await underRules(1, () => play(patched))).history)).resolves.toBeUndefined();
   });
 });

@@ -19,8 +19,8 @@ describe.each([
 ])('a function that reads %s', (source, read) => {
   const send = (saga: SagaContext, value: number) => saga.run('send', () => value + read(), { undo: 'none' });
 
-  it('for an inline step gets a warning, and still passes with strict', async () => {
-    expect((await play((saga) => send(saga, read()), { strict: true })).status).toBe('committed');
+  it('for an inline step gets a warning, and still passes', async () => {
+    expect((await play((saga) => send(saga, read()))).status).toBe('committed');
     expect(warnings).toEqual([expect.stringContaining(`reads ${source} outside saga.value`)]);
   });
 

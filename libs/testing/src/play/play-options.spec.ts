@@ -16,7 +16,7 @@ describe('the virtual clock of playSaga', () => {
       await saga.sleep(new Date(saga.begunAt.getTime() + 300 * DAY));
       return Math.round(((await saga.value('now', Date.now)) - saga.begunAt.getTime()) / DAY);
     };
-    expect(await playSaga(code, {}, {}, { policy: 'patient' })).toMatchObject({ result: 300, sleptMs: 300 * DAY });
+    expect(await playSaga(code, {}, {})).toMatchObject({ result: 300, sleptMs: 300 * DAY });
     expect(Date).toBe(original);
   });
 
@@ -37,13 +37,6 @@ describe('the virtual clock of playSaga', () => {
     } finally {
       jest.useRealTimers();
     }
-  });
-
-  it('warns of a saga that would miss the default deadline', async () => {
-    const warn = jest.spyOn(process, 'emitWarning').mockImplementation();
-    await playSaga((_: object, saga: SagaContext) => saga.sleep(60_000), {}, {});
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('deadlineMs'));
-    warn.mockRestore();
   });
 
   it('says why a saga would never end', async () => {

@@ -1,6 +1,7 @@
 /** A race does not stop a step. These tables list the idioms that abandon a step, and the correct ones that must not be mistaken for them. */
 import type { SagaContext } from '@assent/client';
 import { captureWarnings } from '../../../../test/support/warnings.js';
+import { underRules } from '../../test/earlier-rules.js';
 import { playSaga } from '../index.js';
 
 captureWarnings('lost a race against a sleep or a signal', 'was dropped at the return');
@@ -13,12 +14,11 @@ const job = (saga: SagaContext, n: number) => saga.step('shop.job', { n }, { id:
 const jobs = [1, 2, 3, 4, 5];
 
 /** The charge takes ten seconds, and the signal `cancel` arrives after two. */
-function play(code: Code, rules: 1 | 2 = 2) {
+function play(code: Code) {
   const takesMs = { 'pay.charge': 10_000, job1: 900, job2: 100, job3: 500, job4: 50, job5: 300 };
   const fakes = { 'pay.charge': done, 'shop.job': done, 'mail.send': done };
   return playSaga((_payload: object, saga: SagaContext) => code(saga), {}, fakes, {
     policy: 'patient',
-    rules,
     takesMs,
     signals: [{ name: 'cancel', afterMs: 2_000 }],
   });
@@ -203,7 +203,7 @@ it.each<[string, (saga: SagaContext, remind: () => Promise<void>) => void]>([
       await saga.step('mail.send', {});
     });
   expect(await play(code)).toMatchObject({ status: 'committed', steps: [], sleptMs: 0 });
-  expect((await play(code, 1)).steps.map(({ id }) => id)).toEqual(['mail.send']);
+  expect((await underRules(1, () => play(code))).steps.map(({ id }) => id)).toEqual(['mail.send']);
 });
 
 it('drops a sleep that has lost a race, even while a listener for a signal is running', async () => {

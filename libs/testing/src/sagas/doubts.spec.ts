@@ -1,11 +1,10 @@
 /** The warnings about successors, retries, values and callbacks, what `strict` makes of them, and the programs that need none. */
 import { BusinessRejection, type SagaContext } from '@assent/client';
 import { z } from 'zod';
-import { type Code, DAY, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga-stage.js';
+import { type Code, DAY, lenient, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga-stage.js';
 
 const stage = SagaStage.forEachTest();
 const { coordinator, effects, failing, warnings } = stage;
-const strict = { strict: true };
 const run = (...start: Parameters<SagaStage['start']>) => stage.start(...start).then(() => stage.end());
 
 describe('the payload of a successor', () => {
@@ -18,20 +17,20 @@ describe('the payload of a successor', () => {
     };
   const inCents = z.object({ price: z.number().transform((euros) => euros * 100), month });
 
-  it('is transformed again, with a warning', async () => {
+  it('is transformed again with strict: false, which logs a warning', async () => {
     await run(
       billing((payload) => payload),
-      { payload: inCents },
+      { payload: inCents, strict: false },
       { price: 9 },
     );
     expect([effects, warnings]).toEqual([['+900', '+90000'], onlyWarning('changes "price"')]);
   });
 
-  it('is refused by strict until the transform is gone', async () => {
+  it('is refused until the transform is gone', async () => {
     await expect(
       run(
         billing((payload) => payload),
-        { payload: inCents, strict: true },
+        { payload: inCents },
         { price: 9 },
       ),
     ).rejects.toThrow('Move the transform');
@@ -47,13 +46,13 @@ describe('the payload of a successor', () => {
     ['removes "prize"', { prize: 5 }],
     ['rejects the payload', { price: 'five' }],
     ['changes "tags"', { tags: ['a'] }],
-  ])('is refused by strict if the schema %s', async (text, next) => {
+  ])('is refused if the schema %s', async (text, next) => {
     const tags = z.array(z.string()).transform((given) => [...given, 'billed']);
     const payload = z.object({ price: z.number().default(9), month, tags: tags.optional() });
     await expect(
       run(
         billing(() => next),
-        { payload, strict: true },
+        { payload },
       ),
     ).rejects.toThrow(text);
     expect(effects).toEqual(['+9']);
@@ -66,11 +65,38 @@ describe('the payload of a successor', () => {
       const optional = z.object({ since: z.coerce.date(), seats, id: z.coerce.bigint() }).partial();
       await run(
         billing(() => next),
-        { payload: optional.extend({ price: z.number().default(9), month }), strict: true },
+        { payload: optional.extend({ price: z.number().default(9), month }) },
       );
       expect([effects, warnings]).toEqual([['+9', '+9'], []]);
     },
   );
+
+  const renewal =
+    (until: unknown): Code<{ until?: unknown }> =>
+    async (saga, payload) =>
+      payload.until === undefined ? saga.continueWith({ until }) : typeof payload.until;
+
+  it('must not contain a Date, until a deployment converts it', async () => {
+    await expect(run(renewal(new Date(0)))).rejects.toThrow('the payload of saga.continueWith contains a Date');
+    await stage.repair(renewal(0));
+    expect((await stage.end()).result).toBe('number');
+  });
+
+  it.each([
+    ['a number', 5, {}, 'number', []],
+    ['a string', '1970-01-01', {}, 'string', []],
+    ['a Date that the schema restores', new Date(0), { payload: z.object({ until: z.coerce.date().optional() }) }, 'object', []],
+    ['a Date with strict: false', new Date(0), lenient, 'string', onlyWarning('contains a Date')],
+  ])('may contain %s', async (_what, until, options, type, logged) => {
+    expect((await run(renewal(until), options)).result).toBe(type);
+    expect(warnings).toEqual(logged);
+  });
+
+  it('is not judged if its arm has lost the race', async () => {
+    const renew = (scope: SagaContext) => scope.continueWith({ until: new Date(0) }).then((next) => scope.sleep(DAY).then(() => next));
+    const code: Code = (saga) => saga.race({ renew, stop: (scope) => scope.sleep(MINUTE) }).then(({ key }) => ({ key }));
+    expect((await run(code)).result).toEqual({ key: 'stop' });
+  });
 
   const account =
     (beforeHandOver: (handling: Promise<unknown> | undefined) => unknown): Code<{ total?: number }> =>
@@ -87,10 +113,7 @@ describe('the payload of a successor', () => {
 
   it('must not miss what a handler does after its step', async () => {
     failing.add('+book');
-    await stage.start(
-      account(() => undefined),
-      strict,
-    );
+    await stage.start(account(() => undefined));
     await stage.signal('deposit', {}, 2 * MINUTE);
     failing.clear();
     await expect(stage.end()).rejects.toThrow('still awaiting "shop.do"');
@@ -103,7 +126,7 @@ describe('the payload of a successor', () => {
       void step(saga, 'mail');
       return isLast ? {} : saga.continueWith({ isLast: true });
     };
-    expect([(await run(code, strict)).status, warnings]).toEqual(['committed', []]);
+    expect([(await run(code)).status, warnings]).toEqual(['committed', []]);
   });
 });
 
@@ -125,39 +148,31 @@ describe('a step after a failed one', () => {
     await coordinator.advance(MINUTE);
   }
 
-  it('warns if the compensation of the first can undo it', async () => {
-    await failFirst(booking((saga) => step(saga, 'seat')));
+  it('only warns with strict: false if the compensation of the first can undo it', async () => {
+    await failFirst(
+      booking((saga) => step(saga, 'seat')),
+      lenient,
+    );
     failing.clear();
     await stage.end();
     expect([effects, warnings]).toEqual([['+seat', '-seat'], onlyWarning('repeats the failed step "shop.do"')]);
   });
 
-  it('is stopped by strict, and repaired by awaiting saga.undo', async () => {
-    await expect(
-      failFirst(
-        booking((saga) => step(saga, 'seat')),
-        strict,
-      ),
-    ).rejects.toThrow('"attempts"');
+  it('is stopped, and repaired by awaiting saga.undo', async () => {
+    await expect(failFirst(booking((saga) => step(saga, 'seat')))).rejects.toThrow('"attempts"');
     await stage.repair(booking((saga, first) => saga.undo(first).then(() => step(saga, 'seat'))));
     failing.clear();
     expect([(await stage.end()).status, effects]).toEqual(['committed', ['-seat', '+seat']]);
   });
 
   it('falls back at once while the first service is down', async () => {
-    await failFirst(
-      booking((saga) => step(saga, 'standing room')),
-      strict,
-    );
+    await failFirst(booking((saga) => step(saga, 'standing room')));
     expect([effects, warnings]).toEqual([['+standing room'], []]);
   });
 
   it('may repeat a step that has no compensation', async () => {
     const none = { compensate: 'none' };
-    await failFirst(
-      booking((saga) => step(saga, 'seat', none), none),
-      strict,
-    );
+    await failFirst(booking((saga) => step(saga, 'seat', none), none));
     expect([effects, warnings]).toEqual([['+seat'], []]);
   });
 
@@ -165,7 +180,7 @@ describe('a step after a failed one', () => {
     const charge = jest.fn().mockRejectedValueOnce(new Error('down')).mockResolvedValue(1);
     const options = { attempts: 1, undo: () => undefined };
     const code: Code = (saga) => saga.run('first', charge, options).catch(() => saga.run('second', charge, options));
-    expect((await run(code, strict)).status).toBe('committed');
+    expect((await run(code)).status).toBe('committed');
   });
 });
 
@@ -178,8 +193,8 @@ describe('a value', () => {
       await step(saga, 'greet');
     };
 
-  it('is not recorded with an unlisted error under strict', async () => {
-    await expect(run(lookup(new NotFound()), strict)).rejects.toThrow('"errors: [NotFound]"');
+  it('is not recorded with an unlisted error', async () => {
+    await expect(run(lookup(new NotFound()))).rejects.toThrow('"errors: [NotFound]"');
     expect(effects).toEqual([]);
     await stage.repair(lookup(new NotFound(), [NotFound]));
     expect([(await stage.end()).status, effects]).toEqual(['committed', ['+greet']]);
@@ -188,16 +203,16 @@ describe('a value', () => {
   it.each<[string, (saga: SagaContext, price: number) => unknown]>([
     ['result', (_saga, price) => ({ price })],
     ['successor', (saga, price) => saga.continueWith({ price })],
-  ])('does not decide the %s with an unlisted error under strict', async (_end, end) => {
+  ])('does not decide the %s with an unlisted error', async (_end, end) => {
     const code: Code = async (saga) => end(saga, await saga.value('price', () => Promise.reject(new NotFound())).catch(() => 0));
-    await expect(run(code, strict)).rejects.toThrow('"errors: [NotFound]"');
+    await expect(run(code)).rejects.toThrow('"errors: [NotFound]"');
   });
 
   it.each([
     ['a rejection', lookup(new BusinessRejection('UNKNOWN', 'No such customer'))],
     ['any error if Error is listed', lookup(new Error(), [Error])],
   ])('may fail with %s', async (_error, code) => {
-    expect([(await run(code, strict)).status, warnings]).toEqual(['committed', []]);
+    expect([(await run(code)).status, warnings]).toEqual(['committed', []]);
   });
 
   it.each([
@@ -212,7 +227,7 @@ describe('a value', () => {
       const error: unknown = await saga.value('price', read).catch((thrown: unknown) => thrown);
       await step(saga, 'charge');
       return { ...(error as object) };
-    });
+    }, lenient);
     expect(result).toEqual({ name: 'Error', [field]: 404 });
   });
 
@@ -220,27 +235,27 @@ describe('a value', () => {
     ['a Date, which the function receives as a string', { coupon: [{ expiresAt: new Date(0) }] }],
     ['a Buffer, which the function receives as a plain object', Buffer.from('a')],
     ['a URL', new URL('https://shop.test')],
-  ])('is refused by strict if it contains %s', async (text, value) => {
-    await expect(run((saga) => saga.value<unknown>('it', () => value), strict)).rejects.toThrow(text);
+  ])('is refused if it contains %s', async (text, value) => {
+    await expect(run((saga) => saga.value<unknown>('it', () => value))).rejects.toThrow(text);
   });
 
   it('may be an instance of a class with plain data', async () => {
     class Customer {
       readonly since = new Date(0).toISOString();
     }
-    expect([(await run((saga) => saga.value('it', () => new Customer()), strict)).status, warnings]).toEqual(['committed', []]);
+    expect([(await run((saga) => saga.value('it', () => new Customer()))).status, warnings]).toEqual(['committed', []]);
   });
 
   it('raises no doubt if the function rejects the saga', async () => {
     const code: Code = (saga) => saga.value<unknown>('now', () => new Date()).then(() => Promise.reject(new BusinessRejection('NO', 'No')));
-    expect([(await run(code, strict)).rejection?.code, warnings]).toEqual(['NO', []]);
+    expect([(await run(code)).rejection?.code, warnings]).toEqual(['NO', []]);
   });
 
   it('raises no doubt once it is recorded', async () => {
     const code: Code = (saga) => saga.value<unknown>('now', () => new Date()).then(() => saga.sleep(DAY));
-    await stage.start(code);
+    await stage.start(code, lenient);
     await coordinator.advance(MINUTE);
-    await stage.deploy(code, strict);
+    await stage.deploy(code);
     expect((await stage.end()).status).toBe('committed');
   });
 });
@@ -249,44 +264,44 @@ describe('saga.patched inside a callback', () => {
   const fee = (saga: SagaContext) => void effects.push(saga.patched('fee') ? 'with fee' : 'without fee');
   const charge: Code = (saga) => saga.run('charge', () => fee(saga), { undo: 'none' });
 
-  it('is false, with a warning', async () => {
-    await run(charge);
+  it('is false with strict: false, which logs a warning', async () => {
+    await run(charge, lenient);
     expect([effects, warnings]).toEqual([['without fee'], onlyWarning('Call it before saga.run')]);
   });
 
-  it('is refused by strict before the effect', async () => {
-    await expect(run(charge, strict)).rejects.toThrow('Call it before saga.run');
+  it('is refused before the effect', async () => {
+    await expect(run(charge)).rejects.toThrow('Call it before saga.run');
     expect(effects).toEqual([]);
   });
 
   it('works if the function has asked first', async () => {
-    await run(async (saga, payload) => saga.patched('fee') && charge(saga, payload), strict);
+    await run(async (saga, payload) => saga.patched('fee') && charge(saga, payload));
     expect([effects, warnings]).toEqual([['with fee'], []]);
   });
 
   it('never stops a refund', async () => {
     const code: Code = (saga) => saga.run('charge', () => 1, { undo: () => fee(saga) }).then(() => saga.step('shop.refuse', {}));
-    expect([(await run(code, strict)).status, effects, warnings]).toEqual(['aborted', ['without fee'], onlyWarning('saga.patched')]);
+    expect([(await run(code)).status, effects, warnings]).toEqual(['aborted', ['without fee'], onlyWarning('saga.patched')]);
   });
 });
 
-describe('hints, which strict leaves alone', () => {
+describe('hints, which stop no saga', () => {
   it.each<[string, Code]>([
     ['which the caller receives as {}', async () => null],
     ['which the function receives as null', (saga) => saga.value<unknown>('row', () => undefined).then(() => ({}))],
   ])('names a result "%s"', async (text, code) => {
-    expect([(await run(code, strict)).status, warnings]).toEqual(['committed', onlyWarning(text)]);
+    expect([(await run(code)).status, warnings]).toEqual(['committed', onlyWarning(text)]);
   });
 
   const lines = (saga: SagaContext) => [step(saga, 'slow'), saga.step('shop.refuse', {})];
 
   it.each<[string, Code, unknown[]]>([
     ['a step', (saga) => Promise.all(lines(saga)).catch(() => step(saga, 'charge')), onlyWarning('Promise.allSettled')],
-    ['a return', (saga) => Promise.all(lines(saga)).catch(() => ({})), onlyWarning('rules: 1')],
+    ['a return', (saga) => Promise.all(lines(saga)).catch(() => ({})), onlyWarning('Promise.allSettled')],
     ['nothing', (saga) => Promise.allSettled(lines(saga)).then(() => step(saga, 'charge')), []],
   ])('names a sibling that succeeds after the function has reacted to a rejection with %s', async (_reaction, code, logged) => {
     failing.add('+slow');
-    await stage.start(code, strict);
+    await stage.start(code);
     await coordinator.advance(MINUTE);
     failing.clear();
     expect([(await stage.end()).status, warnings]).toEqual(['committed', logged]);

@@ -1,10 +1,9 @@
 /** Races whose losers cannot be compensated, and races that an error decides. */
 import { BusinessRejection, type RaceOptions, type SagaContext } from '@assent/client';
-import { type Code, DAY, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga-stage.js';
+import { type Code, DAY, lenient, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga-stage.js';
 
 const stage = SagaStage.forEachTest();
 const { coordinator, effects, failing, warnings } = stage;
-const strict = { strict: true };
 
 describe('a loser whose step has no compensation and keeps failing', () => {
   const agent =
@@ -18,7 +17,7 @@ describe('a loser whose step has no compensation and keeps failing', () => {
 
   async function stopWhileFailing(code: Code): Promise<void> {
     failing.add('+think');
-    await stage.start(code, strict);
+    await stage.start(code);
     await coordinator.advance(MINUTE);
     await stage.signal('stop', {}, 10 * MINUTE);
   }
@@ -80,7 +79,7 @@ it('holds the pivot for a race that waits for a veto, and says so', async () => 
   await stage.start(async (saga) => {
     const veto = saga.race({ veto: (scope) => scope.signal('veto'), clear: (scope) => scope.signal('clear') });
     await Promise.all([step(saga, 'ship', { id: 'ship', pivot: true }), veto]);
-  }, strict);
+  });
   await coordinator.advance(DAY);
   expect([effects, warnings]).toEqual([[], onlyWarning('the pivot "ship" waits until "race1" has ended')]);
   await stage.signal('clear');
@@ -109,7 +108,7 @@ describe('an error in an arm', () => {
   const throwing = (error: Error) => () => Promise.reject(error);
   const failingOnce = () => jest.fn().mockRejectedValueOnce(reset()).mockResolvedValue(false);
 
-  it.each([{}, strict])('is retried without compensating the other arm (%j)', async (options) => {
+  it.each([{}, lenient])('is retried without compensating the other arm (%j)', async (options) => {
     const query = failingOnce();
     await stage.start(trip(query), options);
     await coordinator.advance(3 * MINUTE);
@@ -131,19 +130,22 @@ describe('an error in an arm', () => {
   it('decides the race if the function catches it, and the handler runs once, after the compensation', async () => {
     const read = jest.fn(() => 'apology');
     const apologize = (race: Promise<unknown>, saga: SagaContext) => race.catch(async () => step(saga, await saga.value('text', read)));
-    await stage.start(trip(throwing(new Declined()), apologize), strict);
+    await stage.start(trip(throwing(new Declined()), apologize));
     await stage.end();
     expect([effects, read.mock.calls.length, warnings]).toEqual([['+hotel', '-hotel', '+apology'], 1, []]);
   });
 
   it('aborts the saga if the function turns it into a rejection', async () => {
     const reject = (race: Promise<unknown>) => race.catch(throwing(new BusinessRejection('DECLINED', 'The card was declined')));
-    await stage.start(trip(throwing(new Declined()), reject), strict);
+    await stage.start(trip(throwing(new Declined()), reject));
     expect([(await stage.end()).rejection?.code, effects]).toEqual(['DECLINED', ['+hotel', '-hotel']]);
   });
 
-  it('warns if the function catches an error that it has not listed', async () => {
-    await stage.start(trip(failingOnce(), (race) => race.catch(() => ({}))));
+  it('warns with strict: false if the function catches an error that it has not listed', async () => {
+    await stage.start(
+      trip(failingOnce(), (race) => race.catch(() => ({}))),
+      lenient,
+    );
     await stage.end();
     expect([effects, warnings]).toEqual([['+hotel', '-hotel'], onlyWarning('the value "paid" has failed with Error')]);
   });

@@ -4,7 +4,6 @@ import { type Code, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga
 import { playSaga } from '../index.js';
 
 const stage = SagaStage.forEachTest();
-const strict = { strict: true };
 const IDS = ['add-Disney+', 'add-Disney ', 'ada@example.com', '茶', '\ud800', '..', 'x'.repeat(65), 'x'.repeat(66)];
 const RESERVED = ['_initiator', '_continue', '_patch.a', '_mark.a', '_lost.a', '_failed.a', '__proto__', 'constructor'];
 
@@ -23,7 +22,7 @@ describe('any text', () => {
       for (const id of [...IDS, ...RESERVED]) if ((await use(saga, id)) !== id) changed.push(id);
       await step(saga, 'last');
       return changed;
-    }, strict);
+    });
     expect(await stage.end()).toMatchObject({ status: 'committed', result: [] });
     expect(stage.warnings).toEqual([]);
   });
@@ -69,7 +68,7 @@ it.each([
     saga.progress(progress);
     await saga.signal('go');
     saga.progress({ balance: 2 });
-  }, strict);
+  });
   await stage.coordinator.advance(MINUTE);
   expect((await stage.state()).progress).toEqual({ error: 'progress_invalid' });
   await stage.signal('go');

@@ -118,7 +118,7 @@ it.each([
   [undefined, onlyWarning("mistakes: 'park'")],
   ['abort' as const, []],
 ])('aborts with mistakes: %s, and names the option only if it is missing', async (mistakes, warnings) => {
-  await stage.start(afterCharge(slip), { strict: true, mistakes });
+  await stage.start(afterCharge(slip), { mistakes });
   expect((await stage.end()).cause?.code).toBe('handler_invalid');
   expect(stage.effects).toEqual(['+charge', '-charge']);
   expect(stage.warnings).toEqual(warnings);

@@ -1,10 +1,9 @@
 /** What happens to the signals that the losers of races have received, with and without `strict`. */
 import type { RaceOptions, SagaContext } from '@assent/client';
-import { type Code, DAY, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga-stage.js';
+import { type Code, DAY, lenient, MINUTE, onlyWarning, SagaStage, step } from '../../test/saga-stage.js';
 
 const stage = SagaStage.forEachTest();
 const { coordinator, effects, warnings } = stage;
-const strict = { strict: true };
 const numberOf = async (saga: SagaContext, name: string) => ((await saga.signal(name)) as { n: number }).n;
 
 describe('a loser of saga.race that has received signals', () => {
@@ -36,15 +35,15 @@ describe('a loser of saga.race that has received signals', () => {
     [{ losers: 'keep' }, ['+1+2', '+3'], []],
     [{ losers: 'keep', signals: 'return' }, ['+1+2', '+1+2+3'], []],
   ])('with the options %j gives the batches %j', async (options, expected, logged) => {
-    await stage.start(batches(options));
+    await stage.start(batches(options), options === undefined ? lenient : {});
     await sendItems();
     await stage.end();
     expect([effects, warnings]).toEqual([expected, logged]);
   });
 
-  it('is stopped by strict before the second reading, and repaired by the option', async () => {
-    await stage.start(batches(), strict);
-    await expect(sendItems()).rejects.toThrow('a loser of "race1" has received the signal "item"');
+  it('is stopped before the second reading, and repaired by the option', async () => {
+    await stage.start(batches());
+    await expect(sendItems()).rejects.toThrow(/a loser of "race1" has received the signal "item".*"strict: false"/);
     expect(effects).toEqual(['+1+2']);
     await stage.repair(batches({ signals: 'consume' }));
     await stage.signal('item', { n: 3 });
@@ -52,9 +51,9 @@ describe('a loser of saga.race that has received signals', () => {
   });
 
   it('replays the signals that were returned before a deployment chose to consume them', async () => {
-    await stage.start(batches());
+    await stage.start(batches(), lenient);
     await sendItems();
-    await stage.deploy(batches({ signals: 'consume' }), strict);
+    await stage.deploy(batches({ signals: 'consume' }));
     await stage.end();
     expect(effects).toEqual(['+1+2', '+1+2+3']);
   });
@@ -69,8 +68,8 @@ describe('a loser of saga.race that has received signals', () => {
       return day === 2 ? {} : saga.continueWith({ day: 2 });
     };
 
-  it('does not wire a transfer again in the successor under strict', async () => {
-    await stage.start(withdrawals({ compensate: 'none' }), strict);
+  it('does not wire a transfer again in the successor', async () => {
+    await stage.start(withdrawals({ compensate: 'none' }));
     await expect(stage.signal('withdraw', { n: 5 }, DAY)).rejects.toThrow('"withdraw"');
     await stage.repair(withdrawals({ compensate: 'none' }, { signals: 'consume' }));
     await stage.end();
@@ -78,7 +77,7 @@ describe('a loser of saga.race that has received signals', () => {
   });
 
   it.each([undefined, 'return'] as const)('lets the successor redo compensated work with signals: %s', async (signals) => {
-    await stage.start(withdrawals({}, signals && { signals }));
+    await stage.start(withdrawals({}, signals && { signals }), lenient);
     await stage.signal('withdraw', { n: 5 }, DAY);
     expect([effects, warnings.length]).toEqual([['+wire 5', '-wire 5', '+wire 5'], signals === undefined ? 1 : 0]);
   });
@@ -94,7 +93,7 @@ describe('a loser of saga.race that has received signals', () => {
           amount = first.value;
         }
       };
-    await stage.start(approval(), strict);
+    await stage.start(approval());
     await stage.signal('manager');
     await expect(stage.signal('edited', { n: 90_000 })).rejects.toThrow('"manager"');
     await stage.repair(approval({ signals: 'consume' }));
@@ -116,17 +115,14 @@ describe('a loser of saga.race that has received signals', () => {
 
   it('lets the function refund a payment that the loser had received', async () => {
     const refund: Code = async (saga) => (await saga.signal('paid', { timeoutMs: 0 })) && step(saga, 'refund');
-    await stage.start(order(refund, { signals: 'return' }), strict);
+    await stage.start(order(refund, { signals: 'return' }));
     await stage.signal('paid');
     await stage.signal('cancel');
     expect([effects, warnings]).toEqual([['+receipt', '+refund'], []]);
   });
 
   it('lists the signal as unread, without a warning, if nothing waits for it again', async () => {
-    await stage.start(
-      order((saga) => step(saga, 'sorry')),
-      strict,
-    );
+    await stage.start(order((saga) => step(saga, 'sorry')));
     await stage.signal('paid');
     await stage.signal('cancel');
     expect([(await stage.end()).unreadSignals, warnings]).toEqual([[expect.objectContaining({ name: 'paid' })], []]);
@@ -137,7 +133,7 @@ describe('a loser of saga.race that has received signals', () => {
       const race = saga.race({ first: (scope) => scope.signal('go').then(() => scope.sleep(DAY)), stop: (scope) => scope.signal('stop') });
       await saga.sleep(MINUTE);
       return { got: (await Promise.all([saga.signal('go'), race]))[0] };
-    });
+    }, lenient);
     await stage.signal('go', { n: 1 }, 2 * MINUTE);
     await stage.signal('stop');
     expect([(await stage.end()).result, warnings]).toEqual([{ got: { n: 1 } }, onlyWarning('"go"')]);
@@ -148,7 +144,7 @@ describe('a loser of saga.race that has received signals', () => {
       await saga.sleep(MINUTE);
       await saga.race({ a: (scope) => scope.signal('a'), b: (scope) => scope.signal('b') }, { signals: 'consume' });
       return saga.signal('b');
-    }, strict);
+    });
     await stage.signal('a');
     await stage.signal('b', { n: 2 });
     expect((await stage.end()).result).toEqual({ n: 2 });
@@ -180,23 +176,23 @@ describe('a wait that has lost a Promise.race', () => {
   );
   const bare = credits(async (saga, add) => add(((await Promise.race([saga.signal('topUp'), saga.sleep(DAY)])) as { n: number })?.n ?? 0));
 
-  it('warns if its callback has run and its signal is delivered again', async () => {
-    await stage.start(withCallback);
+  it('warns with strict: false if its callback has run and its signal is delivered again', async () => {
+    await stage.start(withCallback, lenient);
     await signalDuringStep('topUp');
     expect([(await stage.end()).result, warnings]).toEqual([{ credit: 10 }, onlyWarning('would now be delivered again')]);
   });
 
-  it('is stopped by strict, and repaired by racing the wait itself', async () => {
-    await stage.start(withCallback, strict);
-    await expect(signalDuringStep('topUp')).rejects.toThrow('Race the wait itself');
+  it('is stopped, and repaired by racing the wait itself', async () => {
+    await stage.start(withCallback);
+    await expect(signalDuringStep('topUp')).rejects.toThrow(/Race the wait itself.*"strict: false"/);
     await stage.repair(bare);
     expect((await stage.end()).result).toEqual({ credit: 5 });
   });
 
-  it('raises no doubt about a signal that had moved on before strict was set', async () => {
-    await stage.start(async (saga, payload) => [await withCallback(saga, payload), await saga.sleep(DAY)]);
+  it('raises no doubt about a signal that had moved on while the saga had strict: false', async () => {
+    await stage.start(async (saga, payload) => [await withCallback(saga, payload), await saga.sleep(DAY)], lenient);
     await signalDuringStep('topUp');
-    await stage.deploy(async (saga, payload) => [await withCallback(saga, payload), await saga.sleep(DAY)], strict);
+    await stage.deploy(async (saga, payload) => [await withCallback(saga, payload), await saga.sleep(DAY)]);
     expect((await stage.end()).status).toBe('committed');
   });
 
@@ -204,7 +200,7 @@ describe('a wait that has lost a Promise.race', () => {
     [withCallback, onlyWarning('a late signal can still run its callback')],
     [bare, []],
   ])('shows a callback in a first test without any signal', async (code, logged) => {
-    await stage.start(code, strict);
+    await stage.start(code);
     expect([(await stage.end()).status, warnings]).toEqual(['committed', logged]);
   });
 
@@ -220,21 +216,24 @@ describe('a wait that has lost a Promise.race', () => {
     return true;
   };
 
-  it('still passes the signal of a callback on to the successor, with a warning', async () => {
-    await stage.start(subscription((saga) => saga.signal('cancel').then(() => true)));
+  it('passes the signal of a callback on to the successor with strict: false, and warns', async () => {
+    await stage.start(
+      subscription((saga) => saga.signal('cancel').then(() => true)),
+      lenient,
+    );
     await signalDuringStep('cancel');
     expect([(await stage.end()).result, warnings]).toEqual([{ cancelledIn: 2 }, onlyWarning('delivered again')]);
   });
 
-  it('does not let a helper swallow a cancellation under strict', async () => {
-    await stage.start(subscription(helper), strict);
-    await expect(signalDuringStep('cancel')).rejects.toThrow('"cancel" went to a helper');
+  it('does not let a helper swallow a cancellation', async () => {
+    await stage.start(subscription(helper));
+    await expect(signalDuringStep('cancel')).rejects.toThrow(/"cancel" went to a helper.*"strict: false"/);
     await stage.repair(subscription((saga) => saga.signal('cancel')));
     expect([(await stage.end()).result, effects]).toEqual([{ cancelledIn: 2 }, ['+bill']]);
   });
 
   it('hints at a helper that is still waiting', async () => {
-    await stage.start(subscription(helper), strict);
+    await stage.start(subscription(helper));
     expect([(await stage.end()).status, warnings]).toEqual(['committed', onlyWarning('can still take the signal "cancel"')]);
   });
 });
