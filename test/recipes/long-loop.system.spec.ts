@@ -20,7 +20,7 @@ const WITHIN_MS = 120_000;
 /** Both are more than the 200 entries of one saga. */
 const ITEMS = runsAllDatabases ? 500 : 210;
 const skus = Array.from({ length: ITEMS }, (_, index) => `sku-${index}`);
-const options = { policy: 'patient', strict: true, children: { 'order.reservePart': reservePart } };
+const options = { children: { 'order.reservePart': reservePart } };
 
 const warnings = jest.spyOn(process, 'emitWarning').mockReturnValue();
 afterEach(() => warnings.mockClear());

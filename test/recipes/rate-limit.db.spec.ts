@@ -12,10 +12,9 @@ function openBilling(pool: Pool, coordinator: TestCoordinator, chargedAtMs: numb
   const logger = { ...console, info() {} };
   const billing = createParticipant({
     name: 'billing',
-    database: poolDatabase(pool),
+    database: { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' },
     coordinator,
     createTables: true,
-    strict: true,
     logger,
   });
   const takeTurn = billing.step('takeTurn', {
@@ -25,7 +24,7 @@ function openBilling(pool: Pool, coordinator: TestCoordinator, chargedAtMs: numb
       return Number(rows[0]?.at);
     },
   });
-  const charge = billing.saga('charge', { policy: 'patient' }, async ({ amount }: { amount: number }, saga) => {
+  const charge = billing.saga('charge', async ({ amount }: { amount: number }, saga) => {
     const turn = await saga.step(takeTurn, {}, { compensate: 'none' });
     await saga.sleep(new Date(turn), { id: 'turn' });
     await saga.run('card', ({ key }) => provider.charge(amount, key), {

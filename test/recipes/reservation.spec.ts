@@ -47,7 +47,7 @@ async function play(accounts: readonly string[], afterMs = MINUTE, stubs = {}) {
     ...stubs,
   };
   const signals = accounts.map((account) => ({ name: 'pay', payload: { account }, afterMs }));
-  const played = await playSaga(checkout, { id: '7', lines: [], amount: 12 }, services, { policy: 'patient', strict: true, signals });
+  const played = await playSaga(checkout, { id: '7', lines: [], amount: 12 }, services, { signals });
   return { ...played, effects };
 }
 

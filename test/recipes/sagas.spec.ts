@@ -41,7 +41,7 @@ describe('a cancellable order', () => {
       { name: 'cancel', afterMs: cancelMs },
       { name: 'packed', afterMs: packedMs },
     ];
-    const played = await playSaga(order, { id: '1' }, stubs, { policy: 'patient', strict: true, takesMs, signals });
+    const played = await playSaga(order, { id: '1' }, stubs, { takesMs, signals });
     expect(played).toMatchObject({ status: 'committed', result, undone: undone.map((step) => `race1.shipped.${step}`) });
     expect(played.steps.some(({ contract }) => contract === 'shipping.handOver')).toBe(result === 'shipped');
   });
@@ -98,7 +98,7 @@ describe('a payout', () => {
         'sellers.pay': ({ seller }) => (seller === 13 ? refuses('ACCOUNT_CLOSED') : void transfers.push(seller)),
         'sellers.report': (report) => void reports.push(report),
       },
-      { policy: 'patient', strict: true, signals, takesMs: { 'sellers.page': 1_000, 'sellers.pay': 1_000, 'sellers.report': 1_000 } },
+      { signals, takesMs: { 'sellers.page': 1_000, 'sellers.pay': 1_000, 'sellers.report': 1_000 } },
     );
     const sorted = (ids: number[]) => ids.sort((a, b) => a - b);
     return {
@@ -135,7 +135,7 @@ class MonthlyPayout {
   @Cron('0 * 1-3 * *', { name: 'payout', timeZone: 'UTC' })
   async start() {
     const run = new Date().toISOString().slice(0, 'YYYY-MM'.length);
-    const saga = this.assent.saga('payout', { gid: `payout-${run}`, policy: 'patient' });
+    const saga = this.assent.saga('payout', { gid: `payout-${run}` });
     await saga.code('sellers.payout', { run, after: 0, total: 0 }).run();
   }
 }

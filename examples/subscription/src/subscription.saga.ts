@@ -8,8 +8,8 @@ import { apply, type Billing, dueAt, invoiceOf, Subscription } from './subscript
 export class SubscriptionSaga {
   constructor(private readonly payments: Payments) {}
 
-  // The policy `patient` has no deadline, and a bug in this function must not end a subscription.
-  @Saga('billing.subscription', { payload: Subscription, policy: 'patient', mistakes: 'park' })
+  // A bug in this function must not end a subscription.
+  @Saga('billing.subscription', { payload: Subscription, mistakes: 'park' })
   async run(state: Subscription, saga: SagaContext<Billing, 'billing.subscription'>) {
     saga.progress(state);
     if (state.status === 'cancelled') return state;

@@ -135,7 +135,6 @@ it('keeps no money if the approval or the webhook is late', async () => {
       expect([...payments.charges.values()].filter((charge) => !charge.isRefunded)).toHaveLength(status === 'committed' ? 1 : 0);
       ends.add(rejection?.code);
     },
-    lateSignals: true,
     // The first test covers these faults.
     without: ['request_lost', 'response_lost', 'rolled_back', 'duplicate', 'late', 'crash', 'abort'],
   });

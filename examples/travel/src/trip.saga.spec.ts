@@ -14,7 +14,7 @@ async function play(changes: Partial<Trip>, ...signals: { name: 'approval' | 'pa
   const departsAt = new Date(Date.now() + 30 * DAY_MS).toISOString();
   const trip = { flight: 'TP533', hotel: 'palace', secondHotel: 'harbour', card: 'visa', departsAt, ...changes };
   const book = ({ offer }: Booking) => (offer === 'full' ? refuses('SOLD_OUT') : { offer, price: 100 });
-  const options = { schema: Trip, strict: true, deadlineMs: 4 * DAY_MS, signals };
+  const options = { schema: Trip, deadlineMs: 4 * DAY_MS, signals };
   const played = await playSaga(trips.book.bind(trips), trip, { 'flight.book': book, 'hotel.book': book }, options);
   return { ...played, emails, charges: [...payments.charges.values()] };
 }

@@ -74,7 +74,8 @@ export async function onEngine(shop: Shop, times: ReadonlySet<number>, random: G
   });
   for (const kind of ['crash', 'crash', 'response_lost'] as const)
     coordinator.inject({ kind, contract: contracts[random.below(2)]!, skip: random.below(6) });
-  await assent.saga(GID, { gid: GID, policy: 'patient' }).code('shop.saga', { results: [] }).run();
+  // The start names no policy, so the saga gets the edited `patient`.
+  await assent.saga(GID, { gid: GID }).code('shop.saga', { results: [] }).run();
   const { signals } = shop.program;
   for (const tick of [...new Set([0, ...times, ...signals.map(({ at }) => at)])].sort((a, b) => a - b)) {
     await coordinator.advance(Math.max(0, tick * TICK_MS + 2_000 - elapsedMs()));

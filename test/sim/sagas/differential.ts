@@ -1,5 +1,6 @@
 /** Compares what Assent does with a generated program to what plain JavaScript does (docs/internals/sagas.md#how-the-rules-are-tested). */
 import { isDeepStrictEqual } from 'node:util';
+import { underRules1 } from '../../../libs/saga/test/earlier-rules.js';
 import { onEngine, onStateMachine } from './coordinators.js';
 import { Generator, type Program } from './programs.js';
 import { type Ending, Reference } from './reference.js';
@@ -80,7 +81,8 @@ export class Differential {
   private async checkEarlierRules(seed: number, program: Program): Promise<void> {
     const expected = await onStateMachine(new Shop(program, { library: this.released }));
     let calls = seed % 3;
-    const library: Library = (code, body, call) => (calls++ % 3 === 0 ? this.released : this.library)(code, body, { ...call, rules: 1 });
+    const current = underRules1(this.library);
+    const library: Library = (code, body, call) => (calls++ % 3 === 0 ? this.released : current)(code, body, call);
     const shop = new Shop(program, { library });
     const actual = await onStateMachine(shop);
     await this.count(seed, agree(expected, actual) ? 'ended like the released library' : 'FAILED to keep the earlier rules', shop, actual);

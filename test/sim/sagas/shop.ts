@@ -123,7 +123,8 @@ export class Shop {
       Object.assign(this, { lastCallAt: this.now, isCommitted: this.isCommitted && gid === this.gid, gid });
     }
     // The programs do no I/O, so the library gets no time to wait for any.
-    const call = { gid, branch, op, begunAtMs: 0, remainingMs: 0 };
+    // The reference is plain JavaScript, which stops for no doubt. The campaign of the invariants tests the stops.
+    const call = { gid, branch, op, begunAtMs: 0, remainingMs: 0, strict: false };
     const { status, body, error } = await (contract === 'shop.child'
       ? library(child, text, call)
       : library(this.interpreter.code, text, call));

@@ -33,7 +33,9 @@ export class Coordinator {
   constructor(private readonly program: Program) {
     const retries = { initialIntervalMs: 1_000, multiplier: 1, jitter: 0, forwardAttempts: 40, endAttempts: 40 };
     const waits = { deadlineMs: null, maxIntervalMs: NEVER_MS, maxPendingMs: NEVER_MS };
-    this.policy = { ...shippedPolicies[0]!, ...retries, ...waits, name: 'generated', onExhausted: program.onExhausted };
+    // A program that parks starts without a policy, and so gets this edit of `patient`.
+    const named = program.onExhausted === 'park' ? { name: 'patient', version: 2 } : { name: 'generated' };
+    this.policy = { ...shippedPolicies[0]!, ...retries, ...waits, ...named, onExhausted: program.onExhausted };
     this.database.policies.push(this.policy);
   }
 

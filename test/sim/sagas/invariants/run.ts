@@ -92,7 +92,8 @@ export class Run {
     const { engine, policy } = this.coordinator;
     const code = { endpoint: { contract }, payload: JSON.stringify(payload), notes: [] };
     const saga = { pattern: 'saga', driver: 'coordinator', stepwise: false, branches: [] } as const;
-    const definition = { ...saga, policy: { name: policy.name, version: policy.version }, code, ...options };
+    const unnamed = policy.name === 'patient' && ({ isPolicyUnnamed: true } as const);
+    const definition = { ...saga, policy: { name: policy.name, version: policy.version }, ...unnamed, code, ...options };
     await this.request(engine.begin({ gid, name: gid, businessKey: null, createdBy: 'shop', contentHash: '0'.repeat(64), definition }));
   }
 
