@@ -79,6 +79,14 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
   '`@Saga` and `participant.saga` take a schema as `payload`, and these options:',
   [context('handles#SagaDefaults'), 'libs/saga/src/api/options#SagaOptions'],
 
+  '## Payment options',
+  '`pay` takes these options:',
+  ['libs/payments/src/steps#PayOptions'],
+  '`refund` takes this one:',
+  ['libs/payments/src/steps#RefundOptions'],
+  '`checkPaymentProvider` takes these:',
+  ['libs/payments/src/testing/check-provider#PaymentProviderCheck'],
+
   '## Outbox options',
   '`OutboxModule.forRoot` takes `dataSource` and these options:',
   [participant('service/outbox-options#OutboxOptions')],

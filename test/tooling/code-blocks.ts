@@ -21,6 +21,8 @@ const ENTRY_POINTS = [
   'assent/client/nest',
   'assent/participant',
   'assent/participant/outcomes',
+  'assent/payments',
+  'assent/payments/nest',
   'assent/testing',
 ];
 

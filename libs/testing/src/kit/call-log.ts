@@ -1,5 +1,6 @@
 /** The record of `TestCoordinator`'s calls, and what it tells about the handlers and saga functions that have responded. */
 import type { LocalCall, LocalResponse } from '@assent/embedded';
+import { isPaymentSaga } from '@assent/payments/testing';
 import { type Op, OUTDATED_CODE, type Refusal } from '@assent/protocol';
 import type { FakeCall } from '../fake/fake-branch.js';
 import type { FaultKind } from './faults.js';
@@ -106,7 +107,10 @@ export function nameOf({ contract, op, branch }: FakeCall): string {
   return op === 'run' || op === 'undo' ? `${contract} ${op} "${branch}"` : `${contract} ${op}`;
 }
 
-/** Returns the declared handlers, and the compensations of the inline steps in `logs`, that none of these calls has run. */
+/**
+ * Returns the declared handlers, and the compensations of the inline steps in `logs`, that none of these calls has run.
+ * Those of the payments module are not the team's to test.
+ */
 export function neverRanIn(logs: readonly (readonly LoggedCall[])[], declared: readonly string[]): string[] {
   const known = new Set(declared);
   const ran = new Set<string>();
@@ -123,5 +127,6 @@ export function neverRanIn(logs: readonly (readonly LoggedCall[])[], declared: r
   // The contracts that the scenario uses come first, because the others probably belong to other scenarios.
   const used = new Set(logs.flat().map(({ call }) => call.contract));
   const rankOf = (name: string) => (used.has(name.split(' ')[0]!) ? 0 : 1);
-  return [...known].filter((name) => !ran.has(name)).sort((a, b) => rankOf(a) - rankOf(b));
+  const own = [...known].filter((name) => !isPaymentSaga(name.split(' ')[0]!));
+  return own.filter((name) => !ran.has(name)).sort((a, b) => rankOf(a) - rankOf(b));
 }
