@@ -2,7 +2,7 @@
  * Handles, which stand for the name of a contract and carry its types. A standalone participant returns one from each declaration, and in
  * Nest the decorated class is the handle.
  */
-import type { AnySignals, Contract, Jsonified } from './contracts.js';
+import type { AnySignals, Contract, Jsonified, Sendable } from './contracts.js';
 
 /** A `branch` belongs to a TCC or XA transaction. */
 export type HandleKind = 'step' | 'branch' | 'saga';
@@ -45,8 +45,8 @@ export type ContractOf<Target, Kind extends HandleKind = HandleKind> = [Target] 
       ? Contract<ObjectOr<Payload, object>, Result, ObjectOr<Signals, AnySignals>>
       : Contract<object, unknown>;
 
-/** The payload type of a handle. A class may declare both a step and a saga, so `Kind` says which one is meant. */
-export type HandlePayload<Target, Kind extends HandleKind = HandleKind> = ContractOf<Target, Kind>['payload'];
+/** What a caller may send to a handle. A class may declare both a step and a saga, so `Kind` says which one is meant. */
+export type HandlePayload<Target, Kind extends HandleKind = HandleKind> = Sendable<ContractOf<Target, Kind>['payload']>;
 export type HandleResult<Target, Kind extends HandleKind = HandleKind> = ContractOf<Target, Kind>['result'];
 
 /** The signals that a type of `SagaContext` declares. */
