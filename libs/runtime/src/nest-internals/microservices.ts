@@ -30,13 +30,59 @@ export function watchResults(handler: object, report: (handler: object, result: 
   Reflect.defineProperty(handler, 'apply', { value: apply, configurable: true, writable: true });
 }
 
+type Handler = (...parameters: unknown[]) => Promise<unknown>;
+
 export interface RpcServer {
-  addHandler: (pattern: unknown, handler: (...parameters: unknown[]) => Promise<unknown>, ...others: unknown[]) => void;
+  addHandler: (pattern: unknown, handler: Handler, ...others: unknown[]) => void;
 }
 
-/** Reports each server before it gets its handlers. Older versions of Nest lack the member, and report none. */
-export function watchRpcServers(modules: Partial<ModulesContainer>, report: (server: RpcServer) => void): void {
-  modules.getRpcTargetRegistry?.<RpcServer>().subscribe(report);
+/** Passes the result of each handler that the server gets from now on through `edit`. */
+export function wrapHandlers(server: RpcServer, edit: (result: unknown) => unknown): void {
+  const apply = async (handler: Handler, _this: unknown, parameters: unknown[]) => edit(await handler(...parameters));
+  const { addHandler } = server;
+  // Nest links the handlers of one event through their properties, which a proxy passes on.
+  server.addHandler = (pattern, handler, ...others) => addHandler.call(server, pattern, new Proxy(handler, { apply }), ...others);
+}
+
+type ServerListener = (server: RpcServer) => void;
+
+/** The members of `NestMicroservice` in the versions that have no registry of servers. */
+interface Microservice {
+  readonly container: { getModules(): object };
+  readonly server?: RpcServer;
+  readonly serverInstance?: RpcServer;
+  registerListeners(): void;
+}
+
+const listenersByModules = new WeakMap<object, ServerListener>();
+const watchedPrototypes = new WeakSet<Microservice>();
+
+/**
+ * Reports each server of an application before it gets its handlers. Nest 10 and early versions of 11 have no registry of servers, so
+ * there it wraps the method that binds the handlers, which changes nothing for other applications.
+ */
+export async function watchRpcServers(modules: Partial<ModulesContainer>, report: ServerListener): Promise<void> {
+  if (modules.getRpcTargetRegistry !== undefined) return void modules.getRpcTargetRegistry<RpcServer>().subscribe(report);
+  listenersByModules.set(modules, report);
+  const prototype = await prototypeOfMicroservices();
+  if (watchedPrototypes.has(prototype)) return;
+  watchedPrototypes.add(prototype);
+  const { registerListeners } = prototype;
+  prototype.registerListeners = function (this: Microservice) {
+    listenersByModules.get(this.container.getModules())?.((this.serverInstance ?? this.server)!);
+    registerListeners.call(this);
+  };
+}
+
+/** Call it only for an application with handlers of messages, which therefore has the package. */
+async function prototypeOfMicroservices(): Promise<Microservice> {
+  // A bundler accepts a missing package only in a `try` block.
+  try {
+    const { NestMicroservice } = await import('@nestjs/microservices');
+    return NestMicroservice.prototype as unknown as Microservice;
+  } catch (cause) {
+    throw new Error('Assent cannot load @nestjs/microservices. Install both packages in the same project.', { cause });
+  }
 }
 
 /** What Nest does with the result of an exception filter if the handler has an interceptor. */

@@ -25,21 +25,21 @@ const ours = new WeakSet<object>();
 const decided = new WeakSet<ExecutionContext>();
 const runs = new Scope<HandlerRun>();
 let isNeeded = false;
-let isPassingDirectError = false;
+let isPassingDirectOutcome = false;
 
 export function asLibraryInterceptor<Interceptor extends object>(interceptor: Interceptor): Interceptor {
   ours.add(interceptor);
   return interceptor;
 }
 
-/** Until a filter needs the answer, no message pays for it. */
+/** Until a filter or a custom transport needs the answer, no message pays for it. */
 export function beginFollowingErrors(): void {
   isNeeded = true;
 }
 
-/** True while a filter is being called for an error that only our interceptors have moved from the direct way into a stream. */
-export function isDivertedError(): boolean {
-  return isPassingDirectError;
+/** True while an error or a result is being passed on that only our interceptors have moved from the direct way into a stream. */
+export function isDiverted(): boolean {
+  return isPassingDirectOutcome;
 }
 
 /** Looks at the list whenever Nest binds it, because a hybrid application's handlers do not get the interceptors that are added later. */
@@ -66,12 +66,16 @@ export function followingErrors(execution: ExecutionContext, intercept: () => Ob
   const run = { handler, hasReturnedStream: false };
   const responses = runs.withLabel(run, intercept);
   return new Observable((subscriber) => {
-    const error = (thrown: unknown) => {
-      isPassingDirectError = !run.hasReturnedStream;
-      subscriber.error(thrown);
-      isPassingDirectError = false;
+    const pass = (notify: () => void) => {
+      isPassingDirectOutcome = !run.hasReturnedStream;
+      notify();
+      isPassingDirectOutcome = false;
     };
-    const observer = { next: (response: unknown) => subscriber.next(response), error, complete: () => subscriber.complete() };
+    const observer = {
+      next: (response: unknown) => pass(() => subscriber.next(response)),
+      error: (error: unknown) => pass(() => subscriber.error(error)),
+      complete: () => subscriber.complete(),
+    };
     return runs.withLabel(run, () => responses.subscribe(observer));
   });
 }

@@ -3,20 +3,14 @@
  * Nest take the `throwError` of an async filter for a successful reply, and fail on a filter's plain value. The first is corrected
  * even where the application would meet it without us, because a declined order would commit.
  */
-import {
-  type FilterHandling,
-  filtersOf,
-  probeFilterHandling,
-  type RpcServer,
-  watchFilters,
-  watchRpcServers,
-} from '@assent/runtime/nest-internals';
+import { type FilterHandling, filtersOf, type RpcServer, watchFilters, wrapHandlers } from '@assent/runtime/nest-internals';
 import { type ArgumentsHost, type ExceptionFilter, Logger } from '@nestjs/common';
 import type { ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { catchError, from, isObservable, mergeMap, of } from 'rxjs';
-import { RefusalFilter } from '../refusal-filter.js';
+import { AnswerFilter } from '../answer-filter.js';
 import { rpcTargetsIn } from './controllers.js';
-import { beginFollowingErrors, isDivertedError, watchGlobalInterceptors } from './direct-errors.js';
+import { rejectDelivery } from './custom-servers.js';
+import { beginFollowingErrors, isDiverted, watchGlobalInterceptors } from './direct-errors.js';
 
 /** The `catch` functions that this file has created. */
 const adapted = new WeakSet<object>();
@@ -26,37 +20,48 @@ const seenHosts = new WeakSet<ArgumentsHost>();
 
 const flatten = mergeMap((reply: unknown) => (isObservable(reply) ? reply : of(reply)));
 
-export async function keepFilterReplies(config: ApplicationConfig, modules: ModulesContainer): Promise<void> {
-  const targets = rpcTargetsIn(modules);
-  if (targets.length === 0) return;
-  const handling = await probeFilterHandling();
-  if (handling.resolvesResults) return;
-  for (const filter of targets.flatMap(filtersOf)) adapt(filter, handling);
+export function adaptFilters(config: ApplicationConfig, modules: ModulesContainer, handling: FilterHandling): void {
+  for (const filter of rpcTargetsIn(modules).flatMap(filtersOf)) adapt(filter, handling);
   watchFilters(config, modules, (filter) => adapt(filter, handling));
   watchGlobalInterceptors(config);
-  watchRpcServers(modules, flattenReplies);
 }
 
 /** Changes the instance instead of its class, which other applications and `super.catch` use as well. */
-function adapt(candidate: unknown, { replyToFailure }: FilterHandling): void {
+function adapt(candidate: unknown, handling: FilterHandling): void {
   const filter = Object(candidate) as { readonly catch?: ExceptionFilter['catch'] };
   const original = filter.catch;
-  if (typeof original !== 'function' || adapted.has(original) || filter instanceof RefusalFilter) return;
+  if (typeof original !== 'function' || adapted.has(original) || filter instanceof AnswerFilter) return;
   beginFollowingErrors();
   const apply = (_original: unknown, self: unknown, parameters: [unknown, ArgumentsHost]) => {
     const [, host] = parameters;
-    const isCallOfNest = host?.getType?.() === 'rpc' && !seenHosts.has(host);
-    if (isCallOfNest) seenHosts.add(host);
-    const result: unknown = original.apply(self, parameters);
-    if (!isCallOfNest || !result || isObservable(result)) return result;
-    const isAsync = typeof (result as Partial<PromiseLike<unknown>>).then === 'function';
-    if (!isAsync) return isDivertedError() ? of(result) : result;
-    return from(Promise.resolve(result)).pipe(catchError(replyToFailure), flatten);
+    const callFilter = (): unknown => original.apply(self, parameters);
+    if (host?.getType?.() !== 'rpc' || seenHosts.has(host)) return callFilter();
+    seenHosts.add(host);
+    return replyOf(callFilter, handling);
   };
   // A proxy keeps the members of a test's spy.
   const value = new Proxy(original, { apply });
   adapted.add(value);
   if (!Reflect.defineProperty(filter, 'catch', { value, configurable: true, writable: true })) warnOf(filter);
+}
+
+function replyOf(callFilter: () => unknown, { replyToFailure }: FilterHandling): unknown {
+  const isDirect = isDiverted();
+  const noted = (error: unknown) => {
+    if (isDirect) rejectDelivery(error);
+    return error;
+  };
+  let result: unknown;
+  try {
+    result = callFilter();
+  } catch (error) {
+    throw noted(error);
+  }
+  if (!result || isObservable(result)) return result;
+  const isAsync = typeof (result as Partial<PromiseLike<unknown>>).then === 'function';
+  if (!isAsync) return isDirect ? of(result) : result;
+  const failed = catchError((error: unknown) => replyToFailure(noted(error)));
+  return from(Promise.resolve(result)).pipe(failed, flatten);
 }
 
 function warnOf(filter: object): void {
@@ -72,12 +77,6 @@ function warnOf(filter: object): void {
  * A hybrid application's microservice can have global filters of its own, which are out of reach. Their errors must stay errors. With
  * `deferInitialization` before Nest 12.6, the plain value of such a filter fails the message, and that of any other filter is a success.
  */
-function flattenReplies(server: RpcServer): void {
-  const apply = async (handler: (...parameters: unknown[]) => Promise<unknown>, _this: unknown, parameters: unknown[]) => {
-    const replies = await handler(...parameters);
-    return isObservable(replies) ? replies.pipe(flatten) : replies;
-  };
-  const { addHandler } = server;
-  // Nest links the handlers of one event through their properties, which a proxy passes on.
-  server.addHandler = (pattern, handler, ...others) => addHandler.call(server, pattern, new Proxy(handler, { apply }), ...others);
+export function flattenReplies(server: RpcServer): void {
+  wrapHandlers(server, (replies) => (isObservable(replies) ? replies.pipe(flatten) : replies));
 }
