@@ -49,7 +49,7 @@ const report = (call: Call, branches: string, code = OK) =>
 
 beforeEach(() => {
   warnOfGrpcAddress.mockClear();
-  unit = aUnit({}, { ...anApplication({ carriesGrpc: true }), warnOfGrpcAddress });
+  unit = aUnit({}, { ...anApplication(), warnOfGrpcAddress });
   target = 'dns:stock:5000';
 });
 

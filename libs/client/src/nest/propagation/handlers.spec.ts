@@ -2,7 +2,7 @@
 
 import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
-import { currentContext, currentWriter, noteWatchedDatabase, uncarriedReason } from '@assent/context';
+import { currentContext, uncarriedReason } from '@assent/context';
 import { header } from '@assent/protocol';
 import { Logger } from '@nestjs/common';
 import { ExecutionContextHost } from '@nestjs/core/helpers/execution-context-host.js';
@@ -97,12 +97,9 @@ it('fails a handler that ends during a try', () => {
   expect(received).toMatchObject([{ name: 'PropagationError' }]);
 });
 
-it('refuses further tries and stops watching writes when a request is cancelled', () => {
-  noteWatchedDatabase();
-  const { unit, inside, subscription } = start('http', { headers: JOINED });
-  expect(inside(currentWriter)?.role()).toBe('joined');
+it('refuses further tries when a request is cancelled', () => {
+  const { unit, subscription } = start('http', { headers: JOINED });
   subscription.unsubscribe();
-  expect(inside(currentWriter)).toBeUndefined();
   expect(() => unit.admit({ name: 'a try' })).toThrow('already ended');
 });
 

@@ -2,7 +2,7 @@
 import { shared } from '@assent/context';
 import type { Application, Unit } from '../../global/units/index.js';
 
-/** The applications with the option `propagation` that have not shut down. */
+/** The applications that have not shut down. */
 export const runningApplications = shared('running-applications.v1', () => new Set<Application>());
 
 /** Code that belongs to no application follows the lists of all of them. */
