@@ -6,9 +6,12 @@ import { text } from 'node:stream/consumers';
 import { propagate } from '@assent/client/nest';
 import { runInContext } from '@assent/context';
 import axios, { type AxiosInstance, type AxiosRequestConfig } from 'axios';
+import { captureWarnings } from '../support/warnings.js';
 import { reserve, type Service, Services } from './support/services.js';
 
-const services = new Services('0.7');
+captureWarnings('has no database that Assent can see');
+
+const services = new Services();
 const received: IncomingHttpHeaders[] = [];
 /** The query chooses the status and the headers of the response. */
 const server = createServer((request, response) => {

@@ -7,10 +7,13 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
+import { captureWarnings } from '../support/warnings.js';
 import { type Call, Checkout, isHarmless, type Reply, type Step, stepsOf, type Variety, withFault } from './support/call-trees.js';
 import { describeEachNest } from './support/each-nest.js';
 import type { Service, Services } from './support/services.js';
 import { servicesOnNest, useNest } from './support/versions.js';
+
+captureWarnings('has no database that Assent can see');
 
 /** One of the calls with the same key. */
 interface Click {
@@ -28,13 +31,12 @@ const MOST_RUNS = 20;
 
 const click = fc.record<Click>({ fault: fc.constantFrom('none', 'none', ...FAULTS), side: fc.nat(1), isAwaited: fc.boolean() });
 
-describeEachNest<[number, '0.6' | '0.7', Variety, number]>([
-  [12, '0.6', { routes: [...LOCAL_AND_HTTP, 'message'], faults: ['before', 'after'] }, 50],
-  [12, '0.7', { routes: [...WITH_GRPC, 'message'], faults: FAULTS }, 50],
+describeEachNest<[number, Variety, number]>([
+  [12, { routes: [...WITH_GRPC, 'message'], faults: FAULTS }, 50],
   // Their TCP transport has no metadata.
-  [11, '0.7', { routes: WITH_GRPC, faults: FAULTS }, 20],
-  [10, '0.7', { routes: WITH_GRPC, faults: FAULTS }, 20],
-])('on Nest %i with the defaults of %s', (major, defaults, variety, fullRuns) => {
+  [11, { routes: WITH_GRPC, faults: FAULTS }, 20],
+  [10, { routes: WITH_GRPC, faults: FAULTS }, 20],
+])('on Nest %i', (major, variety, fullRuns) => {
   const numRuns = runsAllDatabases ? fullRuns : Math.min(fullRuns, MOST_RUNS);
   const kit = servicesOnNest(major);
   const pair: Service[] = [];
@@ -42,7 +44,7 @@ describeEachNest<[number, '0.6' | '0.7', Variety, number]>([
 
   useNest(major);
   beforeAll(async () => {
-    services = new kit.Services(defaults);
+    services = new kit.Services();
     const ports = [await freePort(), await freePort()];
     const tcp = [await freePort(), await freePort()].map((port) => ({ options: { host: '127.0.0.1', port } }));
     const grpc = [await kit.grpcAddress(), await kit.grpcAddress()];

@@ -6,7 +6,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { lastValueFrom } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { freePort } from '../support/ports.js';
-import { decorated, job, reserve, Services } from './support/services.js';
+import { job, reserve, Services } from './support/services.js';
 
 @TccBranch('stock.reserve')
 class Reserve {
@@ -29,12 +29,12 @@ class Reserve {
 const services = new Services();
 afterAll(() => services.stop());
 
-it.each(['0.6', '0.7'] as const)('sells both items or none under the defaults of %s', async (defaults) => {
+it('sells both items or none', async () => {
   const coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
   const tcp = { options: { host: '127.0.0.1', port: await freePort() } };
   const importsOf = (name: string, hosts: string[]) => [
     TypeOrmModule.forRoot({ ...sqliteOptions(':memory:'), migrations: participantMigrations, migrationsRun: true, retryAttempts: 0 }),
-    ParticipantModule.forRoot({ name, coordinator, defaults, propagation: { hosts } }),
+    ParticipantModule.forRoot({ name, coordinator, isolationLevel: 'READ COMMITTED', propagation: { hosts } }),
   ];
   const stock = await services.start({ assent: null, listens: tcp, imports: importsOf('stock', []), providers: [Reserve] });
   const shop = await services.start({ assent: null, sends: tcp, imports: importsOf('shop', [stock.url]) });
@@ -48,11 +48,10 @@ it.each(['0.6', '0.7'] as const)('sells both items or none under the defaults of
 
   const report = await coordinator.underEveryFault({
     before: () => query('UPDATE stock SET reserved = 0, sold = 0'),
-    run: () => decorated(shop.assent, checkout),
+    run: () => shop.assent.globalTransaction('order', checkout, { commitsOnReturn: true, wait: 'final', timeoutMs: 60_000 }),
     async check({ transactions: [{ status }] }) {
       expect(await query('SELECT * FROM stock')).toEqual([{ reserved: 0, sold: status === 'committed' ? 2 : 0 }]);
     },
-    strict: true,
   });
 
   expect(report).toMatchObject({ warnings: [], neverRan: [] });

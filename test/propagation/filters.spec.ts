@@ -11,7 +11,6 @@ it.each(interceptors)('a filter behind the interceptor "%s" replies to every err
   const { replies } = await repliesOf(setup(), null);
   const expected = { replies: withAsyncFiltersAwaited(replies), warnings: [] };
   expect(await repliesOf(setup(), {})).toEqual(expected);
-  expect(await repliesOf(setup(), false)).toEqual(expected);
 });
 
 it('warns once for each class of frozen filters, unless Nest resolves their results itself', async () => {

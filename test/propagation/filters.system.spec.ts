@@ -27,13 +27,7 @@ function rules(major: number): void {
         const { replies } = await kit.repliesOf(setup(), null);
         const expected = { replies: kit.withAsyncFiltersAwaited(replies), warnings: [] };
         expect(await kit.repliesOf(setup(), {})).toEqual(expected);
-        expect(await kit.repliesOf(setup(), false)).toEqual(expected);
       });
-  });
-
-  it('keeps the replies beside AssentModule without the option propagation', async () => {
-    const setup = kit.places['a global instance'];
-    expect(await kit.repliesOf(setup(), false)).toEqual(await kit.repliesOf(setup(), null));
   });
 
   it('warns once of a filter that it cannot reach, unless Nest needs no help', async () => {

@@ -9,8 +9,11 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import axios from 'axios';
 import axiosRetry from 'axios-retry';
 import { catchError, lastValueFrom, mergeMap, NEVER, of, Subject, takeUntil } from 'rxjs';
+import { captureWarnings } from '../support/warnings.js';
 import { cancelledOnce } from './support/message-rules.js';
 import { decorated, job, reserve, type Service, Services } from './support/services.js';
+
+captureWarnings('has no database that Assent can see');
 
 type Request = IncomingMessage & { readonly res: ServerResponse & { redirect(status: number, url: string): void } };
 

@@ -19,8 +19,11 @@ import {
   toArray,
 } from 'rxjs';
 import { freePort } from '../support/ports.js';
+import { captureWarnings } from '../support/warnings.js';
 import { messageRules } from './support/message-rules.js';
 import * as kit from './support/services.js';
+
+captureWarnings('has no database that Assent can see');
 
 const { job, reserve, decorated } = kit;
 const services = new kit.Services();
@@ -39,7 +42,7 @@ afterAll(() => services.stop());
 messageRules(kit, () => ({ services, shop }));
 
 it('throws a rejection that the handler has turned into a normal reply', async () => {
-  const soldOut = job((assent) => assent.try('stock.soldOut', {}).catch(() => ({ success: false })));
+  const soldOut = job((assent) => assent.try('stock.soldOut', {}).catch(() => ({ reply: 'sold out' })));
   const placed = await services.order(shop, () => lastValueFrom(shop.proxy.send('run', soldOut)));
   expect(placed.error).toMatchObject({ name: 'BranchRejectedError', code: 'SOLD_OUT', cause: { code: 'already_aborting' } });
 });
@@ -146,14 +149,11 @@ it('counts a message that JSON cannot compare as a new one', async () => {
   expect(calls).toEqual(['1', '2']);
 });
 
-it.each(['caller', 'receiver'])('lets an audit survive the abort if the %s, with the same controller, lacks the option', async (side) => {
-  const other = await address();
-  const optionsOf = (name: string) => (name === side ? { defaults: undefined } : {});
-  await services.start({ listens: other, assent: optionsOf('receiver') });
-  const caller = await services.start({ sends: other, assent: optionsOf('caller') });
-  const audit = job((assent) => decorated(assent, () => reserve(assent, side)));
-  await services.order(caller, () => lastValueFrom(caller.proxy.send('run', audit)).then(() => Promise.reject(new Error('no address'))));
-  expect(services.items('confirm')).toContain(side);
+it('lets an audit in outsideTransaction survive the abort', async () => {
+  const audit = job((assent) => decorated(assent, () => reserve(assent, 'audit')));
+  const ask = () => lastValueFrom(shop.assent.outsideTransaction(() => shop.proxy.send('run', audit)));
+  await services.order(shop, () => ask().then(() => Promise.reject(new Error('no address'))));
+  expect(services.items('confirm')).toContain('audit');
 });
 
 class Unsupported extends ClientProxy {

@@ -1,17 +1,18 @@
-/** What the option `propagation` changes within one service, and what stays as it was without it. */
+/** Which methods of one service may commit the branches that they have added. */
 import { randomUUID } from 'node:crypto';
 import { type AssentClient, assentFetch, GlobalTransaction } from '@assent/client';
 import { Attempt, runRepeatable } from '@assent/context';
 import { firstValueFrom, of, Subject } from 'rxjs';
+import { captureWarnings } from '../support/warnings.js';
 import { decorated, job, reserve, type Service, Services } from './support/services.js';
+
+captureWarnings('has no database that Assent can see');
 
 const services = new Services();
 let shop: Service;
-let without: Service;
 
 beforeAll(async () => {
   shop = await services.start();
-  without = await services.start({ assent: { propagation: false } });
 });
 afterAll(() => services.stop());
 
@@ -31,11 +32,10 @@ it.each<[string, Program, string]>([
     'while the method run was running',
   ],
   ['tries in a local transaction', (assent) => inLocalTransaction(() => reserve(assent, 'tea', 'fixed')), 'RepeatableWorkError'],
-])('a program that %s aborts, and commits without the option', async (_mistake, program, message) => {
+])('a program that %s aborts', async (_mistake, program, message) => {
   const refused = await order(() => program(shop.assent));
   expect(refused).toMatchObject({ status: 'aborted', confirmed: [] });
   expect(String(refused.error)).toContain(message);
-  expect(await services.order(without, () => program(without.assent))).toMatchObject({ confirmed: ['tea'] });
 });
 
 it('lets a caller catch an error before any try, and retry a method whose try has an id', async () => {
@@ -102,7 +102,7 @@ it("judges a handler's reply by the option isFailure of its decorated method, an
   class Payments {
     constructor(readonly assent: AssentClient) {}
 
-    @GlobalTransaction({ isFailure: false })
+    @GlobalTransaction({ idempotencyKey: false, isFailure: false })
     async pay() {
       await reserve(this.assent);
       return { success: false, requiresAction: true };

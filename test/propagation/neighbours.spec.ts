@@ -11,7 +11,10 @@ import { UndiciInstrumentation } from '@opentelemetry/instrumentation-undici';
 import { BasicTracerProvider } from '@opentelemetry/sdk-trace-base';
 import { lastValueFrom } from 'rxjs';
 import { freePort } from '../support/ports.js';
+import { captureWarnings } from '../support/warnings.js';
 import { decorated, job, reserve, type Service, Services } from './support/services.js';
+
+captureWarnings('has no database that Assent can see');
 
 let services: Services;
 let shop: Service;
@@ -20,7 +23,7 @@ let payment: Service;
 let mocked: Service;
 
 beforeEach(async () => {
-  services = new Services('0.7');
+  services = new Services();
   const tcp = { options: { host: '127.0.0.1', port: await freePort() } };
   payment = await services.start({ listens: tcp });
   mocked = await services.start();

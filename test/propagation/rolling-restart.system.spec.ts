@@ -7,7 +7,10 @@ import { brokerKinds } from '../support/brokers.js';
 import { describeInMatrix } from '../support/databases.js';
 import { natsIsInstalled, startNats } from '../support/nats.js';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { type Kit, servicesOnNest, useNest } from './support/versions.js';
+
+captureWarnings('has no database that Assent can see');
 
 const [, rabbitMq] = brokerKinds;
 /** NATS chooses an instance at random, so it takes this many for both to be busy. */
@@ -17,7 +20,7 @@ const ORDERS_BEFORE_STOP = 10;
 const AFTERWORK_MS = 100;
 
 async function expectNoLostOrder(kit: Kit, listens: object, sends: object, settle?: (context: RmqContext) => void): Promise<void> {
-  const services = new kit.Services('0.7');
+  const services = new kit.Services();
   const sent: string[] = [];
   const replies: unknown[] = [];
   const held = new Set<string>();

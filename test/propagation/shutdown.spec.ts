@@ -4,7 +4,10 @@ import type { GlobalTransactionOptions } from '@assent/client';
 import { lastValueFrom } from 'rxjs';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { decorated, job, reserve, type Service, Services } from './support/services.js';
+
+captureWarnings('has no database that Assent can see');
 
 let services: Services;
 let shop: Service;
@@ -14,8 +17,8 @@ let isStopping: boolean;
 
 const tcp = async () => ({ options: { host: '127.0.0.1', port: await freePort() } });
 
-async function start(defaults: '0.6' | '0.7' = '0.7'): Promise<void> {
-  services = new Services(defaults);
+async function start(): Promise<void> {
+  services = new Services();
   isStopping = false;
   const [toShop, toOther] = [await tcp(), await tcp()];
   const providers = [{ provide: 'hook', useValue: { onModuleDestroy: () => (isStopping = true) } }];
@@ -75,11 +78,4 @@ it('neither commits nor starts an order while the client closes', async () => {
   const place = () => shop.assent.globalTransaction('order', async () => 'placed').catch((error: unknown) => error);
   const [starting, , later] = await Promise.all([place(), shop.assent.close(), place()]);
   expect([starting, later]).toMatchObject([{ code: 'closed' }, { code: 'closed' }]);
-});
-
-it('leaves an order to its deadline under the earlier defaults', async () => {
-  await start('0.6');
-  const gid = await hangingOrder();
-  await shop.app.close();
-  expect(await other.assent.get(gid)).toMatchObject({ status: 'active' });
 });

@@ -62,7 +62,7 @@ describeEachNest<[number, Variety['routes']]>([
   useNest(major);
   beforeAll(async () => {
     rows = await openOrderRows();
-    services = new kit.Services('0.8');
+    services = new kit.Services();
     services.askOrders = (call) => rows.ask(pair[1]!, call);
     const ports = [await freePort(), await freePort()];
     const tcp = [await freePort(), await freePort()].map((port) => ({ options: { host: '127.0.0.1', port } }));

@@ -8,10 +8,13 @@ import { natsIsInstalled, startNats } from '../support/nats.js';
 import { freePort } from '../support/ports.js';
 import { redisIsInstalled, startRedis } from '../support/redis.js';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { describeEachNest } from './support/each-nest.js';
 import { expectEachEventBoughtOnce, failureRules } from './support/failure-rules.js';
 import { cancelledOnce, messageRules, type Pair } from './support/message-rules.js';
 import { createTopics, type Kit, servicesOnNest, useNest } from './support/versions.js';
+
+captureWarnings('has no database that Assent can see');
 
 const kits = [10, 11, 12].map((major) => [major, servicesOnNest(major)] as const);
 const [kafka, rabbitMq] = brokerKinds;
@@ -32,7 +35,7 @@ function connected(kit: Kit, receiver: 'hybrid' | 'microservice', optionsOf: () 
   const [major] = kits.find(([, candidate]) => candidate === kit)!;
   useNest(major);
   beforeAll(async () => {
-    const services = new kit.Services('0.7');
+    const services = new kit.Services();
     const { listens, sends = listens } = optionsOf();
     pair = { services, shop: await services.start({ sends }) };
     await (receiver === 'hybrid' ? services.start({ listens }) : services.startMicroservice(listens));

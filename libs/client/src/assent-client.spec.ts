@@ -1,8 +1,11 @@
 import type { Contract } from '@assent/context';
 import { aBranch, aProblem, aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { captureWarnings } from '../../../test/support/warnings.js';
 import { JumpingClock } from '../test/jumping-clock.js';
 import { AssentClient } from './assent-client.js';
 import { AssentRequestError, AssentUnavailableError, BranchRejectedError, BranchUndecidedError } from './errors.js';
+
+captureWarnings('has no database that Assent can see', 'PropagationError');
 
 type Shop = {
   'inventory.reserve': Contract<{ lines: { sku: string; quantity: number }[] }, { reserved: number }>;
@@ -385,7 +388,7 @@ describe('the client', () => {
 
     it('aborts if the coordinator rejects the submit', async () => {
       coordinator.willAnswer(begun, aProblem(409, 'branches_differ'), { status: 200, body: aTransaction('aborting') });
-      await expect(assent.globalTransaction('checkout', async () => 1)).rejects.toMatchObject({ code: 'branches_differ' });
+      await expect(assent.globalTransaction('checkout', async () => 1)).rejects.toMatchObject({ cause: { code: 'branches_differ' } });
       expect(coordinator.asked.at(-1)?.path).toBe('/v1/transactions/g1/abort');
     });
   });

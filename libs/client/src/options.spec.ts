@@ -1,4 +1,5 @@
 import { aTransaction, ScriptedCoordinator, TestCoordinator } from '@assent/testing';
+import { captureWarnings } from '../../../test/support/warnings.js';
 import { resolveClientOptions } from './client-options.js';
 import { defaultRetryBounds } from './http/retrier.js';
 import {
@@ -8,6 +9,8 @@ import {
   type GlobalTransactionMethodOptions,
   type GlobalTransactionOptions,
 } from './index.js';
+
+captureWarnings('has no database that Assent can see');
 
 const NO_TIME = { timeoutMs: Number.NaN };
 
@@ -54,7 +57,7 @@ describe('the options of a client', () => {
     const wait = { wait: 'finally' } as unknown as GlobalTransactionMethodOptions;
     const declare = () => {
       class Checkout {
-        @GlobalTransaction(wait)
+        @GlobalTransaction({ ...wait, idempotencyKey: false })
         async order(): Promise<void> {}
       }
       return Checkout;
@@ -74,13 +77,14 @@ it("passes only the request to an application's channel", async () => {
 
 it('lets the decorator and globalTransaction share typed options, but not the form of a key', async () => {
   const ofCall: GlobalTransactionOptions = { wait: 'final' };
-  const ofMethod: GlobalTransactionMethodOptions = { wait: 'final' };
-  GlobalTransaction({ ...ofCall, name: 'checkout' });
-  GlobalTransaction({ ...ofCall, name: 'checkout' } satisfies GlobalTransactionMethodOptions);
-  GlobalTransaction(ofMethod satisfies GlobalTransactionOptions);
+  const ofMethod: GlobalTransactionMethodOptions = { wait: 'final', idempotencyKey: false };
+  GlobalTransaction({ ...ofCall, name: 'checkout', idempotencyKey: false } satisfies GlobalTransactionMethodOptions);
+  GlobalTransaction(ofMethod);
+  // @ts-expect-error the decorator needs a key
+  GlobalTransaction({ name: 'checkout' });
   // @ts-expect-error the decorator needs a function
   GlobalTransaction({ name: 'checkout', idempotencyKey: 'order-7' });
-  const assent = new AssentClient({ coordinator: new TestCoordinator(), propagation: {} });
+  const assent = new AssentClient({ coordinator: new TestCoordinator() });
   const { transaction } = await assent.globalTransaction('checkout', async () => 1, ofMethod);
   expect(transaction.status).toBe('committed');
   // @ts-expect-error the call needs a value

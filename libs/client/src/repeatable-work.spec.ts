@@ -1,8 +1,11 @@
 /** What the client does inside a local transaction, which may run again after a deadlock. */
 import { RepeatableWorkError, runRepeatable } from '@assent/context';
 import { aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { captureWarnings } from '../../../test/support/warnings.js';
 import { AssentClient } from './assent-client.js';
 import { assentFetch } from './global/assent-fetch.js';
+
+captureWarnings('has no database that Assent can see');
 
 describe('the client inside a local transaction', () => {
   const lines = [{ sku: 'tea', quantity: 2 }];

@@ -31,7 +31,7 @@ it.each<[string, unknown]>([
   ['a generator', generate()],
   ['a generator', generateLater()],
 ])('warns of %s, and never runs it', (what, result) => {
-  expect(settleLazy(result, 'await', warn)).toBe(result);
+  expect(settleLazy(result, warn)).toBe(result);
   expect(warn.mock.calls).toEqual([[expect.stringContaining(`returned ${what}, which is neither run nor awaited`)]]);
 });
 
@@ -42,33 +42,33 @@ it.each<[string, unknown]>([
   ['an automatic mock', new Proxy({}, { get: () => fail })],
   ['a proxy that throws', new Proxy({}, { has: fail })],
 ])('is quiet about %s', (_what, result) => {
-  expect(settleLazy(result, 'await', warn) === result).toBe(true);
+  expect(settleLazy(result, warn) === result).toBe(true);
   expect(warn).not.toHaveBeenCalled();
 });
 
 it('runs no getter of a result', () => {
   const get = jest.fn();
-  void settleLazy(Object.defineProperty({}, 'total', { get, enumerable: true }), 'await', warn);
+  void settleLazy(Object.defineProperty({}, 'total', { get, enumerable: true }), warn);
   expect(get).not.toHaveBeenCalled();
 });
 
 describe('an awaited Observable', () => {
   it('gives its last value, nothing if it has none, or its error', async () => {
-    expect(await settleLazy(of(1, 2), 'await', warn)).toBe(2);
-    expect(await settleLazy(EMPTY, 'await', warn)).toBeUndefined();
+    expect(await settleLazy(of(1, 2), warn)).toBe(2);
+    expect(await settleLazy(EMPTY, warn)).toBeUndefined();
     const failing = throwError(() => 'down');
-    await expect(settleLazy(failing, 'await', warn)).rejects.toBe('down');
+    await expect(settleLazy(failing, warn)).rejects.toBe('down');
     expect(warn).not.toHaveBeenCalled();
   });
 
   it('runs in the context of the caller', async () => {
     const tenant = new AsyncLocalStorage<string>();
     const reading = defer(() => of(tenant.getStore()));
-    expect(await tenant.run('north', () => settleLazy(reading, 'await', warn))).toBe('north');
+    expect(await tenant.run('north', () => settleLazy(reading, warn))).toBe('north');
   });
 
   it('gives a warning if its value is lazy too', async () => {
-    await settleLazy(of(defer(fail)), 'await', warn);
+    await settleLazy(of(defer(fail)), warn);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('an Observable that in turn returned an Observable')]]);
   });
 });

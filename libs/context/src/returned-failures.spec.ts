@@ -1,7 +1,6 @@
 /** Which results are failures, which are doubtful, and which functions a service may give as `isFailure`. */
 import { type IsFailure, judgeRefusable, judgeResult, rejectionOfResult, serviceFailureRule } from './returned-failures.js';
 
-const ASKING = { doubtsResults: true };
 const fail = () => {
   throw new Error('not this side');
 };
@@ -21,10 +20,9 @@ it.each<unknown>([
   { statusCode: 404, error: 'Not Found' },
   { assigned: false, error: 'No rider is free' },
 ])('doubts %p, unless the application has chosen otherwise', (result) => {
-  expect(judgeResult(result, ASKING)).toBe('doubtful');
-  expect(judgeResult(result, {})).toBe('success');
-  expect(judgeResult(result, { ...ASKING, isFailure: false })).toBe('success');
-  expect(judgeResult(result, { ...ASKING, isFailure: () => false })).toBe('success');
+  expect(judgeResult(result, {})).toBe('doubtful');
+  expect(judgeResult(result, { isFailure: false })).toBe('success');
+  expect(judgeResult(result, { isFailure: () => false })).toBe('success');
 });
 
 it.each<unknown>([
@@ -44,18 +42,16 @@ it.each<unknown>([
   { status: 'failed', error: 'The card was declined' },
   { id: 7, status: 500, isRetried: false, error: 'The webhook has failed' },
 ])('does not doubt %p', (result) => {
-  expect(judgeResult(result, ASKING)).toBe('success');
+  expect(judgeResult(result, {})).toBe('success');
 });
 
 it('doubts false only from code that may refuse, unless the application has chosen otherwise', () => {
-  const settings = { ...ASKING, doubtsFalse: true };
-  expect(judgeRefusable(false, settings)).toBe('doubtful');
-  expect(judgeResult(false, settings)).toBe('success');
-  expect(judgeRefusable(false, ASKING)).toBe('success');
-  expect(judgeRefusable(false, { ...settings, isFailure: false })).toBe('success');
-  expect(judgeRefusable(false, { ...settings, isFailure: () => false })).toBe('success');
-  expect([0, '', null, true].map((result) => judgeRefusable(result, settings))).toEqual(Array(4).fill('success'));
-  expect(judgeRefusable({ ok: false }, settings)).toBe('doubtful');
+  expect(judgeRefusable(false, {})).toBe('doubtful');
+  expect(judgeResult(false, {})).toBe('success');
+  expect(judgeRefusable(false, { isFailure: false })).toBe('success');
+  expect(judgeRefusable(false, { isFailure: () => false })).toBe('success');
+  expect([0, '', null, true].map((result) => judgeRefusable(result, {}))).toEqual(Array(4).fill('success'));
+  expect(judgeRefusable({ ok: false }, {})).toBe('doubtful');
 });
 
 it('passes primitives to isFailure, but neither undefined nor null', () => {

@@ -1,9 +1,10 @@
-/** How failures travel under the defaults of 0.7, on every transport that carries a transaction. */
+/** How failures travel on every transport that carries a transaction. */
 
-import { type AssentClient, type AssentError } from '@assent/client';
+import type { AssentClient, AssentError } from '@assent/client';
 import { Attempt, asRunningBranch, runInContext } from '@assent/context';
 import { defer, lastValueFrom, throwError } from 'rxjs';
 import { until } from '../../support/until.js';
+import { useLedger } from './ledger.js';
 import type { Pair } from './message-rules.js';
 import type { Kit } from './versions.js';
 
@@ -45,6 +46,27 @@ export function failureRules({ job, filteredJob, reserve, decorated }: Kit, pair
   it('starts no transaction for the message of a try', async () => {
     const sale = job((assent) => defer(() => decorated(assent, () => reserve(assent)).catch(String)));
     expect(await asTry(() => ask(sale))).toMatch(/^PropagationError: A try or action/);
+  });
+
+  describe('a write outside a branch, in production', () => {
+    const ledger = useLedger();
+    const caught = job(() => ledger.write().catch(() => 'caught'));
+    beforeEach(ledger.inProduction);
+
+    it('fails the handler of an order or a try, even if it catches the error', async () => {
+      expect(await order(() => ask(caught))).toMatchObject({ status: 'aborted', error: { message: 'Internal server error' } });
+      await expect(asTry(() => ask(caught))).rejects.toMatchObject({ message: 'Internal server error' });
+      expect(await ledger.rows()).toBe(0);
+    });
+
+    it.each([{ 'assent-gid': 'forged' }, { 'assent-uncarried': 'branch' }])(
+      "is made behind a gateway that gets a stranger's %j",
+      async (headers) => {
+        const login = job(() => ask(caught));
+        const response = await fetch(`${pair().shop.url}/${login.job}`, { headers: { ...headers, connection: 'close' } as never });
+        expect([response.status, await ledger.rows()]).toEqual([200, 1]);
+      },
+    );
   });
 }
 

@@ -123,7 +123,7 @@ export const deferred = (): Setup => ({ global: new Filter(), hybrid: { deferIni
 @Module({})
 class Root {}
 
-async function moduleOf({ onMethod = [], onController = [], provider, interceptor }: Setup, propagation: object | false | null) {
+async function moduleOf({ onMethod = [], onController = [], provider, interceptor }: Setup, propagation: object | null) {
   @Controller()
   @UseInterceptors(...(interceptor === 'controller' ? [Interceptor] : []))
   @UseFilters(...onController)
@@ -147,7 +147,7 @@ async function moduleOf({ onMethod = [], onController = [], provider, intercepto
  * Returns what a sender receives for each kind of result, from all sources at once, and the warnings of the application. With `null`, that
  * has no `AssentModule`.
  */
-export async function repliesOf(setup: Setup, propagation: object | false | null) {
+export async function repliesOf(setup: Setup, propagation: object | null) {
   const warnings: string[] = [];
   const logger = { log: jest.fn(), error: jest.fn(), warn: (text: string) => warnings.push(text) };
   const options = { options: { host: '127.0.0.1', port: await freePort() }, logger, abortOnError: false };

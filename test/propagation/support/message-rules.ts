@@ -136,12 +136,12 @@ export function messageRules({ job, reserve, decorated }: Kit, pair: () => Pair)
     expect(await order(() => ask(tea))).toMatchObject({ confirmed: ['tea'] });
   });
 
-  it('carries nothing in an event or from outsideTransaction', async () => {
+  it('carries nothing in an event or a message from outsideTransaction', async () => {
     const seen: unknown[] = [];
     const look = job(() => seen.push(currentContext()?.gid));
     const { assent, proxy } = pair().shop;
     const placed = await order(async () => {
-      proxy.emit('happened', look);
+      assent.outsideTransaction(() => proxy.emit('happened', look));
       await assent.outsideTransaction(() => ask(look));
       await lastValueFrom(assent.outsideTransaction(() => send(look)).pipe(mergeMap(() => reserve(assent))));
     });

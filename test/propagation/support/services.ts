@@ -43,7 +43,7 @@ export function decorated(assent: AssentClient, work: () => unknown): Promise<un
 class Methods {
   constructor(readonly assent: AssentClient) {}
 
-  @GlobalTransaction({ wait: 'final', timeoutMs: 60_000 })
+  @GlobalTransaction({ idempotencyKey: false, wait: 'final', timeoutMs: 60_000 })
   async run(work: () => unknown): Promise<unknown> {
     return work();
   }
@@ -128,8 +128,6 @@ export class Services {
   private readonly started = this.coordinator.start();
   private readonly apps: INestApplicationContext[] = [];
 
-  constructor(private readonly defaults: AssentModuleOptions['defaults'] = '0.6') {}
-
   /** Starts an HTTP application, which is a hybrid one if it `listens`. */
   async start(setup: Setup = {}): Promise<Service> {
     const module = await this.moduleOf(setup);
@@ -178,7 +176,7 @@ export class Services {
 
   private async moduleOf({ assent = {}, sends = {}, calls, imports = [], controllers = [], providers }: Setup) {
     const baseUrl = await this.started;
-    const own = assent === null ? [] : [AssentModule.forRoot({ baseUrl, defaults: this.defaults, ...assent })];
+    const own = assent === null ? [] : [AssentModule.forRoot({ baseUrl, ...assent })];
     const clients = [HttpModule, ClientsModule.register([{ name: 'proxy', ...sends }, ...(calls ? [{ name: 'grpc', ...calls }] : [])])];
     return { module: Root, imports: [...own, ...clients, ...imports], controllers: [...controllers, Jobs, GrpcJobs], providers };
   }

@@ -5,9 +5,16 @@ import { FakeCoordinator } from '@assent/testing';
 import { SeededRandom } from '../../../../test/support/random.js';
 import { captureWarnings } from '../../../../test/support/warnings.js';
 import { TestShop } from '../../test/test-shop.js';
-import { AssentClient, type AssentError, type GlobalTransactionMethodOptions, type GlobalTransactionOptions, NoAnswer } from '../index.js';
+import {
+  AssentClient,
+  type AssentError,
+  GlobalTransaction,
+  type GlobalTransactionMethodOptions,
+  type GlobalTransactionOptions,
+  NoAnswer,
+} from '../index.js';
 
-captureWarnings('PropagationError');
+captureWarnings('PropagationError', 'has no database that Assent can see');
 
 let shop: TestShop;
 
@@ -19,15 +26,16 @@ const KEY = 'checkout-7';
 const gidOf = (run: number, text = KEY) => `${createHash('sha256').update(text).digest('hex').slice(0, 32)}-${run}`;
 const buy = () => shop.reserve();
 const fail = () => Promise.reject(new Error('the address service is down'));
-const order = (work: () => unknown = buy, options: GlobalTransactionMethodOptions = {}) =>
-  shop.place(work, { idempotencyKey: () => KEY, ...options });
+/** A repeat runs the method again, so that it meets the branches of the earlier run. */
+const order = (work: () => unknown = buy, options: Partial<GlobalTransactionMethodOptions> = {}) =>
+  shop.place(work, { idempotencyKey: () => KEY, onRepeat: 'run', ...options });
 const errorOf = (call: Promise<unknown>) =>
   call.then(
     () => Promise.reject(new Error('The call has succeeded')),
     (error: AssentError) => error,
   );
 const withKey = (idempotencyKey: unknown, more = {}) =>
-  shop.assent.globalTransaction('order', buy, { idempotencyKey, ...more } as GlobalTransactionOptions);
+  shop.assent.globalTransaction('order', buy, { idempotencyKey, onRepeat: 'run', ...more } as GlobalTransactionOptions);
 /** Leaves the first run undecided, as a process does that crashes. */
 const abandon = (more = {}) =>
   shop.assent.begin({ gid: gidOf(1), key: KEY, name: 'Orders.place', pattern: 'tcc', driver: 'initiator', branches: [], ...more });
@@ -61,11 +69,20 @@ describe('the key', () => {
     },
   );
 
-  it('is refused beside a gid, as a constant of the decorator, and without propagation', async () => {
+  it('is refused beside a gid, and as a constant of the decorator', async () => {
     await expect(withKey(KEY, { gid: 'order-7' })).rejects.toThrow('cannot be combined with gid');
     expect(() => order(buy, { idempotencyKey: KEY as never })).toThrow("a function of the method's arguments");
-    shop = new TestShop({});
-    await expect(order()).rejects.toThrow('idempotencyKey needs the option propagation');
+  });
+
+  it.each([undefined, {}, { idempotencyKey: undefined }])('is demanded when a class with the options %j loads', (options) => {
+    const decorate = () => GlobalTransaction(options as never)({}, 'place', { value: buy });
+    expect(decorate).toThrow(/^@GlobalTransaction\(\) on place needs an idempotencyKey.*set idempotencyKey: false\.$/);
+  });
+
+  it('may be false, so that two calls place two orders', async () => {
+    await shop.place(buy, { idempotencyKey: false });
+    await shop.place(buy, { idempotencyKey: false });
+    expect(await shop.soldAtLast()).toBe(2);
   });
 
   it('may come from a configuration class, like the other options', async () => {
@@ -233,13 +250,13 @@ it.each(Array.from({ length: 40 }, (_, seed) => seed + 1))(
   },
 );
 
-it.each(['0.6', '0.7'] as const)('leaves a connection to the run for which other calls wait, with the defaults %s', async (defaults) => {
+it('leaves a connection to the run for which other calls wait', async () => {
   const coordinator = new FakeCoordinator({ 'stock.reserve': () => undefined });
-  const assent = new AssentClient({ baseUrl: await coordinator.start(), defaults, connections: 16 });
+  const assent = new AssentClient({ baseUrl: await coordinator.start(), connections: 16 });
   const reserveLines = async () => {
     for (const line of [1, 2, 3]) await assent.try('stock.reserve', { line });
   };
-  const calls = Array.from({ length: 20 }, () => assent.globalTransaction('order', reserveLines, { idempotencyKey: KEY }));
+  const calls = Array.from({ length: 20 }, () => assent.globalTransaction('order', reserveLines, { idempotencyKey: KEY, onRepeat: 'run' }));
   const ends = await Promise.allSettled(calls);
   await assent.close();
   await coordinator.stop();

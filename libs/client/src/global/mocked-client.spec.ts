@@ -8,7 +8,7 @@ class Orders {
     readonly other: unknown = null,
   ) {}
 
-  @GlobalTransaction()
+  @GlobalTransaction({ idempotencyKey: false })
   async place(): Promise<string> {
     return 'placed';
   }

@@ -69,7 +69,7 @@ describe('a branch outside of any global transaction', () => {
 
 describe('@GlobalTransaction()', () => {
   class Nobody {
-    @GlobalTransaction()
+    @GlobalTransaction({ idempotencyKey: false })
     async transfer(): Promise<void> {}
   }
 
@@ -77,7 +77,7 @@ describe('@GlobalTransaction()', () => {
     readonly one = new AssentClient({ baseUrl: 'http://127.0.0.1:1' });
     readonly two = new AssentClient({ baseUrl: 'http://127.0.0.1:1' });
 
-    @GlobalTransaction()
+    @GlobalTransaction({ idempotencyKey: false })
     async transfer(): Promise<void> {}
   }
 

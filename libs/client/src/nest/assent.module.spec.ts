@@ -42,7 +42,7 @@ class Nobody implements CanActivate {
 class Transfers {
   constructor(readonly assent: AssentClient) {}
 
-  @GlobalTransaction()
+  @GlobalTransaction({ idempotencyKey: false })
   @UseGuards(Nobody)
   @Get()
   transfer(): Promise<string> {
