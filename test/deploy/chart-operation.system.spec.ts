@@ -108,6 +108,37 @@ describeOnHelm('the migration', ({ helm, render }) => {
   });
 
   it.each([
+    [{}, 240],
+    [{ activeDeadlineSeconds: 1_000_000 }, 1_000_000],
+  ])('with %j fails after %i seconds, even if its pod never starts', (values, activeDeadlineSeconds) => {
+    expect(ofKind(render({ migration: { ...migration, ...values } }), 'Job')[0]?.spec).toMatchObject({ activeDeadlineSeconds });
+  });
+
+  it('starts before the certificates exist, unlike the coordinators', () => {
+    const manifests = render({ migration, tls: { secretName: 'tls', clientSecretName: 'call-tls' } });
+    const optional = { secret: { optional: true } };
+    expect(podOf(manifests, 'Job')).toMatchObject({ volumes: [{ name: 'tmp' }, optional, optional] });
+    expect(JSON.stringify(podOf(manifests))).not.toContain('optional');
+  });
+
+  it('is refused with sidecars before Kubernetes 1.29', () => {
+    const on = (version: string, values: object) => () => render(values, CHART, '--kube-version', version);
+    const extraContainers = [{ name: 'proxy' }];
+    expect(on('1.28.9-gke.100', { migration, extraContainers })).toThrow('need Kubernetes 1.29');
+    expect(on('1.29.0-gke.100', { migration, extraContainers })).not.toThrow();
+    expect(on('1.28.9', { migration })).not.toThrow();
+    expect(on('1.28.9', { extraContainers })).not.toThrow();
+  });
+
+  it('gets the sources of variables, and needs none of them', () => {
+    const envFrom = [{ secretRef: { name: 'proxy', optional: false } }, { prefix: 'PG', configMapRef: { name: 'tls' } }];
+    const manifests = render({ migration, envFrom });
+    const optional = [{ secretRef: { name: 'proxy', optional: true } }, { prefix: 'PG', configMapRef: { name: 'tls', optional: true } }];
+    expect(podOf(manifests, 'Job').containers).toMatchObject([{ envFrom: optional }]);
+    expect(Reflect.get(podOf(manifests).containers[0], 'envFrom')).toEqual(envFrom);
+  });
+
+  it.each([
     [{ serviceAccountName: 'shared' }, 'shared'],
     [{ serviceAccount: { create: true } }, undefined],
     [{ serviceAccount: { create: true }, migration: { ...migration, serviceAccountName: 'migrator' } }, 'migrator'],
@@ -116,12 +147,13 @@ describeOnHelm('the migration', ({ helm, render }) => {
   });
 
   describeOn(mariadb, 'with its arguments and variables', (server) => {
-    it('creates the tables', async () => {
+    it("creates the tables, although a source of variables has the coordinators' account", async () => {
       const database = await server.createDatabase();
-      const pod = podOf(render({ migration }), 'Job');
-      const ended = await runCommand(environmentOf(pod, { uri: database.url }), ...(pod.containers[0].args ?? []));
+      const pod = podOf(render({ migration, envFrom: [{ configMapRef: { name: 'shared' } }] }), 'Job');
+      const ofSource = { ASSENT_DATABASE_PASSWORD_FILE: '/vault/password', ASSENT_DATABASE_URL_FILE: '/vault/url' };
+      const ended = await runCommand({ ...ofSource, ...environmentOf(pod, { uri: database.url }) }, ...(pod.containers[0].args ?? []));
       await database.drop();
-      expect(ended).toMatchObject({ code: 0, lines: [expect.stringContaining('The tables are up to date')] });
+      expect(ended).toMatchObject({ code: 0, complaint: '', lines: [expect.stringContaining('The tables are up to date')] });
     });
   });
 });

@@ -121,7 +121,7 @@ assent-call-tls: {{ quote . }}
   "serviceAccount" (list "create" "name" "annotations" "automount")
   "probes" (list "startup" "liveness" "readiness")
   "disruptionBudget" (list "enabled" "maxUnavailable" "minAvailable" "unhealthyPodEvictionPolicy")
-  "migration" (list "secretName" "secretKey" "serviceAccountName" "podAnnotations")
+  "migration" (list "secretName" "secretKey" "serviceAccountName" "podAnnotations" "activeDeadlineSeconds")
   "networkPolicy" (list "namespaces")
   "serviceMonitor" (list "enabled" "labels" "interval" "secretKey" "tlsConfig")
   "prometheusRule" (list "enabled" "labels") }}

@@ -1,4 +1,4 @@
-{{/* The fields of a pod that the coordinators and the migration share. */}}
+{{/* The fields of a pod that the coordinators and the migration share. It reads `Values` and `hasOptionalSecrets`. */}}
 {{- define "assent.podSettings" -}}
 automountServiceAccountToken: {{ .Values.serviceAccount.automount }}
 # Otherwise the names of services in this namespace become variables, such as ASSENT_HTTP_PORT.
@@ -23,7 +23,7 @@ volumes:
     emptyDir: { medium: Memory, sizeLimit: 16Mi }
   {{- range $volume, $name := include "assent.mountedSecrets" . | fromJson }}
   - name: {{ $volume }}
-    secret: { secretName: {{ quote $name }} }
+    secret: { secretName: {{ quote $name }}{{ if $.hasOptionalSecrets }}, optional: true{{ end }} }
   {{- end }}
   {{- with concat (.Values.volumes | default list) (.Values.extraVolumes | default list) }}
   {{- toYaml . | nindent 2 }}

@@ -14,8 +14,10 @@ metadata:
     # A failed job stays until the next attempt, so that its log can be read.
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
-  # The pauses add up to 70 s, so a failure shows within Helm's default timeout.
+  # Each attempt waits 30 s for the database, and the pauses add up to 70 s, so a failure shows within Helm's default timeout.
   backoffLimit: 3
+  # A pod that lacks a Secret or its image never fails, so only this limit ends the job then.
+  activeDeadlineSeconds: {{ $migration.activeDeadlineSeconds | default 240 | int64 }}
   template:
     metadata:
       # Without the label `app`, neither the Services nor the disruption budget select this pod.
@@ -28,12 +30,16 @@ spec:
       {{- with $migration.serviceAccountName | default $existingAccount }}
       serviceAccountName: {{ . }}
       {{- end }}
-      {{- include "assent.podSettings" . | nindent 6 }}
+      {{- /* A certificate, for example, may be issued only after the installation. */}}
+      {{- include "assent.podSettings" (dict "Values" .Values "hasOptionalSecrets" true) | nindent 6 }}
       {{- with (.Values.affinity | default dict).nodeAffinity }}
       affinity: {{ dict "nodeAffinity" . | toJson }}
       {{- end }}
       {{- /* The database may be behind a proxy in `extraContainers`. As an ordinary container, it would keep the job from ending. */}}
       {{- $helpers := .Values.initContainers | default list }}
+      {{- if and .Values.extraContainers (semverCompare "<1.29-0" .Capabilities.KubeVersion.Version) }}
+      {{- fail "The migration job runs extraContainers as sidecars, which need Kubernetes 1.29. Remove migration.secretName, and run \"assent migrate\" yourself" }}
+      {{- end }}
       {{- range .Values.extraContainers }}
       {{- $helpers = append $helpers (set (deepCopy .) "restartPolicy" "Always") }}
       {{- end }}
@@ -44,7 +50,20 @@ spec:
         - name: migrate
           args: [migrate]
           {{- include "assent.containerSettings" . | nindent 10 }}
+          {{- with .Values.envFrom }}
+          # A source may be created only with the release.
+          envFrom:
+            {{- range deepCopy . }}
+            {{- $_ := set (.secretRef | default .configMapRef) "optional" true }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- end }}
           env:
+            {{- if .Values.envFrom }}
+            # These hide the coordinators' account in a source.
+            - { name: ASSENT_DATABASE_PASSWORD_FILE, value: '' }
+            - { name: ASSENT_DATABASE_URL_FILE, value: '' }
+            {{- end }}
             - name: ASSENT_DATABASE_URL
               valueFrom:
                 secretKeyRef: { name: {{ quote $migration.secretName }}, key: {{ $migration.secretKey | default "database-url" | quote }} }

@@ -4,8 +4,11 @@ import { aBegin, anAudit, Node } from '../../../../test/contract/support/rows.js
 import { runCommand } from '../../../../test/support/coordinator/run-command.js';
 import { describeOn, mariadb, postgres, type TestDatabase, type TestServer } from '../../../../test/support/databases.js';
 import * as mysqlClient from '../../../../test/support/mysql-client.js';
+import { freePort } from '../../../../test/support/ports.js';
 import * as postgresClient from '../../../../test/support/postgres-client.js';
+import { startTcpProxy, type TcpProxy } from '../../../../test/support/tcp-proxy.js';
 import { agreeOnLocalKeys, LOCAL_ADDRESS } from '../calling/local-participants.js';
+import { runCli } from './program.js';
 
 let database: TestDatabase;
 
@@ -47,6 +50,18 @@ function commands({ type }: TestServer): void {
     if (type === 'postgres') await expect(begin(url, 'b')).rejects.toThrow('may not read and write the tables');
   });
 
+  it('migrate waits for a proxy that starts after it', async () => {
+    const [url, port] = [new URL(database.url), await freePort()];
+    const environment = { ASSENT_DATABASE_URL: Object.assign(new URL(url), { port }).href };
+    let proxy: Promise<TcpProxy> | undefined;
+    const complain = () => {
+      proxy ??= startTcpProxy(Number(url.port), { host: '127.0.0.1', port });
+    };
+    const code = await runCli(['migrate'], { environment, print: () => undefined, complain, isInteractive: false });
+    await (await proxy)?.close();
+    expect([code, proxy]).toEqual([0, expect.any(Promise)]);
+  });
+
   it('restored keeps the transactions of a backup that may include the application, unless it is told otherwise', async () => {
     const refusal = (words: string) => ({ code: 1, complaint: expect.stringContaining(words) as string });
     await begin(database.url, 'sleeping');
@@ -74,4 +89,18 @@ it('migrate does not fall back to the default SQLite file', async () => {
     code: 1,
     complaint: expect.stringContaining('Set ASSENT_DATABASE_URL') as string,
   });
+});
+
+it('migrate gives up on a database that stays unreachable', async () => {
+  let nowMs = 0;
+  jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  const complaints: string[] = [];
+  const complain = (text: string) => {
+    complaints.push(text);
+    nowMs += 31_000;
+  };
+  const environment = { ASSENT_DATABASE_URL: `mysql://owner@127.0.0.1:${await freePort()}/assent` };
+  const code = await runCli(['migrate'], { environment, print: () => undefined, complain, isInteractive: false });
+  jest.restoreAllMocks();
+  expect([code, complaints]).toEqual([1, [expect.stringContaining('Waiting for up to 30 s'), expect.stringContaining('ECONNREFUSED')]]);
 });
