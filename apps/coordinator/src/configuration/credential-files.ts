@@ -5,9 +5,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { PasswordSource } from '@assent/database/mysql';
-import { readTextFile } from '@assent/runtime/environment';
+import { type NamedFile, readNamedFile, readTextFile, unreadable } from '@assent/runtime/environment';
 import { type Authenticator, credsAuthenticator } from '@nats-io/transport-node';
-import { fileVariable, type NamedFile, readNamedFile, unreadable } from './secret-files.js';
+import { fileVariable } from './secret-files.js';
 
 export const credentialVariables = {
   ASSENT_DATABASE_PASSWORD_FILE: fileVariable(
