@@ -7,7 +7,7 @@ import type { INestApplicationContext } from '@nestjs/common';
 import { Configuration } from '../configuration/index.js';
 import type { Principal } from '../rest/access/index.js';
 import { EngineHandle } from '../rest/handles.js';
-import { MIN_COUNTED_BYTES } from '../rest/http/quota.js';
+import { isUncounted } from '../rest/http/quota.js';
 import { DirectCommands, type Origin } from './direct-commands.js';
 
 export class LocalBegins {
@@ -19,13 +19,15 @@ export class LocalBegins {
   constructor(app: INestApplicationContext, principal: Principal) {
     this.commands = app.get(DirectCommands);
     this.engine = app.get(EngineHandle);
-    this.maxBytes = Math.min(MIN_COUNTED_BYTES - 1, app.get(Configuration).limits.bodyBytes);
+    this.maxBytes = app.get(Configuration).limits.bodyBytes;
     this.origin = { principal, onDisconnect: () => undefined };
   }
 
   /** Returns `null` for a request that must take its route. That includes large bodies and load shedding, whose limits are there. */
   answer({ method, path, headers, body }: Omit<LocalRequest, 'timeoutMs'>): Promise<LocalResponse> | null {
-    if (method !== 'POST' || path !== '/v1/transactions' || body === null || Buffer.byteLength(body) > this.maxBytes) return null;
+    if (method !== 'POST' || path !== '/v1/transactions' || body === null) return null;
+    const bytes = Buffer.from(body);
+    if (bytes.length > this.maxBytes || !isUncounted(bytes)) return null;
     if (this.engine.current?.admission?.isOverloaded === true) return null;
     return this.commands.answer({ name: 'begin', headers, body }, this.origin);
   }

@@ -4,6 +4,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import type { BeginRequest } from '@assent/engine';
 import { startApi } from '../../../../../test/support/coordinator/api-harness.js';
 import { scriptedEngine, viewOf } from '../../../../../test/support/coordinator/scripted-engine.js';
+import { until } from '../../../../../test/support/until.js';
 
 const LIMIT = 100_000;
 
@@ -33,6 +34,30 @@ it('A node at its memory limit refuses large requests, accepts small ones, and r
   while (accepted.length < 1) await new Promise((resolve) => setImmediate(resolve));
   accepted[0]?.();
   expect((await later).statusCode).toBe(202);
+  await api.app.close();
+});
+
+it.each([
+  ['/v1/transactions', (body: object) => body],
+  ['/v1/commands', (body: object) => ({ commands: [{ name: 'begin', body: JSON.stringify(body) }] })],
+])('A short body with many values counts towards the memory limit of %s until it is answered', async (url, wrap) => {
+  const api = await startApi({ heldBytes: LIMIT });
+  const accepted: (() => void)[] = [];
+  const begin = (request: BeginRequest) =>
+    new Promise<{ kind: 'accepted'; view: ReturnType<typeof viewOf> }>((resolve) => {
+      accepted.push(() => resolve({ kind: 'accepted', view: viewOf(request) }));
+    });
+  api.use(scriptedEngine({ begin }));
+  const payload = wrap({ pattern: 'saga', branches: [{ contract: 'inventory.deduct', payload: { lines: Array(600).fill({}) } }] });
+  const send = () => api.app.inject({ method: 'POST', url, payload });
+  for (const _round of [1, 2]) {
+    const held = Promise.all([send(), send()]);
+    await until('both are parsed', () => accepted.length === 2);
+    const refused = await send();
+    expect([refused.statusCode, refused.json().code]).toEqual([429, 'overloaded']);
+    for (const accept of accepted.splice(0)) accept();
+    await held;
+  }
   await api.app.close();
 });
 
