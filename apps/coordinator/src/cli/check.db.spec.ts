@@ -79,7 +79,8 @@ describe('assent check', () => {
   it.each([
     [['localhost:4311', 'hotel.room', '--payload', '{}'], /"localhost:4311" is not the base URL of a service/],
     [['http://localhost:4311', 'room', '--payload', '{}'], /"room" is not a contract/],
-    [['http://localhost:4311', 'hotel.room', '--payload', '{', '--key', KEY], /--payload must be a JSON object, but is \{/],
+    [['http://localhost:4311', 'hotel.room', '--payload', '{', '--key', KEY], /\{ is not JSON\. Put it in single quotes/],
+    [['http://localhost:4311', 'hotel.room', '--payload', '[]', '--key', KEY], /--payload must be a JSON object, but is \[\]/],
     [['http://localhost:4311', 'hotel.room', '--payload', '{}'], /The key of "hotel" is missing. Pass --key, or set HOTEL_KEY/],
     [['http://localhost:4311', 'hotel.room', '--payload', '{}', '--key', 'x'], /The key of "hotel" is invalid/],
   ])('explains wrong arguments: %j', async (args, text) => {

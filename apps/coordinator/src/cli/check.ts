@@ -5,10 +5,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isLegalId, participantOfContract } from '@assent/protocol';
 import { withoutQuotes } from '@assent/runtime/environment';
 import { BranchCaller, type CheckResult, runChecks, TestedContract } from '@assent/testing';
-import { isObject, parseJson, participantKeyProblem } from '@assent/transport';
+import { isObject, participantKeyProblem } from '@assent/transport';
 import { readKeysFile } from '../calling/participant-keys.js';
 import { readAddress } from '../configuration/index.js';
 import { KEYS_FILE, keyVariableOf, type Terminal, UsageError } from './command.js';
+import { parseJsonArgument } from './json-argument.js';
 import { refuseUnknownVariables } from './rest/api.js';
 
 export interface CheckOptions {
@@ -113,7 +114,7 @@ function payloadsFrom(template: string): () => object {
 }
 
 function objectIn(option: string, text: string): object {
-  const value = parseJson(text);
+  const value = parseJsonArgument(text);
   if (isObject(value)) return value;
   throw new UsageError(`${option} must be a JSON object, but is ${text}`);
 }
