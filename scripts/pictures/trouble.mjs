@@ -93,7 +93,7 @@ async function acknowledge(ask) {
 async function workOn([first, second], ask) {
   await ask('grace', 'POST', '/v1/approval-rules', { action: 'resolve', role: 'operator' });
   for (const gid of [first, second]) {
-    const body = { branch: 'charge', outcome: 'succeeded', reason: 'refunded by bank transfer, see ticket 4711' };
+    const body = { branch: 'charge', op: 'compensate', outcome: 'succeeded', reason: 'refunded by bank transfer, see ticket 4711' };
     await ask('ada', 'POST', `/v1/transactions/${gid}/actions/resolve`, body);
   }
   const query = { attention: 'parked', participant: 'payment' };

@@ -45,7 +45,7 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'A job', (dbms) => 
     const job = { action: 'abort', query: { name: 'nobody', key: null, gids: null }, reason: 'cancelled', perSecond: null };
     const refusal = { code: 'invalid_request', detail: expect.stringContaining('key, gids') };
     expect(await dryRun(job)).toMatchObject(refusal);
-    expect(await shop.assent.post('/v1/jobs', job)).toMatchObject({ status: 400, body: refusal });
+    expect(await shop.assent.post('/v1/jobs', job)).toMatchObject({ status: 422, body: { ...refusal, pointer: '/query/key' } });
     expect(await dryRun({ ...job, query: { name: 'nobody' } })).toMatchObject({ outcome: 'dry_run' });
   });
 
@@ -88,7 +88,7 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'A job', (dbms) => 
     await shop.settle('twice');
     expect(shop.effectsOf('pay')).toEqual(['corrected']);
     const shown = (await cli('jobs', 'show', job.id)).lines.join('\n');
-    expect(shown).toMatch(/1 started, 0 with nothing to do, 1 failed.*step:mail +1 +corrected.*mistyped +rerun_in_doubt.*accept: key/s);
+    expect(shown).toMatch(/1 started, 0 with nothing to do, 1 failed.*mistyped +rerun_in_doubt.*accept: key/s);
     const single = await cli('rerun', 'mistyped', '--accept', 'key', '--accept', 'step:mail', '--reason', 'separate', '--dry-run');
     expect(single.lines.join()).toContain('Doubts: key, step:mail');
   });

@@ -115,21 +115,17 @@ describeOn([inMatrix(coordinatorSqlite), coordinatorServer], 'a job', (dbms) => 
     await until('it is stopped again', async () => (await stateOf(assent, id)) === 'stopped');
   });
 
-  it('retries five failed items before the others', async () => {
+  it('reports transactions that have progressed too far, and is not stopped by them, also after a retry', async () => {
+    await rest(assent, 'mixed', 5);
     const ended = await rest(assent, 'mixed', 7);
     await Promise.all(ended.map((gid) => assent.post(`/v1/transactions/${gid}/submit`, { branches: [] })));
-    await rest(assent, 'mixed', 5);
     const { body } = await create({ query: { name: 'mixed' } });
     const id = String(body.id);
     await until('it has finished', async () => (await stateOf(assent, id)) === 'finished');
-    expect(await countsOf(assent, id)).toMatchObject({ done: 5, failed: 7 });
-    expect(await auditedOf(id)).toEqual([...Array(5).fill(['done', true]), ...Array(7).fill(['failed', true])]);
+    expect(await auditedOf(id)).toEqual([...Array(7).fill(['failed', true]), ...Array(5).fill(['done', true])]);
     expect((await assent.post(`/v1/jobs/${id}/retry`, { reason: 'once more' })).body.state).toBe('canary');
-    await until('it is stopped', async () => (await stateOf(assent, id)) === 'stopped');
-    expect((await assent.get(`/v1/jobs/${id}`)).body).toMatchObject({
-      cause: expect.stringMatching(/^canary_failed: .*: already_committing$/),
-      counts: { done: 5, failed: 1, pending: 6 },
-    });
+    await until('it has finished again', async () => (await stateOf(assent, id)) === 'finished');
+    expect(await countsOf(assent, id)).toMatchObject({ done: 5, failed: 7, pending: 0 });
   });
 
   it('that was stopped during the search finds the rest after a retry', async () => {

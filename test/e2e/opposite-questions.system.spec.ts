@@ -1,6 +1,7 @@
 /** "Succeeded" means opposite things for a rollback and for a pivot, so every `resolve` names the operation that it answers. */
 import { until } from '../support/until.js';
 import { AskingParticipant, CARD } from './support/asking-participant.js';
+import { refusal } from './support/scripted-participant.js';
 
 let shop: AskingParticipant;
 beforeAll(async () => {
@@ -36,6 +37,17 @@ describe('A resolve job', () => {
     },
   );
 
+  it('is told at which operations its transactions wait', async () => {
+    expect((await dryRun({ name: 'mixed' })).body.detail).toContain('waits at the operation "compensate" or "action"');
+  });
+
+  it('is stopped by a mistyped branch', async () => {
+    const { body } = await job({ name: 'mixed' }, { parameters: { ...SUCCEEDED, branch: 'crad', op: 'compensate' } });
+    const shown = async () => (await shop.assent.get(`/v1/jobs/${String(body.id)}`)).body;
+    await until('the job has ended', async () => (await shown()).finishedAt !== null);
+    expect(await shown()).toMatchObject({ state: 'stopped', cause: expect.stringContaining('unknown_branch') });
+  });
+
   it('is refused without "op" even if it lists its gids', async () => {
     const { code, complaint } = await begin('--gids', `${pivot},${refund}`);
     expect([code, complaint]).toEqual([1, expect.stringContaining('op_required')]);
@@ -69,9 +81,21 @@ describe('A single resolve', () => {
 
   it.each(['action', 'cancel'] as const)('is refused without "op", also in its dry run, and names the %s', async (op) => {
     const gid = await shop.park(op);
-    const refusal = { status: 409, body: { code: 'op_required', detail: expect.stringContaining(`"${op}"`) } };
-    expect([await resolve(gid, { dryRun: true }), await resolve(gid)]).toMatchObject([refusal, refusal]);
+    const refused = { status: 409, body: { code: 'op_required', detail: expect.stringContaining(`"${op}"`) } };
+    expect([await resolve(gid, { dryRun: true }), await resolve(gid)]).toMatchObject([refused, refused]);
     expect((await resolve(gid, { op })).body).toMatchObject({ outcome: 'done', op });
+  });
+
+  it('that is typed twice does not resolve the refund, which the operator can then make and resolve', async () => {
+    const gid = await shop.park('action', { branches: [CARD, { id: 'ship', contract: 'stock.ship' }] });
+    shop.stock.on('stock.ship', 'action', () => refusal('SOLD_OUT', 'nothing is left'));
+    await resolve(gid, { op: 'action' });
+    await until('the refund is parked', async () => (await shop.command('show', gid)).output.includes('--op compensate'));
+
+    expect((await resolve(gid)).body).toMatchObject({ code: 'op_required', detail: expect.stringContaining('"compensate"') });
+    expect((await resolve(gid, { op: 'action' })).body.code).toBe('not_parked');
+    expect((await resolve(gid, { op: 'compensate' })).body.outcome).toBe('done');
+    await shop.untilStatus(gid, 'aborted');
   });
 
   it('names its operation on the command line, which no other action does', async () => {

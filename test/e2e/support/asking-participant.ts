@@ -13,7 +13,7 @@ export const CARD = { id: 'card', contract: 'payment.card' };
 const PARKED_AT = {
   action: { pattern: 'saga', branches: [{ ...CARD, pivot: true }] },
   try: { pattern: 'tcc', policy: 'patient', deadlineMs: 3_600_000, branches: [CARD] },
-  compensate: { pattern: 'saga', branches: [CARD] },
+  compensate: { pattern: 'saga', policy: 'standard', branches: [CARD] },
   cancel: { pattern: 'tcc', branches: [CARD] },
 };
 
@@ -26,6 +26,7 @@ export class AskingParticipant {
   private constructor(
     readonly assent: TestCoordinator,
     readonly payment: ScriptedParticipant,
+    readonly stock: ScriptedParticipant,
     readonly stop: () => Promise<void>,
   ) {}
 
@@ -41,7 +42,7 @@ export class AskingParticipant {
         return isForward ? { status: 422, body: { code: EXTERNAL_OUTCOME_UNKNOWN, detail } } : refusal(EXTERNAL_OUTCOME_UNKNOWN, detail);
       });
     }
-    return new AskingParticipant(assent, payment, async () => {
+    return new AskingParticipant(assent, payment, stock, async () => {
       await assent.stop();
       await Promise.all([payment.stop(), stock.stop()]);
       folder.remove();

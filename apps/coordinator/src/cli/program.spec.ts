@@ -8,7 +8,7 @@ import { parseDuration } from './command.js';
 import { actionCommands } from './commands/transactions.js';
 import { createProgram } from './program.js';
 import type { CoordinatorApi } from './rest/api.js';
-import { filterOf } from './rest/transactions.js';
+import { filterOf } from './rest/list.js';
 import { cleaned, safeJson } from './table.js';
 
 const ignore = () => undefined;

@@ -91,7 +91,7 @@ export class DtmOperations {
 }
 
 function howToStop(gid: string): string {
-  return `To end a call that can never succeed, run "assent resolve ${gid} --force" with its branch and outcome; "assent show ${gid}" lists them.`;
+  return `To end a call that can never succeed, run "assent resolve ${gid} --force" with its branch, operation and outcome; "assent show ${gid}" lists them.`;
 }
 
 function filterIn(text: ListText): SearchFilter {

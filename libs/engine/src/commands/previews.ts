@@ -42,7 +42,7 @@ export interface ActionPreview {
   readonly aborts: boolean;
   /** Maps each branch id to the payload that its calls will have after the action, as JSON text. */
   readonly payloads: ReadonlyMap<string, string>;
-  /** Only for `rerun`: all doubts, whether or not they prevent it. */
+  /** Only for `rerun`: the doubts, each of which prevents it until it is accepted. */
   readonly doubts?: readonly Doubt[] | undefined;
 }
 

@@ -53,7 +53,7 @@ describe('A newer saga with the same key', () => {
     const { aborted, committed, rerun } = await aShop();
     await aborted('a', KEY);
     await committed('b', { ...KEY, payload: { ...WAITS, at: 2 } });
-    expect(await rerun('a')).toBe('superseded');
+    expect(await rerun('a')).toBe('rerun_in_doubt');
     expect(await rerun('a', inJobOf())).toBe('rerun_in_doubt');
     expect(await rerun('a', { accept: ['key'] })).toBe('done');
   });
@@ -182,12 +182,13 @@ describe('An attempt that differs in a timestamp', () => {
     expect(await rerun('a', accepting('key'))).toBe('done');
   });
 
-  it('is a doubt if it was still running, which does not stop a single rerun', async () => {
+  it('is a doubt if it was still running, which stops a single rerun too', async () => {
     const { begin, aborted, doubts, rerun } = await aShop();
     await begin('a', other);
     await aborted('b', KEY);
     expect(await doubts('b')).toEqual(['duplicate']);
-    expect(await rerun('b')).toBe('done');
+    expect(await rerun('b')).toBe('rerun_in_doubt');
+    expect(await rerun('b', { accept: ['duplicate'] })).toBe('done');
   });
 
   it('passes on what it has left behind, until a saga with the key commits', async () => {
@@ -212,6 +213,15 @@ describe('A saga with the same lock', () => {
     await committed('later', LOCK);
     expect(await rerun('a', { ...inJobOf(), accept: [] })).toBe('rerun_in_doubt');
     expect(await rerun('a', { ...inJobOf(), accept: ['lock'] })).toBe('done');
+  });
+
+  it('stops a single rerun only if it arrived later', async () => {
+    const { aborted, committed, rerun } = await aShop();
+    await aborted('overtaken', LOCK);
+    await committed('later', LOCK);
+    await aborted('latest', LOCK);
+    expect(await rerun('overtaken')).toBe('rerun_in_doubt');
+    expect(await rerun('latest')).toBe('done');
   });
 
   it('has the place of its original however often it is rerun', async () => {
@@ -251,12 +261,13 @@ describe('What a saga has left behind', () => {
   });
 
   it.each([
-    ['a single rerun', { accept: [] }],
+    ['a single rerun', {}],
     ['a job without accept', inJobOf()],
-  ])('does not stop %s', async (_what, spec) => {
+  ])('also stops %s', async (_what, spec) => {
     const { abort, rerun } = await aShop(plan);
     await abort('g');
-    expect(await rerun('g', spec)).toBe('done');
+    expect(await rerun('g', spec)).toBe('rerun_in_doubt');
+    expect(await rerun('g', { ...spec, accept: ['step:*'] })).toBe('done');
   });
 
   it('includes a step for which only its participant knows that it has no compensation', async () => {

@@ -31,7 +31,7 @@ export function isAccepted(name: string, accept: readonly string[] = []): boolea
 }
 
 /** The words that accept these doubts. If the list would be too long, it has `step:*` and `signal:*` instead of their names. */
-export function wordsFor(doubts: readonly Doubt[]): readonly string[] {
+function wordsFor(doubts: readonly Doubt[]): readonly string[] {
   const names = doubts.map(({ name }) => name);
   return names.join(', ').length <= MAX_NAMES_LENGTH ? names : [...new Set(names.map((name) => name.replace(/:.*/s, ':*')))];
 }

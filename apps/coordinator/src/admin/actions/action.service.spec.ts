@@ -88,13 +88,10 @@ describe('An action that waits for an approval', () => {
   }
   const parked = async () => ({ choices: [{ kind: 'resolve', targets: [{ branch: 'debit', op: 'confirm' }] }] });
 
-  it('is stored with the parked op and the version of the policy', async () => {
+  it('is stored with its op and the version of the policy', async () => {
     const service = aServiceOf(parked);
     const resolve = { branch: 'debit', outcome: 'succeeded' };
-    expect((await service.complete({ ...requested, action: 'resolve', parameters: resolve })).parameters).toEqual({
-      ...resolve,
-      op: 'confirm',
-    });
+    await expect(service.complete({ ...requested, action: 'resolve', parameters: resolve })).rejects.toMatchObject({ code: 'op_required' });
     const given = { ...resolve, op: 'cancel' };
     expect((await service.complete({ ...requested, action: 'resolve', parameters: given })).parameters).toEqual(given);
     expect((await service.complete({ ...requested, action: 'change-policy', parameters: { policy: 'patient' } })).parameters).toEqual({

@@ -37,9 +37,11 @@ function policiesOf({ policies }: Family): readonly Policy[] {
   return [...policies, ...Object.entries(deadlines).map(([name, deadlineMs]) => ({ ...policies[0]!, name, deadlineMs }))];
 }
 
+const RERUN = { kind: 'rerun', accept: ['*'] } as const;
+
 async function specOf(family: Family, gid: string, pick: Pick): Promise<ActionSpec> {
   const { view, choices } = await family.world.clock.settled(family.engine.choices(gid));
-  if (view.status === 'aborted' && pick([true, false])) return { kind: 'rerun' };
+  if (view.status === 'aborted' && pick([true, false])) return RERUN;
   const { targets = [], forceTargets = [] } = choices.find(({ kind }) => kind === 'resolve') ?? {};
   const reach = pick([{}, { children: true }] as const);
   const branch = pick([...view.branches.map(({ id }) => id), 'missing']);
@@ -48,7 +50,8 @@ async function specOf(family: Family, gid: string, pick: Pick): Promise<ActionSp
   const name = pick([...(view.waitsFor ?? []).flatMap((wait) => wait.name ?? []), 'other']);
   const resolve = { kind: 'resolve', op: 'none', ...resolved, ...outcome, force: true } as const;
   return pick<ActionSpec>([
-    ...(['pause', 'resume', 'resume', 'settle', 'rerun'] as const).map((kind) => ({ kind })),
+    ...(['pause', 'resume', 'resume', 'settle'] as const).map((kind) => ({ kind })),
+    RERUN,
     ...[resolve, resolve],
     { kind: 'abort', code: 'x', message: '' },
     { kind: 'retry', branch: pick([null, null, branch]) },

@@ -61,6 +61,16 @@ export function effectHash({ before, after, effect, payloads }: ActionPreview): 
   });
 }
 
+/**
+ * The error for a `resolve` without `op`, which names those of `waiting` that belong to the branch. The coordinator never guesses the op,
+ * because a repeated command would then resolve the rollback that the first one has made due.
+ */
+export function opRequired(branch: string, waiting: readonly { readonly branch: string; readonly op?: string | undefined }[]): ApiError {
+  const ops = new Set(waiting.flatMap((one) => (one.branch === branch && one.op !== undefined ? `"${one.op}"` : [])));
+  const state = ops.size === 0 ? 'waits at no operation' : `waits at the operation ${[...ops].join(' or ')}`;
+  return new ApiError('op_required', `The branch "${branch}" ${state}. Name the operation whose outcome you know in "op".`);
+}
+
 /** Throws `past_pivot` if a local transaction is still to decide. A job would give all orders one outcome, but each has its own. */
 export function refuseLocalCommitInJob(view: TransactionView): void {
   const local = localTransactionOf(view, commitBranch);

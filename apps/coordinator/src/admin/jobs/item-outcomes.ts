@@ -1,24 +1,36 @@
 /** Turns the response to an action, or its refusal, into the result that a job reports for one transaction. */
 import { type ActionRefusal, EngineError, StoreUnavailableError } from '@assent/engine';
-import type { TransactionView } from '@assent/protocol';
+import { initiatorBranch, type TransactionView } from '@assent/protocol';
 import { apiErrorOf } from '../../rest/api/responses.js';
 import { ApiError } from '../../rest/errors.js';
+import type { ActionParameters } from '../actions/catalogue.js';
 import type { JobItem } from './job-table.js';
 
 /** How the job's action ended for one transaction. */
 export type Outcome = Pick<JobItem, 'state' | 'code' | 'detail'>;
 
-/** Number of items that a job runs first, one after the other. The job stops if one of them fails. */
+/** Number of items that a job runs first, one after the other, not counting those that it skips. It stops if one fails. */
 export const CANARY = 5;
 /** How long a job waits for the outcome of its canary retries and reruns, in milliseconds. Most calls get a response sooner. */
 export const RETRIED_WITHIN_MS = 5_000;
 
-/** These say nothing about the other transactions, and would stop the job again after each retry. */
-const SKIPS = ['not_rerunnable', 'rerun_in_doubt', 'lock_held', 'failed_again', 'handing_over', 'already_rerun'];
+export const NO_LONGER_MATCHES: Outcome = {
+  state: 'repeated',
+  code: 'no_longer_matches',
+  detail: 'It no longer matches the query of the job.',
+};
 
-export function stopsCanary(action: string, { state, code }: Outcome): boolean {
-  // It begins with the oldest transactions, which a filter without a status finds long finished.
-  if (action === 'resume' && code === 'already_final') return false;
+/** The transaction has progressed too far for the action. */
+const TOO_LATE = [
+  ...['already_final', 'already_committing', 'already_aborting', 'already_decided', 'past_pivot', 'handing_over', 'not_found'],
+  ...['not_parked', 'not_mixed', 'not_sleeping', 'already_sent', 'signal_refused', 'version_not_lower', NO_LONGER_MATCHES.code],
+];
+const OF_ONE_RERUN = ['not_rerunnable', 'rerun_in_doubt', 'lock_held', 'failed_again', 'already_rerun'];
+
+/** These codes say nothing about the other transactions, so the job reports such an item and goes on. */
+export const SKIPS: readonly string[] = [...TOO_LATE, ...OF_ONE_RERUN, 'holds_locks'];
+
+export function stopsCanary({ state, code }: Outcome): boolean {
   return state === 'failed' && !SKIPS.includes(code);
 }
 
@@ -47,11 +59,15 @@ export function outcomeOfRefusal(action: string, { code, detail }: ActionRefusal
 }
 
 /** The outcome of a rejected action, or `null` for a temporary error, after which the item is retried. Rethrows other errors. */
-export function failureOf(error: unknown, action: string): Outcome | null {
+export function failureOf(error: unknown, action: string, { branch }: ActionParameters): Outcome | null {
   if (error instanceof StoreUnavailableError) return null;
   if (!(error instanceof EngineError) && !(error instanceof ApiError)) throw error;
   const status = (error instanceof ApiError ? error : apiErrorOf(error))?.status ?? 409;
   // A job does not follow a saga to its successor, so that refusal is permanent.
   const isTemporary = (status === 429 || status >= 500) && error.code !== 'handing_over';
-  return isTemporary ? null : outcomeOfRefusal(action, error);
+  if (isTemporary) return null;
+  // The state machine has one code for an op that has gone on and for a mistyped branch, but only the first may be skipped.
+  const view = action === 'resolve' && error.code === 'not_parked' && error instanceof EngineError ? error.view : undefined;
+  const isMistyped = branch !== initiatorBranch && view?.branches.every(({ id }) => id !== branch) === true;
+  return outcomeOfRefusal(action, isMistyped ? { code: 'unknown_branch', detail: error.detail } : error);
 }

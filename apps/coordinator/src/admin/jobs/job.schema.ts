@@ -4,6 +4,7 @@ import type { Credential, Role } from '../../rest/access/index.js';
 import { transactionSchema } from '../../rest/api/response-schemas.js';
 import { isoTime } from '../../rest/api/responses.js';
 import { type BodyOf, count, flag, idSchema, orNull, partialObject, reasonSchema, requestOf, text, time } from '../../rest/api/schemas.js';
+import { ApiError } from '../../rest/errors.js';
 import { safetySchema } from '../../rest/operator-requests.js';
 import type { ActionParameters } from '../actions/catalogue.js';
 import { actionNames, shownParameters } from '../actions/catalogue.js';
@@ -32,8 +33,7 @@ export const jobSchema = requestOf(['action', 'query', 'reason'], {
       ...filterSchemas,
       gids: { type: 'array', minItems: 1, maxItems: MAX_CHOSEN, items: idSchema, description: 'Only these transactions.' },
     },
-    description:
-      'Selects the transactions, with the same filters as GET /v1/transactions. It is evaluated only once, either by the dry run or when the job starts.',
+    description: 'Selects the transactions, with the same filters as GET /v1/transactions. No filter may be `null`.',
   },
   selection: {
     ...idSchema,
@@ -57,21 +57,21 @@ export function chosenBy({ gids = [], ...fields }: JobBody['query']): SearchFilt
   return { ...filterOf(fields), gids };
 }
 
-/** The filters that are `null` in a valid request as it was sent. Validation drops them, so the job selects more transactions. */
-export function droppedFiltersIn(sent: unknown): string[] {
+/**
+ * Throws `invalid_request` for a filter that is `null` in a valid request as it was sent. Validation drops it like any other `null`, so
+ * the job would select more transactions than its caller meant.
+ */
+export function refuseNullFilters(sent: unknown): void {
   const { query } = sent as { readonly query: Readonly<Record<string, unknown>> };
-  return Object.keys(query).filter((name) => query[name] === null);
+  const names = Object.keys(query).filter((name) => query[name] === null);
+  if (names.length === 0) return;
+  const detail = `These filters are null: ${names.join(', ')}. Give each a value, or leave it out.`;
+  throw new ApiError('invalid_request', detail, { pointer: `/query/${names[0]}` });
 }
 
-/** The `warning` of a job or its dry run, if it has one. */
-export function warningOf(droppedFilters: readonly string[] = [], other?: string): string | undefined {
-  if (droppedFilters.length === 0) return other;
-  const dropped = `These filters are null, so they do not narrow the selection: ${droppedFilters.join(', ')}.`;
-  return other === undefined ? dropped : `${dropped} ${other}`;
+export function lacksOp(action: string, { op }: ActionParameters): boolean {
+  return action === 'resolve' && op === undefined;
 }
-
-const WARNS_OF =
-  'Names the filters of `query` that were dropped because they are `null`, and the reason for which a `resolve` would be refused with `op_required` if it did not list `gids`.';
 
 /**
  * States of an item, which is one transaction of a job. `repeated`: there was nothing to change. `recorded`: the action is stored for the
@@ -84,17 +84,17 @@ export const itemState = {
   type: 'string',
   enum: ITEM_STATES,
   description:
-    'State of the action for one transaction of the job. `pending`: not run yet. `repeated`: there was nothing to change. `recorded`: ' +
+    'State of the action for one transaction of the job. `pending`: not run yet. `repeated`: there was nothing to change, or it no longer matches. `recorded`: ' +
     'stored for the coordinator node that owns the transaction to run.',
 } as const;
 
 export const jobResponse = {
   title: 'Job',
-  ...partialObject(['cause', 'doubts', 'warning'], {
+  ...partialObject(['cause'], {
     id: text,
     action: text,
-    reason: text,
-    principal: text,
+    reason: { ...text, description: 'The reason with which the job was created or last retried.' },
+    principal: { ...text, description: 'The principal that created or last retried the job.' },
     state: { type: 'string', enum: ['collecting', 'canary', 'running', 'stopped', 'finished'] },
     cause: { ...text, description: 'Why the job stopped.' },
     query: { type: 'object' },
@@ -102,11 +102,6 @@ export const jobResponse = {
     perSecond: count,
     total: count,
     counts: { type: 'object', properties: { pending: count, done: count, repeated: count, recorded: count, failed: count } },
-    doubts: tallySchema('Only for a `rerun` without `accept`: the sagas that were started despite a doubt, by doubt.'),
-    warning: {
-      ...text,
-      description: `${WARNS_OF} Also set when a \`rerun\` without \`accept\` is created, if its sagas may have doubts.`,
-    },
     createdAt: time,
     finishedAt: { ...orNull(time), description: 'When the job finished or stopped.' },
     links: { type: 'object', properties: { self: text, items: text, failures: text } },
@@ -134,13 +129,12 @@ export const itemResponse = {
 
 export const previewResponse = {
   title: 'JobPreview',
-  ...partialObject(['warning'], {
+  ...partialObject([], {
     action: text,
     outcome: { type: 'string', enum: ['dry_run'] },
     matching: count,
     scope: { type: 'string', enum: ['all', 'newest'], description: '`newest`: only the latest `looked` transactions were counted.' },
     looked: count,
-    warning: { ...text, description: WARNS_OF },
     selection: { ...text, description: 'Pass this value when you start the job, so that it runs on exactly these transactions.' },
     examined: { ...count, description: 'How many of the matching transactions `expected`, `refusals` and `doubts` cover.' },
     expected: {
@@ -170,7 +164,7 @@ export const previewResponse = {
 /** Builds the response for a job. `counts` has the number of items in each state. `reader`, the caller's role, may hide some parameters. */
 export function jobBody(job: Job, counts: Readonly<Partial<Record<JobItem['state'], number>>>, reader: Role): object {
   const { id, action, state, cause, reason, principal, perSecond, total, createdAtMs, finishedAtMs } = job;
-  const { query, parameters, droppedFilters } = JSON.parse(job.request) as StoredJob;
+  const { query, parameters } = JSON.parse(job.request) as StoredJob;
   const self = `/v1/jobs/${id}`;
   return {
     id,
@@ -184,7 +178,6 @@ export function jobBody(job: Job, counts: Readonly<Partial<Record<JobItem['state
     perSecond,
     total,
     counts: { pending: 0, done: 0, repeated: 0, recorded: 0, failed: 0, ...counts },
-    warning: warningOf(droppedFilters),
     createdAt: isoTime(createdAtMs),
     finishedAt: isoTime(finishedAtMs),
     links: { self, items: `${self}/items`, failures: `${self}/items?state=failed` },
@@ -199,7 +192,7 @@ export function itemBody({ place, gid, state, code, detail, atMs }: JobItem, aud
     state,
     ...(code === '' ? {} : { code, detail }),
     audit,
-    at: isoTime(atMs),
+    at: state === 'pending' ? null : isoTime(atMs),
     links: { transaction: `/v1/transactions/${gid}`, timeline: `/v1/transactions/${gid}/timeline` },
   };
 }
@@ -208,8 +201,6 @@ export function itemBody({ place, gid, state, code, detail, atMs }: JobItem, aud
 export interface StoredJob {
   readonly query: JobBody['query'];
   readonly parameters: ActionParameters;
-  /** The result of `droppedFiltersIn`. Absent in the jobs of older versions. */
-  readonly droppedFilters?: readonly string[];
   /** Transactions that started after this time are not part of the job, because its dry run did not count them. */
   readonly begunBeforeMs?: number;
   /** Absent in the jobs of older versions, which go from new to old without regard to locks. */

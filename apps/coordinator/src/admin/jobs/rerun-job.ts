@@ -4,14 +4,14 @@
  * first.
  */
 import { setImmediate } from 'node:timers/promises';
-import { type Arrival, arrivalOf, byArrival, outlineOf, readActionAudit } from '@assent/engine';
+import { type Arrival, arrivalOf, byArrival, outlineOf } from '@assent/engine';
 import { lockIdOf } from '@assent/protocol';
 import type { StoreHandle } from '../../rest/handles.js';
 import type { ActionService } from '../actions/action.service.js';
 import { CANARY, type Outcome, RETRIED_WITHIN_MS, stopsCanary } from './item-outcomes.js';
 import type { StoredJob } from './job.schema.js';
 import { PAGE } from './job-order.js';
-import { type Job, type JobItem, JobTable, STARTED_IN_DOUBT } from './job-table.js';
+import { type Job, type JobItem, JobTable } from './job-table.js';
 import { outcomeOfEarlierRerun, rejectionByLock, troubleOfRerun } from './rerun-canary.js';
 import { RerunTurns } from './rerun-turns.js';
 
@@ -74,7 +74,7 @@ export class RerunJob {
     const results = await this.runNext(max);
     const ended = results.filter((one) => one !== null);
     const unapproved = ended.find(({ code }) => code === 'job_needs_approval');
-    const failed = state === 'canary' ? ended.find((one) => stopsCanary('rerun', one)) : undefined;
+    const failed = state === 'canary' ? ended.find(stopsCanary) : undefined;
     if (unapproved !== undefined) await this.ports.stop(`${unapproved.code}: ${unapproved.detail}`);
     else if (failed !== undefined) await this.ports.stop(`canary_failed: ${failed.gid}: ${failed.code}`);
     // A wait for a lock has its own limit, so it counts as progress.
@@ -140,19 +140,15 @@ export class RerunJob {
   }
 
   private async outcomeOf({ item, lock }: Entry): Promise<Outcome | null> {
-    const { handle, service, run } = this.ports;
+    const { service, run } = this.ports;
     const outcome = await run(item);
     if (outcome?.state === 'repeated' && outcome.code === '')
       return outcomeOfEarlierRerun(service, item.gid, (gids) => this.jobs.among(item.job, gids));
-    if (outcome?.state !== 'done') return outcome;
-    const audited = (await readActionAudit(handle.get().store, [item.actionId])).get(item.actionId);
-    const { rerunAs, doubts } = JSON.parse(audited?.detail ?? '{}') as { readonly rerunAs?: string; readonly doubts?: readonly string[] };
-    if (lock !== undefined && rerunAs !== undefined) {
-      this.turns.started(lock, rerunAs);
-      const rejection = await rejectionByLock(service, rerunAs);
-      if (rejection !== null) return rejection;
-    }
-    return doubts === undefined ? outcome : { state: 'done', code: STARTED_IN_DOUBT, detail: doubts.join(', ') };
+    if (outcome?.state !== 'done' || lock === undefined) return outcome;
+    const { rerunAs } = await service.viewOf(item.gid);
+    if (rerunAs === undefined) return outcome;
+    this.turns.started(lock, rerunAs);
+    return (await rejectionByLock(service, rerunAs)) ?? outcome;
   }
 
   /** Stops the job if a saga of the canary has failed again, and lets it continue once none has. */

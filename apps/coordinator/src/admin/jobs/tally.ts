@@ -4,7 +4,7 @@ import { count, flag, partialObject, text } from '../../rest/api/schemas.js';
 interface Counted {
   readonly count: number;
   readonly example: string;
-  readonly detail?: string;
+  readonly detail: string;
   readonly accepted?: boolean;
 }
 
@@ -15,11 +15,11 @@ export const tallySchema = (description: string) =>
   ({
     type: 'object',
     description: `${description} Only the ${MAX_NAMES} largest groups are listed.`,
-    additionalProperties: partialObject(['detail', 'accepted'], {
+    additionalProperties: partialObject(['accepted'], {
       count,
       example: { ...text, description: 'The gid of one of them.' },
-      detail: { ...text, description: 'The reason for that one. Only in a dry run.' },
-      accepted: { ...flag, description: 'Whether `accept` covers this doubt. Only in a dry run.' },
+      detail: { ...text, description: 'The reason for that one.' },
+      accepted: { ...flag, description: 'Whether `accept` covers this doubt.' },
     }),
   }) as const;
 

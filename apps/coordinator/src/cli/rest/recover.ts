@@ -5,7 +5,7 @@ import type { ResponseOf } from '../../rest/api/schemas.js';
 import { parseDuration, type Terminal, UsageError } from '../command.js';
 import { printTable } from '../table.js';
 import { type Answer, CoordinatorApi, type RestOptions } from './api.js';
-import { databaseTimeMs } from './transactions.js';
+import { databaseTimeMs } from './list.js';
 
 export interface RecoverOptions extends RestOptions {
   readonly since?: string;

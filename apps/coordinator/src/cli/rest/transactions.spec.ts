@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { act, list } from './transactions.js';
+import { runCommand } from '../../../../../test/support/coordinator/run-command.js';
+import { list } from './list.js';
+import { act } from './transactions.js';
 
 it('A page of the list never claims to have more transactions than there are', async () => {
   const at = '2026-11-22T08:00:00Z';
@@ -34,4 +36,16 @@ it.each([
   await act(terminal, action, 'order-77', { url, reason: 'by phone', json: true, ...options });
   server.close().closeAllConnections();
   expect(required).toEqual([version]);
+});
+
+it.each([
+  ['more', 'No match so far'],
+  [null, 'No transactions match.'],
+])('An empty page whose cursor is %j says "%s"', async (next, sentence) => {
+  const page = { asOf: '2026-11-22T08:00:00Z', items: [], next };
+  const server = createServer((_request, response) => response.end(JSON.stringify(page))).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { lines } = await runCommand({ ASSENT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }, 'list');
+  server.close().closeAllConnections();
+  expect(lines).toEqual([expect.stringContaining(sentence)]);
 });
