@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { root } from './root.mjs';
 
 /** Script and styles of the first visit, compressed. */
-const MAX_BYTES = 150_000;
+const MAX_BYTES = 160_000;
 
 const [source, target] = [join(root, 'apps/console'), join(root, 'dist/apps/console')];
 

@@ -74,7 +74,7 @@ const inMethod: Run = (name, work, more) => {
   class Orders {
     readonly assent = client;
 
-    @GlobalTransaction({ name, policy: 'once', ...more })
+    @GlobalTransaction({ name, policy: 'once', idempotencyKey: false, ...more })
     place() {
       return work(this.assent.current().gid);
     }

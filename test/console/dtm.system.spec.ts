@@ -1,5 +1,6 @@
 /** What operators see of the transactions of dtm's clients, on the command line and in the console. */
-import { list, show } from '../../apps/coordinator/src/cli/rest/transactions.js';
+import { list } from '../../apps/coordinator/src/cli/rest/list.js';
+import { show } from '../../apps/coordinator/src/cli/rest/transactions.js';
 import { Wire } from '../dtm/support/wire.js';
 import { describeInBrowser, openBrowser, START_WITHIN_MS } from './support/stage.js';
 

@@ -1,9 +1,9 @@
 /**
- * An operator follows "Settle many orders after a provider's outage" in docs/operations/repairs.md to its end. The address and the shell
- * commands are read from that page.
+ * An operator follows "Settle many orders after a provider's outage" in docs/operations/repairs.md to its end. The shell commands are read from
+ * that page.
  */
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
@@ -15,10 +15,10 @@ import { openShop, type Payment, placeOrders, provider, providerExport } from '.
 import { describeInBrowser, openBrowser, START_WITHIN_MS } from './support/stage.js';
 
 const RUNBOOK = readFileSync('docs/operations/repairs.md', 'utf8').split('<a id="provider-outage">')[1]!.split('<a id=')[0]!;
-const ADDRESS = /Open `(\S+)`/.exec(RUNBOOK)![1]!;
+const EXPORT = /\*\*Export all keys\*\* with `(.+)`/.exec(RUNBOOK)![1]!;
 const [COMPARE = '', RESOLVE_UNMATCHED = '', CHECK = ''] = [...RUNBOOK.matchAll(/```sh\n(.*?)```/gs)].map(([, block]) => block);
 
-/** Twelve orders have paid, and four more were declined. They are spread over both pages of the console and over all kinds of order. */
+/** Twelve orders have paid, and four more were declined. They are spread over all kinds of order. */
 const FATES = Array.from({ length: 200 }, (_, place) => {
   if (place % 17 === 0) return 'paid';
   return place % 51 === 1 ? 'declined' : undefined;
@@ -30,6 +30,8 @@ function settleAtProvider(payment: Payment, op: string): 'succeeded' | 'failed' 
   if (payment.state !== 'declined') payment.state = op === 'confirm' ? 'taken' : 'returned';
   return 'succeeded';
 }
+
+const inUtf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le');
 
 describeInBrowser("An operator after a provider's outage", () => {
   const folder = testFolder();
@@ -44,6 +46,7 @@ describeInBrowser("An operator after a provider's outage", () => {
     page.setDefaultTimeout(START_WITHIN_MS);
     writeFileSync(join(folder.path, 'assent'), `#!/bin/sh\nexec '${process.execPath}' '${cli}' "$@"\n`, { mode: 0o755 });
     gids = await placeOrders(shop, 1, FATES);
+    await shell(EXPORT);
   }, START_WITHIN_MS);
   afterAll(async () => {
     await browser.close();
@@ -56,12 +59,14 @@ describeInBrowser("An operator after a provider's outage", () => {
     return (await promisify(execFile)('sh', ['-ec', script], { cwd: folder.path, env })).stdout;
   }
 
-  async function exportAllKeys(): Promise<void> {
-    await page.goto(shop.assent.url + ADDRESS);
-    await page.getByRole('button', { name: 'Load more' }).click();
-    await page.getByRole('button', { name: 'Load more' }).waitFor({ state: 'detached' });
-    const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'CSV' }).click()]);
-    await download.saveAs(join(folder.path, 'transactions.csv'));
+  function compare(exported: string | Buffer, script = COMPARE): Promise<string> {
+    writeFileSync(join(folder.path, 'provider.csv'), exported);
+    return shell(script);
+  }
+
+  function saveInSpreadsheet(name: string): void {
+    const lines = readFileSync(join(folder.path, name), 'utf8').trim().split('\n');
+    writeFileSync(join(folder.path, name), inUtf16(lines.map((line) => `"${line.replaceAll('"', '""')}"\r\n`).join('')));
   }
 
   /** Runs the `resolve` that `assent show` prints, for as long as the order is parked again. */
@@ -93,7 +98,7 @@ describeInBrowser("An operator after a provider's outage", () => {
   }
 
   it('is offered no bulk retry, neither for the cause nor for chosen rows, although the API accepts one', async () => {
-    await page.goto(`${shop.assent.url}${ADDRESS}&op=try`);
+    await page.goto(`${shop.assent.url}/console/transactions?attention=parked&code=external_outcome_unknown&op=try`);
     const cause = page.getByRole('region', { name: 'The chosen cause' });
     await cause.getByRole('button', { name: 'Abort 50' }).waitFor();
     await page.getByRole('row').nth(1).getByRole('checkbox').check();
@@ -110,14 +115,23 @@ describeInBrowser("An operator after a provider's outage", () => {
     expect(output).toContain('op_required');
   });
 
+  it.each([
+    ['in UTF-16', () => inUtf16(providerExport()), COMPARE],
+    ['with semicolons and in upper case', () => providerExport().replaceAll(',', ';').toUpperCase(), COMPARE],
+    ['by order numbers', providerExport, COMPARE.replace(/'\[0-9a-f\]\S+'/, "'order-[0-9]+'")],
+  ])("finds the same orders in the provider's export %s", async (_, exported, script) => {
+    expect(await compare(exported(), script)).toBe(await compare(providerExport()));
+  });
+
+  it('gets no list of unmatched orders from an export without keys, and keeps no earlier one', async () => {
+    await expect(compare('id,amount\r\n')).rejects.toMatchObject({ stdout: '' });
+    expect(existsSync(join(folder.path, 'unmatched.txt'))).toBe(false);
+  });
+
   it(
     "leaves the provider's books right with four jobs, and handles only the orders that the provider knows one by one",
     async () => {
-      await exportAllKeys();
-      writeFileSync(join(folder.path, 'provider.csv'), providerExport());
-      const byOrderNumber = await shell(COMPARE.replace(/'\S+'/, "'order-[0-9]+'"));
-      const matches = await shell(COMPARE);
-      expect(byOrderNumber).toBe(matches);
+      const matches = await compare(providerExport());
       const matched = provider.payments.filter(({ reference }) => matches.includes(reference));
       expect([matches.trim().split('\n').length, matched.length]).toEqual([16, 16]);
 
@@ -126,6 +140,7 @@ describeInBrowser("An operator after a provider's outage", () => {
       const declinedPivot = matched.find(({ order }) => order === 'order-155')!;
       await settleInConsole(declinedPivot, 'Failed: it is declined or missing');
       for (const payment of matched) await settleToItsEnd(payment);
+      saveInSpreadsheet('unmatched.txt');
       expect((await shell(RESOLVE_UNMATCHED)).match(/has started/g)).toHaveLength(4);
       await untilJobsHaveFinished();
       expect((await shell(CHECK)).trim().split('\n').slice(1)).toEqual([expect.stringContaining(late)]);

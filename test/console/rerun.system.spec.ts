@@ -24,6 +24,7 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions/order-3');
     const dialog = page.getByRole('dialog');
     await page.getByRole('button', { name: /^Rerun…/ }).click();
+    await dialog.getByRole('checkbox', { name: /^step:mail.*would happen again/ }).check();
     await dialog.getByText('The caller may already have been told of the abort.').waitFor();
     await dialog.getByLabel(/reason/i).fill('fixed');
     await dialog.getByRole('button', { name: 'Rerun', exact: true }).click();
@@ -36,6 +37,38 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     await dialog.getByLabel(/reason/i).fill('fixed');
     await dialog.getByRole('button', { name: /^Rerun \d/ }).click();
     for (const gid of gids) await until('it was rerun', async () => 'rerunAs' in (await stage.shown(gid)));
+    expect(complaints).toEqual([]);
+  });
+
+  it('are rerun singly only once every doubt is accepted, and at once if there is none', async () => {
+    stage.payment.on('payment.charge', 'action', () => refusal('payload_invalid', 'amount must be a string'));
+    const kept = ['credit', 'mail'].map((id) => ({ id, contract: `payment.${id}`, compensate: 'none' }));
+    for (const [gid, before] of Object.entries({ doubted: kept, plain: [] })) {
+      const branches = [...before, { id: 'charge', contract: 'payment.charge' }];
+      await stage.post('/v1/transactions', { gid, name: gid, pattern: 'saga', branches });
+      await until('it has aborted', async () => (await stage.shown(gid)).status === 'aborted');
+    }
+    stage.payment.reset();
+    const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions/doubted');
+    const dialog = page.getByRole('dialog');
+    const confirm = () => dialog.getByRole('button', { name: 'Rerun', exact: true }).click();
+    await page.getByRole('button', { name: /^Rerun…/ }).click();
+    await dialog.getByLabel(/reason/i).fill('fixed');
+    await dialog.getByRole('checkbox', { name: /^step:mail/ }).check();
+    await confirm();
+    expect(await dialog.locator('input:invalid').getAttribute('value')).toBe('step:credit');
+    await dialog.getByRole('checkbox', { name: /^step:credit/ }).check();
+    await dialog.getByRole('row', { name: /^New saga/ }).waitFor();
+    await confirm();
+    await dialog.getByRole('link', { name: 'Open it' }).waitFor();
+
+    await page.goto(`${stage.assent.url}/console/transactions/plain`);
+    await page.getByRole('button', { name: /^Rerun…/ }).click();
+    await dialog.getByRole('row', { name: /^New saga/ }).waitFor();
+    expect(await dialog.getByRole('checkbox').count()).toBe(0);
+    await dialog.getByLabel(/reason/i).fill('fixed');
+    await confirm();
+    await dialog.getByRole('link', { name: 'Open it' }).waitFor();
     expect(complaints).toEqual([]);
   });
 

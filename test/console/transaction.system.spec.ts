@@ -76,7 +76,7 @@ describeInBrowser('A transaction in the console', () => {
 
   it('is settled when its data was corrected by hand, and then needs no attention', async () => {
     const gid = await stage.parkedRefund('order-2');
-    const kept = { branch: 'charge', outcome: 'failed', force: true, reason: 'the customer keeps the money' };
+    const kept = { branch: 'charge', op: 'compensate', outcome: 'failed', force: true, reason: 'the customer keeps the money' };
     expect((await stage.post(`/v1/transactions/${gid}/actions/resolve`, kept)).status).toBe(200);
     const { page } = await stage.visit(stage.keys.ada, `transactions/${gid}`);
     await page.getByText('charge did not end as decided').waitFor();

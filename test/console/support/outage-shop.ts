@@ -68,7 +68,7 @@ class Sale {
 /** The orders are parked at their cancel, compensation, pivot and try. */
 const KINDS = [
   { pattern: 'tcc', branch: { contract: 'theatre.hold' } },
-  { pattern: 'saga', branch: { contract: 'theatre.charge' } },
+  { pattern: 'saga', policy: 'standard', branch: { contract: 'theatre.charge' } },
   { pattern: 'saga', branch: { contract: 'theatre.sale', pivot: true } },
   { pattern: 'tcc', policy: 'patient', deadlineMs: 3_600_000, branch: { contract: 'theatre.hold' } },
 ];

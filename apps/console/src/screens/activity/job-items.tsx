@@ -9,71 +9,85 @@ import type { Sign } from '../../parts/tones.js';
 
 /**
  * The status indicator for each state of a transaction in a job. `repeated` means that nothing was left to do, `recorded` that another node
- * will run the action, and `pending` that the job has not reached the transaction yet.
+ * will run the action, and `pending` that the job has not reached the transaction yet. `done` is neutral, because it says only that the
+ * action was applied, and not how the transaction has gone on.
  */
-export const ITEM_STATES: Readonly<Record<JobItemState, Sign>> = {
-  done: { tone: 'good', shape: 'good', word: 'done' },
-  repeated: { tone: 'good', shape: 'good', word: 'had gone on already' },
-  recorded: { tone: 'run', shape: 'run', word: 'asked for' },
-  failed: { tone: 'bad', shape: 'refused', word: 'failed' },
-  pending: { tone: 'none', shape: 'none', word: 'left' },
+export const ITEM_STATES: Readonly<Record<JobItemState, Pick<Sign, 'tone' | 'word'>>> = {
+  done: { tone: 'none', word: 'done' },
+  repeated: { tone: 'none', word: 'unchanged' },
+  recorded: { tone: 'run', word: 'asked for' },
+  failed: { tone: 'bad', word: 'failed' },
+  pending: { tone: 'none', word: 'left' },
 };
 
-/** A rerun that is done has only started its saga, which may still abort. */
-const RERUN_WORDS: Readonly<Partial<Record<JobItemState, string>>> = { done: 'started', repeated: 'needed no rerun' };
+/** A retry and a rerun only start work, which can fail again. */
+const WORDS: Readonly<Record<string, Partial<Record<JobItemState, string>>>> = {
+  retry: { done: 'retried' },
+  rerun: { done: 'started', repeated: 'needed no rerun' },
+};
 
 export function stateWord(action: string, state: JobItemState): string {
-  return (action === 'rerun' ? RERUN_WORDS[state] : undefined) ?? ITEM_STATES[state].word;
+  return WORDS[action]?.[state] ?? ITEM_STATES[state].word;
 }
 
 const SHOWN_AT_FIRST = 20;
 /** The largest page size that the REST API allows. */
-const MAX_SHOWN = 200;
+const MAX_PAGE = 200;
 
 interface Props {
   readonly id: string;
   readonly action: string;
   /** The state filter from the page URL, or `null` to list all transactions. */
   readonly state: string | null;
+  /** The place of the last item on the previous page. */
+  readonly after?: number;
 }
 
-export function JobItems({ id, action, state }: Props) {
-  const [limit, setLimit] = useState(SHOWN_AT_FIRST);
+/** One page of items, followed by the next once the user asks for it. Every page stays up to date. */
+export function JobItems({ id, action, state, after = 0 }: Props) {
+  const [showsMore, setShowsMore] = useState(false);
   const filter = state !== null && state in ITEM_STATES ? `&state=${state}` : '';
   const items = useLive<{ readonly items: readonly JobItem[]; readonly next: number | null }>(
-    `v1/jobs/${encodeURIComponent(id)}/items?limit=${limit}${filter}`,
+    `v1/jobs/${encodeURIComponent(id)}/items?limit=${after === 0 ? SHOWN_AT_FIRST : MAX_PAGE}&after=${after}${filter}`,
   );
   return (
     <Answer query={items}>
       {({ items: found, next }) => (
         <>
           <ul className="found">
-            {found.map(({ place, gid, state: own, code, detail }) => (
-              <li key={place}>
-                <Link href={`/transactions/${gid}`}>
-                  <Id>{gid}</Id>
-                </Link>{' '}
-                {stateWord(action, own)}
-                {code !== undefined && (
-                  <>
-                    {' '}
-                    <code>{code}</code>{' '}
-                    <span className="soft">
-                      <IsolatedText>{detail ?? ''}</IsolatedText>
-                    </span>
-                  </>
-                )}
-              </li>
+            {found.map((item) => (
+              <Item key={item.place} item={item} action={action} />
             ))}
-            {found.length === 0 && <li className="soft">None in this state.</li>}
+            {found.length === 0 && after === 0 && <li className="soft">None in this state.</li>}
           </ul>
-          {next !== null && limit < MAX_SHOWN && (
-            <button type="button" className="plain" onClick={() => setLimit(MAX_SHOWN)}>
+          {next !== null && showsMore && <JobItems id={id} action={action} state={state} after={next} />}
+          {next !== null && !showsMore && (
+            <button type="button" className="plain" onClick={() => setShowsMore(true)}>
               Show more
             </button>
           )}
         </>
       )}
     </Answer>
+  );
+}
+
+function Item({ item: { gid, state, code, detail = '' }, action }: { readonly item: JobItem; readonly action: string }) {
+  return (
+    <li>
+      <Link href={`/transactions/${gid}`}>
+        <Id>{gid}</Id>
+      </Link>{' '}
+      {stateWord(action, state)}
+      {code !== undefined && (
+        <>
+          {' '}
+          <code>{code}</code>{' '}
+          <span className="soft">
+            <IsolatedText>{detail}</IsolatedText>
+          </span>
+        </>
+      )}
+    </li>
   );
 }

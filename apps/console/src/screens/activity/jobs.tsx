@@ -19,7 +19,7 @@ const JOB_SIGNS: Readonly<Record<Job['state'], Sign>> = {
   canary: { tone: 'run', shape: 'run', word: 'trying the first' },
   running: { tone: 'run', shape: 'run', word: 'running' },
   stopped: { tone: 'bad', shape: 'bad', word: 'stopped' },
-  finished: { tone: 'good', shape: 'good', word: 'finished' },
+  finished: { tone: 'none', shape: 'good', word: 'finished' },
 };
 
 /**
@@ -30,6 +30,7 @@ function stopReason(text: string): string {
   const [code, ...details] = text.split(': ');
   if (code === 'canary_failed') return `One of the first five failed (${details.at(-1)}), so the others were left alone.`;
   if (code === 'owner_gone') return 'The key that started the job is no longer valid. Retry the job to continue it in your name.';
+  if (code === 'op_required') return 'The job does not name the operation to resolve. Start a new job that does.';
   return text;
 }
 
@@ -82,7 +83,6 @@ function JobEntry({ job }: { readonly job: Job }) {
   const refusal = useRefusal('operator');
   const asOf = new Date(useServerTime()).toISOString();
   const isActive = state === 'collecting' || state === 'canary' || state === 'running';
-  const doubts = Object.entries(job.doubts ?? {}).map(([name, group]) => `${name} (${count(group.count)})`);
   const isOpen = address.get('job') === id;
   return (
     <article className="entry" aria-current={isOpen ? 'true' : undefined}>
@@ -90,13 +90,9 @@ function JobEntry({ job }: { readonly job: Job }) {
         <p>
           <Pill sign={JOB_SIGNS[state]} /> <b>{actionWords(action)}</b> on {count(total)} {total === 1 ? 'transaction' : 'transactions'}
           <small>
-            <IsolatedText>{principal}</IsolatedText>, <Since at={createdAt} asOf={asOf} /> ago: “<IsolatedText>{reason}</IsolatedText>”
+            Started <Since at={createdAt} asOf={asOf} /> ago. <IsolatedText>{principal}</IsolatedText>: “
+            <IsolatedText>{reason}</IsolatedText>”
           </small>
-          {doubts.length > 0 && (
-            <small>
-              Started despite doubts: <IsolatedText>{doubts.join(', ')}</IsolatedText>
-            </small>
-          )}
           {cause !== undefined && (
             <small className="toned" data-tone="bad">
               {stopReason(cause)}
@@ -111,7 +107,7 @@ function JobEntry({ job }: { readonly job: Job }) {
         </div>
       </div>
       <Progress job={job} />
-      {isOpen && <JobItems id={id} action={action} state={address.get('state')} />}
+      {isOpen && <JobItems key={address.get('state')} id={id} action={action} state={address.get('state')} />}
     </article>
   );
 }
@@ -123,9 +119,12 @@ function Progress({ job: { id, action, total, counts } }: { readonly job: Job })
   return (
     <div className="progress">
       <svg viewBox={`0 0 ${Math.max(1, total)} 1`} preserveAspectRatio="none" aria-hidden="true">
-        {states.map((state, place) => (
-          <rect key={state} data-tone={ITEM_STATES[state].tone} x={starts[place]} width={counts[state]} height="1" />
-        ))}
+        {states.map(
+          (state, place) =>
+            state !== 'pending' && (
+              <rect key={state} data-tone={ITEM_STATES[state].tone} x={starts[place]} width={counts[state]} height="1" />
+            ),
+        )}
       </svg>
       <p>
         {states.map((state) => (
@@ -149,7 +148,8 @@ function changeOf({ id, action, counts }: Job, path: 'stop' | 'retry'): Change {
       : `The job runs its action on the ${left} that failed or have not been processed yet.${hint}`,
     undo: isStop ? 'Retry the job to process the rest.' : 'Stop the job. Completed actions are not reverted.',
     verb: isStop ? 'Stop' : 'Retry what failed',
-    safety: 'reversible',
+    // A job that goes on can abort or resolve transactions.
+    safety: isStop || action === 'retry' || action === 'pause' || action === 'resume' ? 'reversible' : 'final',
     send: sendReason(`v1/jobs/${id}/${path}`),
   };
 }

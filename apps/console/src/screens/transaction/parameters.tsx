@@ -6,6 +6,7 @@ import type { ActionChoice, Page, Policy, Transaction, Wait } from '../../data/t
 import { branchName } from '../../parts/branch-name.js';
 import { fieldList, fieldText } from '../../parts/field-text.js';
 import { roundedNumber } from '../../parts/json.js';
+import { EveryDoubt } from './doubts.js';
 import { OutcomeField, RepairAdvice, type Target } from './resolution.js';
 
 /** The part of JSON Schema that parameters use. */
@@ -30,6 +31,7 @@ export function ParameterFields({ choice, tx }: { readonly choice: ActionChoice;
   return names.map((name) => {
     const isRequired = required.includes(name);
     if (name === 'branch') return <TargetField key={name} targets={targets} isRequired={isRequired} tx={tx} choose={choose} />;
+    if (name === 'accept') return <EveryDoubt key={name} doubts={choice.doubts ?? []} />;
     if (name !== 'outcome') return <Field key={name} name={name} schema={properties[name]!} isRequired={isRequired} tx={tx} />;
     // The key clears the answer when the question changes.
     return (
@@ -52,7 +54,6 @@ interface FieldProps {
 function Field({ name, schema, isRequired, tx }: FieldProps) {
   const waits = tx.waitsFor ?? [];
   const { type, description, pattern } = schema;
-  if (name === 'accept') return <KeyDoubtField />;
   if (name === 'policy') return <PolicyField />;
   if (name === 'sleep') return <SleepField sleeps={waits.filter(({ kind }) => kind === 'sleep')} />;
   const offered = name === 'name' ? waits.flatMap((wait) => wait.name ?? []) : [];
@@ -84,15 +85,6 @@ function Field({ name, schema, isRequired, tx }: FieldProps) {
       />
       {offered.length > 1 && <small>The saga waits for: {offered.join(', ')}</small>}
       <small>{description}</small>
-    </label>
-  );
-}
-
-function KeyDoubtField() {
-  return (
-    <label>
-      <input type="checkbox" name="accept" value="key" required /> The newer transaction with this key is separate work, not another
-      attempt.
     </label>
   );
 }

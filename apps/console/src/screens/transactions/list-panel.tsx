@@ -7,15 +7,22 @@ import { count, IsolatedText, Moment } from '../../parts/text.js';
 import { totalOf } from './changes.js';
 import { exportAs } from './export.js';
 import { Filters } from './filters.js';
-import { helpfulFor, JobActions } from './job-actions.js';
+import { type BulkAction, helpfulFor, JobActions } from './job-actions.js';
 import { type List, useMatching } from './list.js';
 import { Table } from './table.js';
 import { filtersIn, viewOf } from './views.js';
 
 /** A job accepts at most this many gids. */
 const MAX_CHOSEN = 200;
-/** The bulk actions that are offered for selected transactions. */
-const FOR_CHOSEN = ['retry', 'resume', 'settle', 'pause', 'abort', 'rerun'];
+/** A bulk action is offered if it may suit any of the selected transactions. Its dry run counts those for which it is possible. */
+const MAY_SUIT: Readonly<Record<BulkAction, (item: ListedTransaction) => boolean>> = {
+  retry: ({ attention }) => attention.some(({ kind }) => kind === 'parked' || kind === 'retrying'),
+  resume: ({ paused }) => paused,
+  settle: ({ attention }) => attention.some(({ kind }) => kind === 'mixed'),
+  pause: ({ paused, status }) => !paused && status !== 'committed' && status !== 'aborted',
+  abort: ({ status }) => status === 'active',
+  rerun: ({ pattern, status, mixed }) => pattern === 'saga' && status === 'aborted' && !mixed,
+};
 
 interface ListPanelProps {
   readonly list: List;
@@ -63,7 +70,11 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
       {query.has('tag') && <p className="hint">Case and spaces count in a tag, so other spellings are not listed.</p>}
       <Changed changes={changes} show={show} />
       {chosen.size > 0 && (
-        <Chosen items={items.filter(({ gid }) => chosen.has(gid))} query={filtersIn(query)} clear={() => choose(new Set())} />
+        <Chosen
+          items={items.filter(({ gid }) => chosen.has(gid)).map((item) => changes.present.get(item.gid) ?? item)}
+          query={filtersIn(query)}
+          clear={() => choose(new Set())}
+        />
       )}
       {chosen.size === 0 && <RerunAll items={items} query={query} />}
       {items.length > 0 && (
@@ -128,13 +139,14 @@ interface ChosenProps {
 function Chosen({ items, query, clear }: ChosenProps) {
   const gids = items.map(({ gid }) => gid);
   const reasons = items.flatMap(({ attention }) => attention);
+  const actions = (Object.keys(MAY_SUIT) as BulkAction[]).filter((action) => items.some(MAY_SUIT[action]));
   return (
     <section className="chosen do" aria-label="Chosen transactions">
       <b>{count(gids.length)} chosen</b>
       {gids.length > MAX_CHOSEN ? (
         <span>A job takes {MAX_CHOSEN} at most. Choose fewer, or a cause.</span>
       ) : (
-        <JobActions actions={helpfulFor(FOR_CHOSEN, reasons)} sampleGid={gids[0]!} query={{ ...query, gids }} number={gids.length} />
+        <JobActions actions={helpfulFor(actions, reasons)} query={{ ...query, gids }} number={gids.length} />
       )}
       <button type="button" className="plain" onClick={clear}>
         Clear
@@ -149,21 +161,18 @@ interface RerunAllProps extends Pick<ListPanelProps, 'query'> {
 
 /** Offers one job for all aborted sagas that match, however many there are. A job cannot select by search text. */
 function RerunAll({ items, query }: RerunAllProps) {
-  const aborted = items.filter(({ pattern, status, mixed }) => pattern === 'saga' && status === 'aborted' && !mixed);
-  // Of the child sagas, only detached ones can be rerun.
-  const sample = aborted.find(({ root }) => !root) ?? aborted[0];
-  if (sample === undefined || !query.has('abortedBy') || query.has('find')) return null;
-  return <RerunSagas sampleGid={sample.gid} filters={{ pattern: 'saga', status: 'aborted', ...filtersIn(query) }} />;
+  if (!items.some(MAY_SUIT.rerun) || !query.has('abortedBy') || query.has('find')) return null;
+  return <RerunSagas filters={{ pattern: 'saga', status: 'aborted', ...filtersIn(query) }} />;
 }
 
 /** Counts on its own, because the list may also have transactions of other patterns, which cannot be rerun. */
-function RerunSagas({ sampleGid, filters }: { readonly sampleGid: string; readonly filters: Readonly<Record<string, string>> }) {
+function RerunSagas({ filters }: { readonly filters: Readonly<Record<string, string>> }) {
   const number = useMatching(new URLSearchParams(filters))?.matching;
   if (number === undefined) return null;
   return (
     <section className="chosen do" aria-label="All matching sagas">
       <span>Once the cause is fixed, the aborted sagas can run again.</span>
-      <JobActions actions={['rerun']} sampleGid={sampleGid} query={filters} number={number} />
+      <JobActions actions={['rerun']} query={filters} number={number} />
     </section>
   );
 }

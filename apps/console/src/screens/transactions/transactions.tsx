@@ -39,7 +39,7 @@ export function TransactionsScreen() {
         {view === 'ended' ? <AbortReasons items={list.loaded?.items ?? []} /> : <Causes counted={counted} view={view} chosen={chosen} />}
         <div className="stack">
           {chosen !== undefined && !query.has('find') && (
-            <CauseBar cause={chosen} sampleGid={list.loaded?.items[0]?.gid} query={filtersIn(query)} matching={matching} asOf={asOf} />
+            <CauseBar cause={chosen} firstGid={list.loaded?.items[0]?.gid} query={filtersIn(query)} matching={matching} asOf={asOf} />
           )}
           <ListPanel key={query.toString()} list={list} query={query} address={address} />
         </div>
