@@ -16,6 +16,8 @@ describeOn(postgres, 'the internals of Prisma', () => {
   const hooks: BatchHooks = {
     issued: (request) => callers.set(request, caller.getStore()),
     partOfTransaction: () => caller.getStore(),
+    // The ids of one handler share their tens.
+    caller: () => Math.floor((caller.getStore() ?? 0) / 10),
     around(first, send) {
       sent.push(callers.get(first));
       return send();
@@ -54,6 +56,11 @@ describeOn(postgres, 'the internals of Prisma', () => {
     await readAs(prisma, [1]);
     await readAs(prisma, [2, 3]);
     expect(sent).toEqual([1, 2]);
+  });
+
+  it('keep the lookups of different handlers in separate batches', async () => {
+    await readAs(prisma, [10, 11, 20, 21]);
+    expect(sent).toEqual([10, 20]);
   });
 
   it('keep the parts of an interactive transaction in separate batches', async () => {

@@ -124,9 +124,9 @@ describeOn([sqlites, mainServers], 'commitWith', (dbms) => {
     });
     afterEach(() => unlock());
 
-    it('outlasts the retries of an ordinary local transaction', async () => {
+    it('outlasts the retries of a handler with retry: true', async () => {
       const rounds = jest.spyOn(service.transactions, 'inDeferredTransaction');
-      const ordered = order(sell);
+      const ordered = order(sell, {}, { retry: true });
       await until('the order has begun a second round', () => rounds.mock.calls.length >= 2);
       await unlock();
       await ordered;

@@ -5,6 +5,7 @@ import { describeOn } from '../../../../../test/support/databases.js';
 import { aCall, answer, effectOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { type Barrier, type BranchWork, BusinessRejection, LocalTransactions } from '../../index.js';
@@ -118,8 +119,10 @@ describeOn(galera, 'two instances of a participant at different nodes', () => {
     async function declined(gid: string, work: BranchWork<EntityManager>) {
       const transactions = LocalTransactions.of(dataSources[0] as DataSource);
       const [first, others, queuedRuns] = [new Latch(), new Latch(), new Latch()];
-      const holders = Array.from({ length: POOL_SIZE }, (_, index) => transactions.run(() => (index === 0 ? first : others).opened));
-      const queued = transactions.run(() => {
+      const holders = Array.from({ length: POOL_SIZE }, (_, index) =>
+        likeHandler(transactions, () => (index === 0 ? first : others).opened),
+      );
+      const queued = likeHandler(transactions, () => {
         queuedRuns.open();
         return others.opened;
       });

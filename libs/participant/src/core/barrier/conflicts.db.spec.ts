@@ -1,8 +1,11 @@
 import type { DataSource } from 'typeorm';
 import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
+
+captureWarnings('lost a deadlock');
 
 describeOn([mariadb, mysqlServer], 'a call whose local transaction meets others', (server) => {
   let dataSource: DataSource;

@@ -1,10 +1,12 @@
 /** Which calls go ahead of the queue when all connections are taken. */
+
 import { commitBranch } from '@assent/protocol';
 import { DataSource } from 'typeorm';
 import { describeOn, mariadb, postgres, type TestServer } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { aCall, DAY_MS, NOW_MS } from '../../../test/support/barriers.js';
 import { Latch } from '../../../test/support/latch.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../../test/support/plain-pools.js';
 import { KEY, newGid } from '../../../test/support/running-service.js';
 import { createParticipant } from '../../bindings/standalone/index.js';
@@ -55,7 +57,7 @@ function suite(server: TestServer, client: 'TypeORM' | 'a guarded pool'): void {
 
   function block(name: string, through = transactions): void {
     const latch = new Latch();
-    const ended = through.run(async () => {
+    const ended = likeHandler(through, async () => {
       started.push(name);
       await latch.opened;
     });
@@ -162,7 +164,7 @@ function suite(server: TestServer, client: 'TypeORM' | 'a guarded pool'): void {
   it('keeps two connections from work that waits patiently, and lets further work wait until its deadline', async () => {
     for (let index = 0; index < 9; index += 1) block('patient', transactions.inTurn({ place: 'patient' }));
     await until('seven of them run', () => started.length === 7);
-    const late = transactions.inTurn({ place: 'patient', untilMs: performance.now() + 10 }).run(async () => started.push('late'));
+    const late = likeHandler(transactions.inTurn({ place: 'patient', untilMs: performance.now() + 10 }), async () => started.push('late'));
     await expect(late).rejects.toThrow(LockWaitError);
     expect(await call('try')).toEqual(SUCCEEDED);
     expect(started).toEqual([...Array(7).fill('patient'), 'try']);

@@ -27,7 +27,9 @@ describeOn(mainServers, 'a busy pool', (dbms) => {
   const open = openOn(dbms);
 
   it('has all its connections after declared confirms have waited for it in vain', async () => {
-    const shop = await runTeaShop((more) => open({ ...more, poolSize: POOL_SIZE } as Partial<DataSourceOptions>));
+    const shop = await runTeaShop((more) => open({ ...more, poolSize: POOL_SIZE } as Partial<DataSourceOptions>), {
+      ownConnections: false,
+    });
     const { dataSource } = shop;
     await dataSource.manager.insert(StockItem, { sku: 'leaf', available: 10 });
     const gid = newGid();

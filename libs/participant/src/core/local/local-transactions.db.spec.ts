@@ -6,6 +6,7 @@ import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, answer, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import {
@@ -17,7 +18,7 @@ import {
 } from '../../index.js';
 
 const Seat = new EntitySchema<{ name: string }>({ name: 'seat', columns: { name: { type: 'varchar', primary: true } } });
-captureWarnings('its work runs again', 'tried to write after the rollback');
+captureWarnings('lost a deadlock', 'tried to write after the rollback');
 
 describeOn([sqlites, allServers], 'a local transaction', (dbms) => {
   const open = openOn(dbms);
@@ -299,7 +300,7 @@ describeOn([mariadb, mysqlServer], 'local transactions', (server) => {
     const all = new Latch();
     let begun = 0;
     const reads = Array.from({ length: 3 }, () =>
-      LocalTransactions.of(small).run(async () => {
+      likeHandler(LocalTransactions.of(small), async () => {
         begun += 1;
         if (begun === 3) all.open();
         await all.opened;
@@ -312,13 +313,13 @@ describeOn([mariadb, mysqlServer], 'local transactions', (server) => {
 
   it('wait two seconds for locks, not fifty', async () => {
     const read = (manager: EntityManager) => manager.query<{ seconds: string }[]>('SELECT @@innodb_lock_wait_timeout AS seconds');
-    const rows = await LocalTransactions.of(dataSource).run(read);
+    const rows = await likeHandler(LocalTransactions.of(dataSource), read);
     expect(Number(rows[0]?.seconds)).toBe(2);
   });
 
   it('fail after three repeats if every run has a conflict', async () => {
     let runs = 0;
-    const conflict = LocalTransactions.of(dataSource).run(async (manager) => {
+    const conflict = likeHandler(LocalTransactions.of(dataSource), async (manager) => {
       runs += 1;
       await manager.query("SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT = 'deadlock'");
     });

@@ -1,4 +1,5 @@
 /** Connections that look open but are unusable: dropped by a firewall, or connected to a server that is no longer the primary. */
+
 import type { Pool } from 'mysql2';
 import { DataSource, type DataSourceOptions, type Driver, type EntityManager } from 'typeorm';
 import { describeOn, inMatrix, mariadb, mysqlServer, type TestDatabase } from '../../../../../test/support/databases.js';
@@ -6,6 +7,7 @@ import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-pr
 import { until } from '../../../../../test/support/until.js';
 import { aCall, answer, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { TransactionRows } from '../../features/outbox/transaction-relay.js';
@@ -50,7 +52,7 @@ describeOn([mariadb, inMatrix(mysqlServer)], 'a local transaction', (server) => 
 
   const sessionOf = async (manager: EntityManager) => (await manager.query<{ id: unknown }[]>('SELECT CONNECTION_ID() AS id'))[0]?.id;
   const fillPool = () =>
-    Promise.all(Array.from({ length: POOL_SIZE }, () => transactions.run((manager) => manager.query('DO SLEEP(0.05)'))));
+    Promise.all(Array.from({ length: POOL_SIZE }, () => likeHandler(transactions, (manager) => manager.query('DO SLEEP(0.05)'))));
 
   it('opens a new connection if a firewall has dropped all open ones', async () => {
     await fillPool();
@@ -110,7 +112,7 @@ describeOn([mariadb, inMatrix(mysqlServer)], 'a local transaction', (server) => 
   it('reads beside its work on new connections when a firewall has forgotten all that it had', async () => {
     const other = await new DataSource(options).initialize();
     const limited = LocalTransactions.of(other, { workMs: 3_000, answerMs: 1_000 });
-    const readAtOnce = (sql: string) => Promise.allSettled([1, 2, 3, 4].map(() => limited.run(() => other.query(sql))));
+    const readAtOnce = (sql: string) => Promise.allSettled([1, 2, 3, 4].map(() => likeHandler(limited, () => other.query(sql))));
     await readAtOnce('SELECT SLEEP(0.2)');
     proxy.forget();
     // Fails, unless the connections were idle for so long that they are tested.
@@ -122,7 +124,7 @@ describeOn([mariadb, inMatrix(mysqlServer)], 'a local transaction', (server) => 
   it.each([1290, 1792, 1836, 1053, 1047, 3796])('is repeated on another connection if a server responds with %i', async (errno) => {
     await fillPool();
     const sessions: unknown[] = [];
-    await transactions.run(async (manager) => {
+    await likeHandler(transactions, async (manager) => {
       sessions.push(await sessionOf(manager));
       await recordEffect(manager, gid, 'b', 'once');
       if (sessions.length === 1) await manager.query(`SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = ${errno}, MESSAGE_TEXT = 'not here'`);
@@ -137,7 +139,7 @@ describeOn([mariadb, inMatrix(mysqlServer)], 'a local transaction', (server) => 
     const other = await new DataSource({ type: server.type, replication }).initialize();
     const replicated = LocalTransactions.of(other, { answerMs: 1_000 });
     const sessions: unknown[] = [];
-    await replicated.run(async (manager) => {
+    await likeHandler(replicated, async (manager) => {
       sessions.push(await sessionOf(manager));
       if (sessions.length === 1) await manager.query("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1290, MESSAGE_TEXT = 'not here'");
     });

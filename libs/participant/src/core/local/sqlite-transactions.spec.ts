@@ -2,6 +2,7 @@ import { sqliteDriver } from '@assent/database/sqlite';
 import { effectsOf } from '../../../test/support/barriers.js';
 import { openDataSource, openSqlite } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { LocalTransactions, LockWaitError, TooManyWaitingError } from '../../index.js';
@@ -24,7 +25,7 @@ describe('local transactions on SQLite', () => {
     await transactions.run(async () => expect(write).toThrow(/locked|busy/i));
     write();
     other.exec('BEGIN IMMEDIATE');
-    await expect(transactions.run(async () => undefined)).rejects.toThrow(LockWaitError);
+    await expect(likeHandler(transactions, async () => undefined)).rejects.toThrow(LockWaitError);
     other.close();
   });
 
@@ -32,7 +33,7 @@ describe('local transactions on SQLite', () => {
     const { transactions } = await openWith({ lockWaitMs: 50 });
     const latch = new Latch();
     const slow = transactions.run(() => latch.opened);
-    await expect(transactions.run(async () => undefined)).rejects.toThrow(LockWaitError);
+    await expect(likeHandler(transactions, async () => undefined)).rejects.toThrow(LockWaitError);
     latch.open();
     await slow;
     const order: number[] = [];

@@ -1,4 +1,5 @@
 /** Transactions that the server ends without saying so, with TypeORM. The other clients are in test/clients. */
+
 import { DataSource, type EntityManager } from 'typeorm';
 import { createClusterDatabase, galera } from '../../../../../test/support/clusters.js';
 import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
@@ -7,14 +8,16 @@ import { administer } from '../../../../../test/support/mysql-client.js';
 import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { Meddler } from '../../../test/support/meddler.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import { openXa, rollBackAll } from '../../../test/support/xa.js';
 import { BusinessRejection, CommitFailedError, LocalTransactions, TransactionLostError } from '../../index.js';
 import { isProgram } from '../sql/index.js';
+import { Oversight, oversee } from './index.js';
 
-captureWarnings('its work runs again');
+captureWarnings('lost a deadlock');
 
 const NOTE = "INSERT INTO effect VALUES (id, 'b', 'called')";
 const CARELESS = 'DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; UPDATE hot SET n = n + 1 WHERE hot.id = 2';
@@ -59,7 +62,7 @@ function useDatabase(create: () => Promise<{ readonly url: string; drop(): Promi
 }
 
 function run(work: (manager: EntityManager) => Promise<unknown>): Promise<unknown> {
-  return LocalTransactions.of(dataSource).run((manager) => {
+  return likeHandler(LocalTransactions.of(dataSource), (manager) => {
     runs += 1;
     return work(manager);
   });
@@ -224,6 +227,14 @@ describeOn(galera, 'a local transaction', () => {
     await expect(run(() => Promise.reject(new BusinessRejection('SOLD_OUT', 'none')))).rejects.toThrow(BusinessRejection);
     expect(runs).toBe(1);
     expect(await readSession()).toEqual(session);
+  });
+
+  it('does not report a conflict between members as a deadlock', async () => {
+    const [warn, countDeadlock] = [jest.fn(), jest.fn()];
+    oversee(LocalTransactions.of(dataSource).dialect, new Oversight({ warn, countDeadlock }));
+    meddler.next = { before: /'once'/, run: 'ROLLBACK', errno: 1213 };
+    await run((manager) => write(manager, 'once'));
+    expect([runs, warn.mock.calls, countDeadlock.mock.calls]).toEqual([2, [], []]);
   });
 
   it('is repeated if a conflict hits the check after a procedure', async () => {

@@ -67,7 +67,7 @@ describeOn(postgres, 'the tables of the library', (server) => {
     await database.drop();
   });
 
-  async function start(more: object, whileStarting = 'SELECT 1') {
+  async function start(more: object, whileStarting = 'SELECT 1', options = {}) {
     const dataSource = await new DataSource(optionsWith({ migrationsRun: true, ...more })).initialize();
     const imports = [
       TypeOrmModule.forRootAsync({ useFactory: () => dataSource.options, dataSourceFactory: () => Promise.resolve(dataSource) }),
@@ -76,6 +76,7 @@ describeOn(postgres, 'the tables of the library', (server) => {
         isolationLevel: 'READ COMMITTED',
         keys: [],
         coordinator: { urls: [coordinatorUrl], key: 'unused' },
+        ...options,
       }),
       OutboxModule.forRoot(),
       OutcomesModule.forRoot({ name: 'shop', nats: null }),
@@ -155,9 +156,9 @@ describeOn(postgres, 'the tables of the library', (server) => {
     },
   );
 
-  it('stay the same on a connection whose search path the application has changed, even before its start', async () => {
+  it('stay the same on a shared connection whose search path the application has changed, even before its start', async () => {
     await migrate(onPath('acme'));
-    const { reserve } = await start({ poolSize: 1 }, 'SET search_path = acme');
+    const { reserve } = await start({ poolSize: 1 }, 'SET search_path = acme', { ownConnections: false });
     await reserve('a');
     expect(await storedIn('public')).toEqual(['a']);
   });

@@ -26,7 +26,7 @@ describeOn(postgres, 'a guarded pool of pg', (server) => {
   databaseConformance({
     open() {
       const pool = guardPool(new pg.Pool({ connectionString: url(), max: 5 }));
-      return { database: poolDatabase(pool), client: pool, close: () => pool.end() };
+      return { database: { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' }, client: pool, close: () => pool.end() };
     },
     execute: (through, sql) => through.query(sql),
   });
@@ -37,7 +37,7 @@ describeOn([mariadb, inMatrix(mysqlServer)], 'a guarded pool of mysql2', (server
   databaseConformance({
     open() {
       const pool = guardPool(mysql.createPool({ uri: url(), connectionLimit: 5 }));
-      return { database: poolDatabase(pool), client: pool, close: () => pool.end() };
+      return { database: { ...poolDatabase(pool), isolationLevel: 'REPEATABLE READ' }, client: pool, close: () => pool.end() };
     },
     execute: (through, sql) => through.query(sql),
   });

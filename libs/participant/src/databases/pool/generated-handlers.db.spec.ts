@@ -13,7 +13,8 @@ function suite(server: TestServer): void {
         server.type === 'postgres'
           ? guardPool(new Pool({ connectionString: url, max: 5 }))
           : guardPool(createPool({ uri: url, connectionLimit: 5 }));
-      return { database: poolDatabase<Sql>(pool), client: pool as Sql, close: () => pool.end() };
+      const isolationLevel = server.type === 'postgres' ? 'READ COMMITTED' : 'REPEATABLE READ';
+      return { database: { ...poolDatabase<Sql>(pool), isolationLevel } as const, client: pool as Sql, close: () => pool.end() };
     };
     const database = await server.createDatabase('assent_generated');
     await checkHandlersOn<Sql, Sql>(database.url, { open, execute: (through, sql) => through.query(sql) }).finally(() => database.drop());

@@ -3,13 +3,11 @@ import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { describeOn, mariadb, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
-import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { Latch } from '../../../test/support/latch.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { defaultLimits, type LocalTransactionLimits } from '../../core/local/index.js';
 import { queryOwn, Transactions } from '../../core/sql/index.js';
 import { type Database, guardPool, openPool, poolDatabase } from './index.js';
-
-captureWarnings('its work runs again');
 
 function transactionsOn<Tx>(database: Database<Tx>, given: Partial<LocalTransactionLimits> = {}) {
   const limits = { ...defaultLimits, ...given };
@@ -99,7 +97,7 @@ describeOn(postgres, 'a guarded pool of pg', (server) => {
   it('limits the wait for a connection, and returns one that arrives too late', async () => {
     const transactions = transactionsOn(poolDatabase(open(1)), { workMs: 20, answerMs: 20 });
     const busy = await pool.connect();
-    await expect(transactions.run(async () => undefined)).rejects.toThrow('No connection of the database pool');
+    await expect(likeHandler(transactions, async () => undefined)).rejects.toThrow('No connection of the database pool');
     await expect(transactions.dialect.readWithin(20, (statements) => statements.query('SELECT 1'))).rejects.toThrow('within 20 ms');
     busy.release();
     await until('no connection is in use', () => pool.waitingCount === 0 && pool.idleCount === pool.totalCount);
@@ -109,8 +107,8 @@ describeOn(postgres, 'a guarded pool of pg', (server) => {
   it('limits the number of transactions that wait for a connection', async () => {
     const transactions = transactionsOn(poolDatabase(open(2)), { maxWaiting: 1 });
     const latch = new Latch();
-    const accepted = [transactions.run(() => latch.opened), transactions.run(() => latch.opened)];
-    await expect(transactions.run(() => latch.opened)).rejects.toThrow('Too many local transactions');
+    const accepted = [likeHandler(transactions, () => latch.opened), likeHandler(transactions, () => latch.opened)];
+    await expect(likeHandler(transactions, () => latch.opened)).rejects.toThrow('Too many local transactions');
     latch.open();
     await Promise.all(accepted);
   });
@@ -134,8 +132,10 @@ describeOn(postgres, 'a guarded pool of pg', (server) => {
 
   it("applies the adapter's isolation level, and rejects one that the client sets", async () => {
     const plain = poolDatabase(open());
-    const strict = transactionsOn({ ...plain, isolationLevel: 'SERIALIZABLE' });
-    expect((await strict.run((tx) => tx.query('SHOW transaction_isolation'))).rows).toEqual([{ transaction_isolation: 'serializable' }]);
+    const serializable = transactionsOn({ ...plain, isolationLevel: 'SERIALIZABLE' });
+    expect((await likeHandler(serializable, (tx) => tx.query('SHOW transaction_isolation'))).rows).toEqual([
+      { transaction_isolation: 'serializable' },
+    ]);
     const transaction = async () => (await pool.connect()).query('BEGIN ISOLATION LEVEL SERIALIZABLE');
     await expect(transactionsOn({ pool, transaction }).run(async () => undefined)).rejects.toThrow('database.isolationLevel');
   });
@@ -150,7 +150,7 @@ describeOn(postgres, 'a guarded pool of pg', (server) => {
     let runs = 0;
     const admin = new pg.Client(database.url);
     await admin.connect();
-    await transactionsOn(poolDatabase(open())).run(async (tx) => {
+    await likeHandler(transactionsOn(poolDatabase(open())), async (tx) => {
       runs += 1;
       if (runs > 1) return;
       const { rows } = await tx.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');

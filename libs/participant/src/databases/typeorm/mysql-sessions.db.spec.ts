@@ -1,6 +1,7 @@
 import type { DataSource } from 'typeorm';
 import { describeOn, mariadb, mysqlServer } from '../../../../../test/support/databases.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { LocalTransactions, OutsideTransactionError } from '../../index.js';
 import { prepareSessions } from './mysql-sessions.js';
 
@@ -105,7 +106,7 @@ describeOn([mariadb, mysqlServer], 'local transactions that read before they upd
     await dataSource.query("INSERT INTO effect VALUES ('tea', 'stock', '60')");
     let runs = 0;
     const sell = () =>
-      transactions.run(async (manager) => {
+      likeHandler(transactions, async (manager) => {
         runs += 1;
         await manager.query('SELECT * FROM effect');
         await manager.query('UPDATE effect SET op = op - 1');

@@ -2,6 +2,7 @@
 
 import { describeOn, mainServers } from '../../../../../test/support/databases.js';
 import { openOn } from '../../../test/support/data-sources.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { useApplications } from '../../../test/support/own-pool.js';
 import { LocalTransactions } from '../../index.js';
 
@@ -18,10 +19,10 @@ describeOn(mainServers, 'a local transaction on an exhausted pool', (dbms) => {
   it.each<object>(LIMITS[dbms.type === 'postgres' ? dbms.type : 'mysql'])("throws the driver's error with %j", async (limit) => {
     const dataSource = await connect(limit);
     const transactions = LocalTransactions.of(dataSource);
-    const calls = [() => transactions.run(async () => undefined), () => dataSource.query<unknown>('SELECT 1')];
+    const calls = [() => likeHandler(transactions, async () => undefined), () => dataSource.query<unknown>('SELECT 1')];
     let holding: Promise<void> | undefined;
     const end = await new Promise<() => void>((begun) => {
-      holding = transactions.run(() => new Promise<void>(begun));
+      holding = likeHandler(transactions, () => new Promise<void>(begun));
     });
 
     const queued = Promise.allSettled(calls.map((call) => call()));

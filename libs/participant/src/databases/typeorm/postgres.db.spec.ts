@@ -1,4 +1,5 @@
 /** What is special about local transactions on PostgreSQL. The suites for all databases run on it, too. */
+
 import type { EventEmitter } from 'node:events';
 import type { Pool, PoolClient } from 'pg';
 import { DataSource, type DataSourceOptions, type EntityManager } from 'typeorm';
@@ -6,9 +7,11 @@ import type { PostgresDriver } from 'typeorm/driver/postgres/PostgresDriver.js';
 import { describeOn, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { startTcpProxy, type TcpProxy } from '../../../../../test/support/tcp-proxy.js';
 import { until } from '../../../../../test/support/until.js';
+import { captureWarnings } from '../../../../../test/support/warnings.js';
 import { aCall, answer, effectOf, effectsOf, newBarrier } from '../../../test/support/barriers.js';
 import { migrations } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
+import { likeHandler } from '../../../test/support/like-handler.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
 import {
@@ -20,6 +23,8 @@ import {
   StatementForbiddenError,
 } from '../../index.js';
 import { openSecondPool } from './pools.js';
+
+captureWarnings('lost a deadlock');
 
 const POOL_SIZE = 4;
 
@@ -58,7 +63,7 @@ describeOn(postgres, 'a local transaction', (server) => {
 
   const sessionOf = async (manager: EntityManager) => (await manager.query<{ id: number }[]>('SELECT pg_backend_pid() AS id'))[0]?.id;
   const fillPool = () =>
-    Promise.all(Array.from({ length: POOL_SIZE }, () => transactions.run((manager) => manager.query('SELECT pg_sleep(0.05)'))));
+    Promise.all(Array.from({ length: POOL_SIZE }, () => likeHandler(transactions, (manager) => manager.query('SELECT pg_sleep(0.05)'))));
   const raise = (code: string) => `DO $$ BEGIN RAISE EXCEPTION 'raised' USING ERRCODE = '${code}'; END $$`;
   const takeSeat = (manager: EntityManager, name: string) => manager.query('INSERT INTO seat (name) VALUES ($1)', [name]);
 
@@ -123,7 +128,7 @@ describeOn(postgres, 'a local transaction', (server) => {
     const meet = new Latch();
     let runs = 0;
     const countAndAdd = () =>
-      LocalTransactions.of(other).run(async (manager) => {
+      likeHandler(LocalTransactions.of(other), async (manager) => {
         await manager.query("SELECT COUNT(*) FROM effect WHERE branch = 'skew'");
         runs += 1;
         if (runs === 2) meet.open();
@@ -139,7 +144,7 @@ describeOn(postgres, 'a local transaction', (server) => {
   it('pauses for a random time before it runs again, longer each time', async () => {
     jest.spyOn(Math, 'random').mockReturnValue(1);
     const runsAtMs: number[] = [];
-    const run = transactions.run((manager) => {
+    const run = likeHandler(transactions, (manager) => {
       runsAtMs.push(performance.now());
       return manager.query(raise('40001'));
     });
@@ -153,7 +158,7 @@ describeOn(postgres, 'a local transaction', (server) => {
   it.each(['25006', '57P01'])('is repeated on another connection if the server responds with %s', async (code) => {
     await fillPool();
     const sessions: unknown[] = [];
-    await transactions.run(async (manager) => {
+    await likeHandler(transactions, async (manager) => {
       sessions.push(await sessionOf(manager));
       await recordEffect(manager, gid, 'b', 'once');
       if (sessions.length === 1) await manager.query(raise(code));
@@ -165,7 +170,7 @@ describeOn(postgres, 'a local transaction', (server) => {
   it('is repeated if the server ends its session, during a statement or between two', async () => {
     for (const end of ['during', 'between']) {
       const sessions: unknown[] = [];
-      await transactions.run(async (manager) => {
+      await likeHandler(transactions, async (manager) => {
         const session = await sessionOf(manager);
         sessions.push(session);
         await recordEffect(manager, gid, 'b', end);
@@ -239,7 +244,7 @@ describeOn(postgres, 'a local transaction', (server) => {
 
   it('waits two seconds for a row, and sets its limits only for itself', async () => {
     const show = "SELECT current_setting('lock_timeout') AS lock, current_setting('statement_timeout') AS statement";
-    expect(await transactions.run((manager) => manager.query(show))).toEqual([{ lock: '2s', statement: '1min' }]);
+    expect(await likeHandler(transactions, (manager) => manager.query(show))).toEqual([{ lock: '2s', statement: '1min' }]);
     expect(await dataSource.query(show)).toEqual([{ lock: '0', statement: '0' }]);
   });
 

@@ -8,19 +8,22 @@ import { TRANSACTIONAL, useScriptedService } from '../../../test/support/scripte
 describeOn(mainServers, 'steps that await outsideHandler', (dbms) => {
   const open = openOn(dbms);
 
-  describe.each([TRANSACTIONAL, { ownConnections: 3 }, { ...TRANSACTIONAL, ownConnections: 3 }])('with %j', (options) => {
-    const service = useScriptedService(open, options, { source: { poolSize: 3 } });
+  describe.each([{ ...TRANSACTIONAL, ownConnections: false }, { ownConnections: 3 }, { ...TRANSACTIONAL, ownConnections: 3 }])(
+    'with %j',
+    (options) => {
+      const service = useScriptedService(open, options, { source: { poolSize: 3 } });
 
-    it('all commit', async () => {
-      const step = () => service.step(({ gid }) => outsideHandler(() => service.notes.save({ name: gid })));
-      const outcomes = await Promise.all(Array.from({ length: 12 }, step));
-      expect(outcomes).toEqual(Array(12).fill('succeeded'));
-      expect(await service.notes.count()).toBe(12);
-    });
-  });
+      it('all commit', async () => {
+        const step = () => service.step(({ gid }) => outsideHandler(() => service.notes.save({ name: gid })));
+        const outcomes = await Promise.all(Array.from({ length: 12 }, step));
+        expect(outcomes).toEqual(Array(12).fill('succeeded'));
+        expect(await service.notes.count()).toBe(12);
+      });
+    },
+  );
 
-  describe('with neither option', () => {
-    const service = useScriptedService(open, { lockWaitMs: 100 }, { source: { poolSize: 2 } });
+  describe('on a shared pool with read-only repositories', () => {
+    const service = useScriptedService(open, { lockWaitMs: 100, ownConnections: false }, { source: { poolSize: 2 } });
 
     it('log the cause and the remedy', async () => {
       const other = service.dataSource.createQueryRunner();
@@ -29,7 +32,7 @@ describeOn(mainServers, 'steps that await outsideHandler', (dbms) => {
       await until('the warning is logged', () => service.logged().includes('the pool has no free connection'));
       await other.release();
       expect(await step).toBe('succeeded');
-      expect(service.logged()).toMatch(/theatre.script action: .* Set ownConnections/);
+      expect(service.logged()).toMatch(/theatre.script action: .* Keep ownConnections on/);
     });
   });
 });

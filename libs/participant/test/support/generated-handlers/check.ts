@@ -65,11 +65,7 @@ function disagreements({ response, record, isInDoubt, rows, runs }: Outcome): st
   if (record !== response && !(isInDoubt && response === 'failed')) problems.push(`The call ${response}, but its record says ${record}`);
   if (last?.excluded.has(response) === true) problems.push(`The call ${response} after a failure of the database or a refusal`);
   if (response === 'succeeded' && last?.end !== 'returned') problems.push('The call succeeded although its handler has thrown');
-  const expected = [
-    ...runs.flatMap(({ independent }) => independent),
-    ...(record === 'succeeded' ? (last?.inside ?? []) : []),
-    ...(response === 'succeeded' ? (last?.leftovers ?? []) : []),
-  ];
+  const expected = [...(record === 'succeeded' ? (last?.inside ?? []) : []), ...(response === 'succeeded' ? (last?.leftovers ?? []) : [])];
   if (!areSame(rows, expected)) problems.push(`The call ${response} and wrote [${rows.join()}] instead of [${expected.join()}]`);
   return problems;
 }

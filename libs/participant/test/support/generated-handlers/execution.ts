@@ -42,8 +42,6 @@ export class Run<Tx = unknown> {
   inside: string[] = [];
   /** The writes that were left running, which must happen if and only if the call succeeds. */
   readonly leftovers: string[] = [];
-  /** The writes through the second pool that have succeeded before the response, which stay whatever that is. */
-  readonly independent: string[] = [];
   readonly flushes: ((tx: Tx) => Promise<void>)[] = [];
   readonly returned = new Latch();
   end: 'returned' | 'rejected' | 'failed' | undefined;
@@ -72,7 +70,6 @@ const insert = (name: string) => `INSERT INTO written VALUES ('${name}')`;
 export class Execution<Tx> {
   readonly runs: Run<Tx>[] = [];
   private readonly responded = new Latch();
-  private hasResponded = false;
   private readonly started: Promise<unknown>[] = [];
 
   constructor(
@@ -108,7 +105,6 @@ export class Execution<Tx> {
       return handled;
     };
     const response = await target.call(gidOf(this.name), handler, limit);
-    this.hasResponded = true;
     this.responded.open();
     await drain(this.started);
     return response;
@@ -160,6 +156,7 @@ export class Execution<Tx> {
     const isFirstRun = run === this.runs[0];
     const write = (through = tx) => target.inside(through, insert(name)).then(() => run.inside.push(name));
     const outside = async () => target.outside(insert(name));
+    const secondPool = () => target.secondPool?.(insert(name)) ?? outside();
     const transaction = () => target.transaction(async (other) => target.inside(other, insert(name)));
     const refused = (action: () => Promise<unknown>) => action().finally(() => run.exclude('succeeded'));
     const leave = (moment: Promise<unknown>, action: () => PromiseLike<unknown>, written = name) => {
@@ -181,11 +178,11 @@ export class Execution<Tx> {
       read: () => target.outside('SELECT 1'),
       escape: () => refused(outside),
       fallback: () => outside().catch(() => write()),
-      secondPool: () => this.writeIndependently(name, run),
+      secondPool: () => refused(secondPool),
       transaction: () => refused(transaction),
       afterReturn: () => leave(afterReturn(), outside),
       afterResponse: () => leave(this.responded.opened, outside),
-      secondPoolAfterResponse: () => leave(this.responded.opened, () => target.secondPool?.(insert(name)) ?? outside()),
+      secondPoolAfterResponse: () => leave(this.responded.opened, secondPool),
       transactionAfterReturn: () => leave(afterReturn(), transaction),
       transactionAfterResponse: () => leave(this.responded.opened, transaction),
       flush: () => run.flushes.push(async (outermost) => void (await write(outermost).then(afterFlush))),
@@ -202,11 +199,6 @@ export class Execution<Tx> {
       reject: () => Promise.reject(new BusinessRejection('SOLD_OUT', name)),
       fail: () => Promise.reject(new Error(name)),
     };
-  }
-
-  private async writeIndependently(name: string, run: Run<Tx>): Promise<void> {
-    const isLate = this.hasResponded;
-    if ((await this.target.secondPool?.(insert(name))) !== undefined && !isLate) run.independent.push(name);
   }
 
   private async disconnect(run: Run<Tx>): Promise<void> {

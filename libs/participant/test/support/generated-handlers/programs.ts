@@ -57,8 +57,9 @@ const EXAMPLES: readonly Case[] = [
   [['sequence', 'overrun', 'escape']],
   [['sequence', 'afterReturn', 'afterResponse', ['caught', ['nested', 'locked']], 'write']],
   [['sequence', 'write', ['caught', 'escape'], 'write']],
-  [['sequence', 'fallback', 'secondPool', 'flush', ...LEFTOVERS]],
-  [['sequence', 'write', 'secondPool', ...LEFTOVERS, 'reject']],
+  [['sequence', 'fallback', 'flush', ...LEFTOVERS]],
+  [['sequence', 'write', ...LEFTOVERS, 'reject']],
+  [['sequence', 'write', ['caught', 'secondPool'], 'write']],
   [['sequence', 'write', 'flush', ...LEFTOVERS], { kind: 'commitError' }],
   [['sequence', 'write', ...LEFTOVERS], { kind: 'lostResponse', at: 'commit' }],
   [['sequence', 'write', 'failedFlush']],
@@ -113,13 +114,13 @@ export function casesFor(nesting: 'client' | 'sql', sample: { readonly numRuns: 
   return [...EXAMPLES, ...overlaps.map((program): Case => [program]), ...drawn];
 }
 
-const THROWING: readonly Program[] = ['reject', 'fail', 'escape', 'transaction'];
+const THROWING: readonly Program[] = ['reject', 'fail', 'escape', 'secondPool', 'transaction'];
 const INSIDE: readonly Program[] = ['write', 'locked', 'fallback'];
 const FAULTS: readonly Program[] = ['disconnect', 'cancelledRead', 'cancelledWrite'];
 
 /** The actions that write if the handler succeeds, and those with which it cannot succeed even if it catches their error. */
 export const WRITING: readonly Program[] = [...INSIDE, ...LEFTOVERS, 'flush'];
-export const DOOMING: readonly Program[] = ['escape', 'transaction', 'overrun', 'failedFlush'];
+export const DOOMING: readonly Program[] = ['escape', 'secondPool', 'transaction', 'overrun', 'failedFlush'];
 
 interface Prediction {
   readonly throws: boolean;

@@ -21,7 +21,6 @@ export async function checkHandlersOn<Tx, Global>(url: string, tested: Client<Tx
   const server = await openHandlerServer(url);
   const { database: plain, client, close } = await open(server.url);
   const [handlers, flushes] = [new Map<string, Handler<Tx>>(), new Map<Tx, Flush>()];
-  // This is no longer a built-in adapter, so the refusals of late writes do not end after the short time limit.
   const database: Database<Tx> = { ...plain, transaction: (work) => plain.transaction((tx) => work(tx).then(() => flushes.get(tx)?.())) };
   const participantWith = (workMs: number) => {
     const logger = { info() {}, warn() {}, error() {} };
