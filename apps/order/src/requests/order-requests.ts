@@ -12,6 +12,7 @@ import { OrderOptions } from '../configuration.js';
 import type { ReturnOrder } from '../contracts/index.js';
 import { BegunTransactions, knownTransaction, type ShopContracts } from '../order-transactions.js';
 import { type OrderLine, outcomeOf } from '../orders/order.js';
+import { readPrimary } from '../read-primary.js';
 import type { Objection } from './objections.js';
 
 /** The content of the request, to detect a different request with the same key. */
@@ -77,7 +78,7 @@ export class OrderRequests {
 
   /** Returns the stored request with this id, or `null`. Throws a `ServiceProblem` if its content is different. */
   async find(orderId: string, id: string, isSame: IsSameRequest): Promise<OrderRequest | null> {
-    const request = await this.dataSource.manager.findOneBy(OrderRequest, { orderId, id });
+    const request = await readPrimary(this.dataSource, (manager) => manager.findOneBy(OrderRequest, { orderId, id }));
     if (request === null || isSame(request.content)) return request;
     const detail = 'This Idempotency-Key belongs to another request for this order. Use a new key for each request.';
     throw new ServiceProblem(422, 'idempotency_key_reused', detail);

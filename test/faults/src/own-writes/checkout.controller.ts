@@ -39,7 +39,7 @@ export class CheckoutController {
     deadlineMs: DEADLINE_MS,
     idempotencyKey: ({ id }: Order) => id,
     async onRepeat(this: CheckoutController, { id }: Order) {
-      await this.dataSource.manager.findOneByOrFail(PlacedOrder, { id });
+      await this.dataSource.transaction((manager) => manager.findOneByOrFail(PlacedOrder, { id }));
       return 'placed';
     },
   })

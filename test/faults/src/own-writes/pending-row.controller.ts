@@ -70,7 +70,7 @@ export class PendingRowController {
     deadlineMs: DEADLINE_MS,
     idempotencyKey: ({ id }: Order) => id,
     async onRepeat(this: PendingRowController, { id }: Order) {
-      await this.dataSource.manager.findOneByOrFail(OrderRow, { id, status: 'placed' });
+      await this.dataSource.transaction((manager) => manager.findOneByOrFail(OrderRow, { id, status: 'placed' }));
       return 'placed';
     },
   })
