@@ -1,12 +1,9 @@
-/** The program of the build 9cb6eff6, which embeds its coordinator, runs with today's libraries and finishes the sagas that the build left open. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { schemaStatements } from '@assent/participant/schema';
-import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
+/** Today's libraries finish the sagas that the build 9cb6eff6 left open in an embedded coordinator. */
+import { describeOn, postgres } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
-import { resume, run } from './9cb6eff6/program.js';
+import { resume } from './9cb6eff6/program.js';
+import { dumpIn, restoringOn } from './recordings.js';
 
 const RELEASED_SCHEMA_VERSION = 7;
 const logger = { info() {}, warn() {}, error: console.error };
@@ -28,26 +25,13 @@ const outcome = {
   charges: 1,
 };
 
-describeOn(postgres, 'the program of the build 9cb6eff6', (server) => {
-  let database: TestDatabase;
-  beforeEach(async () => {
-    database = await server.createDatabase();
-  });
-  afterEach(() => database.drop());
-
-  const migrate = async (from: number) =>
-    queryOnce(`${database.url}?schema=public`, (await schemaStatements({ database: 'postgres', from })).join(';'));
-
-  it('works as with that build', async () => {
-    await migrate(0);
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
-  });
+describeOn(postgres, 'the service of the build 9cb6eff6', (server) => {
+  const restore = restoringOn(server);
 
   it('finishes sagas that wait for a signal, are inside an inline step, have children or have a marker', async () => {
-    await queryOnce(database.url, gunzipSync(readFileSync(join(__dirname, '9cb6eff6/embedded.sql.gz'))).toString());
+    const database = await restore(dumpIn('9cb6eff6/embedded.sql.gz'), RELEASED_SCHEMA_VERSION);
     // Otherwise the sagas would time out some days after the recording.
-    await queryOnce(database.url, 'UPDATE retry_policy SET deadline_ms = NULL');
-    await migrate(RELEASED_SCHEMA_VERSION);
-    expect(await resume({ database: database.url, logger, until })).toEqual(outcome);
+    await queryOnce(database, 'UPDATE assent.retry_policy SET deadline_ms = NULL');
+    expect(await resume({ database, logger, until })).toEqual(outcome);
   });
 });

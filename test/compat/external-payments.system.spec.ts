@@ -1,13 +1,10 @@
-/** The program of the build ed75a21b runs with today's libraries: its provider gets the same requests with the same keys. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { schemaStatements } from '@assent/participant/schema';
-import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
-import { queryOnce } from '../support/sql-connection.js';
+/** Today's libraries finish the payments of the build ed75a21b, whose provider gets the same requests with the same keys. */
+import { describeOn, postgres } from '../support/databases.js';
 import { until } from '../support/until.js';
-import { run } from './ed75a21b/program.js';
+import { resume } from './ed75a21b/program.js';
+import { dumpIn, restoringOn } from './recordings.js';
 
+const RELEASED_SCHEMA_VERSION = 9;
 const logger = { info() {}, warn() {}, error() {} };
 
 const authorizeLost = 'authorize 98735638-c9a1-4bab-8bc3-8b23d4292bd1';
@@ -30,20 +27,11 @@ const outcome = {
   },
 };
 
-describeOn(postgres, 'the program of the build ed75a21b', (server) => {
-  let database: TestDatabase;
-  beforeEach(async () => {
-    database = await server.createDatabase();
-  });
-  afterEach(() => database.drop());
-
-  it('works as with that build', async () => {
-    await queryOnce(`${database.url}?schema=public`, (await schemaStatements({ database: 'postgres', from: 0 })).join(';'));
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
-  });
+describeOn(postgres, 'the service of the build ed75a21b', (server) => {
+  const restore = restoringOn(server);
 
   it('captures or releases the payments that this build has authorized', async () => {
-    await queryOnce(database.url, gunzipSync(readFileSync(join(__dirname, 'ed75a21b/embedded.sql.gz'))).toString());
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
+    const database = await restore(dumpIn('ed75a21b/embedded.sql.gz'), RELEASED_SCHEMA_VERSION);
+    expect(await resume({ database, logger, until })).toEqual(outcome);
   });
 });

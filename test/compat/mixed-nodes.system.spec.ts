@@ -16,6 +16,7 @@ const releases = {
   '0.8.0': '86f81faf',
   '0.9.0': '1075dae7',
   '0.10.0': 'ed75a21b',
+  '0.11.0': '2af92d61f',
 };
 const ids = ['order', 'stock', 'payment'];
 const ages = ['old', 'new'] as const;

@@ -1,13 +1,10 @@
-/** The program of the build 1075dae7 runs with today's libraries: a step that is not external stays a transaction that can run again. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { schemaStatements } from '@assent/participant/schema';
-import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
-import { queryOnce } from '../support/sql-connection.js';
+/** Today's libraries finish the sagas of the build 1075dae7. A step that is not external stays a transaction that can run again. */
+import { describeOn, postgres } from '../support/databases.js';
 import { until } from '../support/until.js';
-import { run } from './1075dae7/program.js';
+import { resume } from './1075dae7/program.js';
+import { dumpIn, restoringOn } from './recordings.js';
 
+const RELEASED_SCHEMA_VERSION = 9;
 const logger = { info() {}, warn() {}, error: console.error };
 
 const outcome = {
@@ -17,20 +14,11 @@ const outcome = {
   deadlock: { status: 'committed', effects: ['reserved', 'charged'], requests: 2 },
 };
 
-describeOn(postgres, 'the program of the build 1075dae7', (server) => {
-  let database: TestDatabase;
-  beforeEach(async () => {
-    database = await server.createDatabase();
-  });
-  afterEach(() => database.drop());
-
-  it('works as with that build', async () => {
-    await queryOnce(`${database.url}?schema=public`, (await schemaStatements({ database: 'postgres', from: 0 })).join(';'));
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
-  });
+describeOn(postgres, 'the service of the build 1075dae7', (server) => {
+  const restore = restoringOn(server);
 
   it('finds the waiting sagas of that build by their tags, and finishes them', async () => {
-    await queryOnce(database.url, gunzipSync(readFileSync(join(__dirname, '1075dae7/embedded.sql.gz'))).toString());
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
+    const database = await restore(dumpIn('1075dae7/embedded.sql.gz'), RELEASED_SCHEMA_VERSION);
+    expect(await resume({ database, logger, until })).toEqual(outcome);
   });
 });

@@ -1,15 +1,11 @@
-/** The program of the build f196a6ec runs with today's libraries, and finishes the sagas and events that the build left open. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { schemaStatements } from '@assent/participant/schema';
-import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
+/** Today's libraries finish the sagas and events that the build f196a6ec left open. */
+import { describeOn, postgres } from '../support/databases.js';
 import { queryOnce } from '../support/sql-connection.js';
 import { until } from '../support/until.js';
-import { resume, run } from './f196a6ec/program.js';
+import { resume } from './f196a6ec/program.js';
+import { dumpIn, restoringOn } from './recordings.js';
 
 const RELEASED_SCHEMA_VERSION = 7;
-/** The program makes events fail on purpose, which the library logs as errors. */
 const logger = { info() {}, warn() {}, error() {} };
 
 const notes = [{ id: 'a' }, { id: 'b' }];
@@ -69,33 +65,22 @@ const makeRecent = (nowMs: number) => `
   UPDATE dead_letter SET ended_at = ${nowMs} WHERE ended_at IS NOT NULL;
   UPDATE outbox_message SET created_at = ${nowMs}, ended_at = ${nowMs} WHERE ended_at IS NOT NULL`;
 
-describeOn(postgres, 'the program of the build f196a6ec', (server) => {
-  let database: TestDatabase;
-  beforeEach(async () => {
-    database = await server.createDatabase();
-  });
-  afterEach(() => database.drop());
-
-  const migrate = async (from: number) =>
-    queryOnce(`${database.url}?schema=public`, (await schemaStatements({ database: 'postgres', from })).join(';'));
-
-  /** The program reads the waiters as soon as the outbox's saga is stored, but the coordinator queues it for its lock only afterwards. */
-  async function untilSettled(what: string, condition: () => Promise<boolean>): Promise<void> {
+/** The program reads the waiters as soon as the outbox's saga is stored, but the coordinator queues it for its lock only afterwards. */
+function untilSettledIn(database: string) {
+  return async (what: string, condition: () => Promise<boolean>) => {
     await until(what, condition);
     if (what !== 'the outbox has started its saga') return;
     const ticket = "SELECT gid FROM assent.lock_ticket WHERE gid = 'in-outbox'";
-    await until('that saga is in the queue of its lock', async () => (await queryOnce(database.url, ticket)).length > 0);
-  }
+    await until('that saga is in the queue of its lock', async () => (await queryOnce(database, ticket)).length > 0);
+  };
+}
 
-  it('works as with that build', async () => {
-    await migrate(0);
-    expect(await run({ database: database.url, logger, until: untilSettled })).toEqual(outcome);
-  });
+describeOn(postgres, 'the service of the build f196a6ec', (server) => {
+  const restore = restoringOn(server);
 
   it('finishes sagas in races, successors and waiters for a lock, and continues with its outbox, inbox and dead letters', async () => {
-    await queryOnce(database.url, gunzipSync(readFileSync(join(__dirname, 'f196a6ec/embedded.sql.gz'))).toString());
-    await queryOnce(`${database.url}?schema=public`, makeRecent(Date.now()));
-    await migrate(RELEASED_SCHEMA_VERSION);
-    expect(await resume({ database: database.url, logger, until: untilSettled })).toEqual(outcome);
+    const database = await restore(dumpIn('f196a6ec/embedded.sql.gz'), RELEASED_SCHEMA_VERSION);
+    await queryOnce(`${database}?schema=public`, makeRecent(Date.now()));
+    expect(await resume({ database, logger, until: untilSettledIn(database) })).toEqual(outcome);
   });
 });

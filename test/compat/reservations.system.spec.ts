@@ -1,12 +1,8 @@
-/** The program of the build 804ccf84 runs with today's libraries, and ends the reservations that the build left open. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { schemaStatements } from '@assent/participant/schema';
-import { describeOn, postgres, type TestDatabase } from '../support/databases.js';
-import { queryOnce } from '../support/sql-connection.js';
+/** Today's libraries end the reservations that the build 804ccf84 left open. */
+import { describeOn, postgres } from '../support/databases.js';
 import { until } from '../support/until.js';
-import { resume, run } from './804ccf84/program.js';
+import { resume } from './804ccf84/program.js';
+import { dumpIn, restoringOn } from './recordings.js';
 
 const RELEASED_SCHEMA_VERSION = 9;
 /** The program makes a step fail on purpose, which the library logs as an error. */
@@ -27,24 +23,11 @@ const outcome = {
   failed: ['aborted', 'error', cancelled],
 };
 
-describeOn(postgres, 'the program of the build 804ccf84', (server) => {
-  let database: TestDatabase;
-  beforeEach(async () => {
-    database = await server.createDatabase();
-  });
-  afterEach(() => database.drop());
-
-  const migrate = async (from: number) =>
-    queryOnce(`${database.url}?schema=public`, (await schemaStatements({ database: 'postgres', from })).join(';'));
-
-  it('works as with that build', async () => {
-    await migrate(0);
-    expect(await run({ database: database.url, logger, until })).toEqual(outcome);
-  });
+describeOn(postgres, 'the service of the build 804ccf84', (server) => {
+  const restore = restoringOn(server);
 
   it('confirms or cancels the reservations of waiting sagas and of their children', async () => {
-    await queryOnce(database.url, gunzipSync(readFileSync(join(__dirname, '804ccf84/embedded.sql.gz'))).toString());
-    await migrate(RELEASED_SCHEMA_VERSION);
-    expect(await resume({ database: database.url, logger, until })).toEqual(outcome);
+    const database = await restore(dumpIn('804ccf84/embedded.sql.gz'), RELEASED_SCHEMA_VERSION);
+    expect(await resume({ database, logger, until })).toEqual(outcome);
   });
 });

@@ -78,7 +78,12 @@ describeOnNats('what a service has stored', () => {
     const module = await Test.createTestingModule({
       imports: [
         TypeOrmModule.forRootAsync({ useFactory: () => options, dataSourceFactory: openDataSource }),
-        ParticipantModule.forRoot({ name: 'shop', keys: coordinator.key('shop'), coordinator: { urls: [coordinator.url] } }),
+        ParticipantModule.forRoot({
+          name: 'shop',
+          isolationLevel: 'READ COMMITTED',
+          keys: coordinator.key('shop'),
+          coordinator: { urls: [coordinator.url] },
+        }),
         OutboxModule.forRoot({ nats: { servers }, operatorKey }),
         OutcomesModule.forRoot({ name: 'shop', nats: { servers }, operatorKey }),
       ],

@@ -1,15 +1,12 @@
 /** The services of version 0.2.0 that the notes of 0.3.0 concern. Each works again, or gets a warning that names the remedy. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { AssentClient } from 'assent/client';
-import { BusinessRejection, createParticipant, guardPool, OutsideTransactionError } from 'assent/participant/standalone';
+import { createParticipant, OutsideTransactionError } from 'assent/participant/standalone';
 import { databaseConformance } from 'assent/testing';
-import { Pool } from 'pg';
 import { aCall, answer, DAY_MS, heldRows, NOW_MS, newBarrier } from '../../libs/participant/test/support/barriers.js';
 import { openDataSource, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { callAt, keptLog, openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs/participant/test/support/plain-pools.js';
 import { KEY } from '../../libs/participant/test/support/running-service.js';
 import { describeOn, postgres } from '../support/databases.js';
-import { until } from '../support/until.js';
 
 describeOn(postgres, 'a service', (server) => {
   let db: PlainPool;
@@ -17,12 +14,11 @@ describeOn(postgres, 'a service', (server) => {
     db = await openPlainPool(server);
   });
   afterAll(() => db.close());
-  const settings = () => (db.pool as Pool).options;
 
   /** Runs the handler of an order, and returns the response together with the log. */
-  async function order(gid: string, action: (tx: Sql) => unknown, workMs?: number) {
+  async function order(gid: string, action: (tx: Sql) => unknown) {
     const logger = keptLog();
-    const shop = createParticipant({ name: 'shop', keys: KEY, database: db.database, logger, workMs });
+    const shop = createParticipant({ name: 'shop', keys: KEY, database: db.database, logger });
     shop.step('order', { action: async (_, { tx }) => void (await action(tx)), compensate: 'none' });
     const { status, body } = await callAt('http://localhost', { gid, contract: 'shop.order', op: 'action' }, shop.fetch);
     await shop.stop();
@@ -49,45 +45,14 @@ describeOn(postgres, 'a service', (server) => {
     expect([outcome, log]).toEqual(['handler_invalid', [expect.stringMatching(/has caught this error.*Remove that call/)]]);
   });
 
-  it('logs its attempts on a second pool', async () => {
-    const attempts = guardPool(new Pool(settings()).on('error', () => undefined));
-    const gid = 'logged';
-    const { outcome, log } = await order(gid, (tx) =>
-      writeEffect(attempts, { gid, op: 'attempt' }).then(() => writeEffect(tx, { gid, op: 'order' })),
-    );
-    await attempts.end();
-    expect([outcome, await db.effects(gid), log]).toEqual([204, ['attempt', 'order'], [expect.stringContaining('outsideHandler')]]);
-  });
-
-  it('has an audit buffer whose timer a rejected order has started', async () => {
-    const gid = 'audit';
-    let flushed: Promise<void> | undefined;
-    const flush = async () => {
-      while (
-        await writeEffect(db.pool, { gid, op: 'audit' }).then(
-          () => false,
-          () => true,
-        )
-      )
-        await pause(5);
-    };
-    const { outcome, log } = await order(gid, () => {
-      flushed = flush();
-      throw new BusinessRejection('SOLD_OUT', 'Sold out');
-    });
-    await until('a write is refused', () => log.length > 0);
-    const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now() + 120_000);
-    await flushed?.finally(() => clock.mockRestore());
-    expect([outcome, await db.effects(gid)]).toEqual(['SOLD_OUT', ['audit']]);
-    expect(log).toEqual(
-      [/was refused.*outsideHandler/, /no longer refused.*outsideHandler/].map((words) => expect.stringMatching(words) as string),
-    );
-  });
-
   describe('with its own adapter passes the new conformance check, which', () => {
     databaseConformance<Sql, Sql>({
       it: (title, test, timeoutMs) => void (title.includes('after a rollback') && it(title, test, timeoutMs)),
-      open: () => ({ database: { pool: db.pool, transaction: (work) => db.database.transaction(work) }, client: db.pool, close() {} }),
+      open: () => ({
+        database: { pool: db.pool, isolationLevel: 'READ COMMITTED', transaction: (work) => db.database.transaction(work) },
+        client: db.pool,
+        close() {},
+      }),
       execute: (through, sql) => through.query(sql),
     });
   });

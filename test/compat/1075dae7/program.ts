@@ -1,13 +1,12 @@
 /**
- * A service with `defaults: '0.9'`, written from the documentation of the build 1075dae7. Its ordinary step calls a provider, records a
- * decline in `outsideHandler`, and refuses by returning `false`. Its sagas have tags and wait for a signal. `record.mjs` runs
- * `leaveEmbedded` with that build and dumps the database; the tests call `run` on the dump, and on empty tables.
+ * The service of the build 1075dae7, ported to today's API. Its sagas have tags, and waited for a signal. Its ordinary step calls a provider,
+ * records a decline in `outsideHandler`, and refuses by returning `false`.
  */
 import { AssentClient } from '@assent/client';
-import { BusinessRejection, createParticipant, guardPool, outsideHandler, poolDatabase } from '@assent/participant/standalone';
+import { BusinessRejection, createParticipant, guardPool, outsideHandler } from '@assent/participant/standalone';
 import { Pool } from 'pg';
 import { z } from 'zod';
-import type { EmbeddedSurroundings } from '../program.js';
+import { type EmbeddedSurroundings, sharedPool } from '../program.js';
 
 const NOTE = 'INSERT INTO effect (card, what) VALUES ($1, $2)';
 const DEADLOCK = "DO $$ BEGIN RAISE 'deadlock detected' USING ERRCODE = '40P01'; END $$";
@@ -17,8 +16,7 @@ const Payment = z.object({ card: z.string() });
 async function openShop({ database, logger }: EmbeddedSurroundings) {
   const pool = guardPool(new Pool({ connectionString: database }));
   await pool.query('CREATE TABLE IF NOT EXISTS effect (id SERIAL PRIMARY KEY, card TEXT NOT NULL, what TEXT NOT NULL)');
-  const tables = { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' as const };
-  const shop = createParticipant({ name: 'shop', defaults: '0.9', database: tables, coordinator: { database }, logger });
+  const shop = createParticipant({ name: 'shop', database: sharedPool(pool), coordinator: { database }, logger });
   const atProvider: string[] = [];
   const reserve = shop.step('reserve', {
     payload: Payment,
@@ -50,7 +48,7 @@ async function openShop({ database, logger }: EmbeddedSurroundings) {
     await saga.step(charge, payment);
   });
   await shop.start();
-  return { pool, shop, checkout, atProvider, assent: new AssentClient({ coordinator: shop.coordinator, defaults: '0.9' }) };
+  return { pool, shop, checkout, atProvider, assent: new AssentClient({ coordinator: shop.coordinator }) };
 }
 
 type Shop = Awaited<ReturnType<typeof openShop>>;
@@ -70,13 +68,8 @@ async function finish({ assent, atProvider, checkout, pool }: Shop, card: string
   return { status, effects: rows.map(({ what }) => what), requests: atProvider.filter((each) => each === card).length };
 }
 
-/** Returns when all orders wait for their signal. The caller then ends the process, as a crash would. */
-export async function leaveEmbedded(setting: EmbeddedSurroundings): Promise<void> {
-  await startAll(await openShop(setting));
-}
-
-/** Places the orders, or finds those of `leaveEmbedded`, and finishes them. */
-export async function run(setting: EmbeddedSurroundings): Promise<object> {
+/** Repeats the starts of the recorded orders, and finishes them. */
+export async function resume(setting: EmbeddedSurroundings): Promise<object> {
   const opened = await openShop(setting);
   try {
     await startAll(opened);

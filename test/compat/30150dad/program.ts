@@ -1,17 +1,15 @@
 /**
- * A strict shop with ordered events and reruns, and a depot that takes its calls in batches, written from the documentation of the build
- * 30150dad. `record.mjs` runs `leaveEmbedded` with that build and dumps the database; the tests run `resume` on the dump, and `run` on
- * empty tables.
+ * The shop and the depot of the build 30150dad, ported to today's API. A saga was parked because it recorded a `Date`, three had aborted
+ * and two of them were rerun, and one had sent its steps in batches. Events were held behind a delayed, a failed and a lost one.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
-import { BusinessRejection, createParticipant, guardPool, type Participant, poolDatabase } from '@assent/participant/standalone';
+import { BusinessRejection, createParticipant, guardPool, type Participant } from '@assent/participant/standalone';
 import { Pool } from 'pg';
 import { z } from 'zod';
 import { freePort } from '../../support/ports.js';
-import type { EmbeddedSurroundings } from '../program.js';
+import { type EmbeddedSurroundings, sharedPool } from '../program.js';
 
 const Order = z.object({ item: z.string() });
 type Sql = Pick<Pool, 'query'>;
@@ -19,16 +17,7 @@ type Sql = Pick<Pool, 'query'>;
 const ADMIN_KEY = `assent_${Buffer.alloc(32, 'admin').toString('base64url')}`;
 const DEPOT_KEY = `whsec_${Buffer.alloc(32, 'depot').toString('base64')}`;
 const OPERATOR_KEY = 'the key of the operators';
-/** The coordinator parks a saga after `strict` has refused it for this long. */
-const PARKED_AFTER_MS = 300_000;
 const CRATES = 8;
-
-/** The state of the surroundings, which differs between the runs of the program. */
-class World {
-  readonly bugs = new Set<'checkout' | 'offer' | 'warehouse'>();
-  isBrokerDown = false;
-  batches = 0;
-}
 
 /** The table `effect` lists what has taken effect, in order. The table `broker` is a topic that keeps every message. */
 const TABLES = `
@@ -39,9 +28,9 @@ async function record(sql: Sql, subject: string, what: string): Promise<void> {
   await sql.query('INSERT INTO effect (subject, what) VALUES ($1, $2)', [subject, what]);
 }
 
-async function openDepot({ database, logger }: EmbeddedSurroundings, world: World) {
+async function openDepot({ database, logger }: EmbeddedSurroundings) {
   const pool = guardPool(new Pool({ connectionString: database }));
-  const depot = createParticipant({ name: 'depot', database: poolDatabase(pool), keys: [DEPOT_KEY], batches: true, logger });
+  const depot = createParticipant({ name: 'depot', database: sharedPool(pool), keys: [DEPOT_KEY], batches: true, logger });
   depot.step('book', {
     payload: Order,
     action: ({ item }, { tx }) => record(tx, item, 'booked'),
@@ -49,8 +38,9 @@ async function openDepot({ database, logger }: EmbeddedSurroundings, world: Worl
   });
   depot.saga('ping', async () => 'pong');
   await depot.start();
+  let batches = 0;
   const server = createServer((request, response) => {
-    if (request.url?.includes('._batch/')) world.batches += 1;
+    if (request.url?.includes('._batch/')) batches += 1;
     depot.listener(request, response);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -59,21 +49,20 @@ async function openDepot({ database, logger }: EmbeddedSurroundings, world: Worl
     await depot.stop();
     await pool.end();
   }
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, hasGotBatch: () => batches > 0, close };
 }
 
-function declareSagas(shop: Participant<Sql>, world: World) {
+function declareSagas(shop: Participant<Sql>) {
   const patient = { payload: Order, policy: 'patient' };
   return {
     checkout: shop.saga('checkout', patient, async (order, saga) => {
       await saga.step('depot.book', order, { id: 'book' });
-      if (world.bugs.has('checkout')) await saga.step('depot.book', order, { id: 'book' });
       await saga.signal('paid');
       return order.item;
     }),
     offer: shop.saga('offer', patient, async (order, saga) => {
       await saga.step('depot.book', order);
-      return saga.value('validUntil', (): unknown => (world.bugs.has('offer') ? new Date(0) : 'tomorrow'));
+      return saga.value('validUntil', () => 'tomorrow');
     }),
     delivery: shop.saga('delivery', patient, async (order, saga) => {
       await Promise.all(Array.from({ length: CRATES }, () => saga.step('depot.book', order)));
@@ -85,10 +74,9 @@ function declareSagas(shop: Participant<Sql>, world: World) {
 
 async function openShop(setting: EmbeddedSurroundings) {
   const { database, logger, until } = setting;
-  const world = new World();
   const pool = guardPool(new Pool({ connectionString: database }));
   await pool.query(TABLES);
-  const depot = await openDepot(setting, world);
+  const depot = await openDepot(setting);
   const port = await freePort();
   const variables = {
     ASSENT_PARTICIPANTS: `depot=${depot.url}`,
@@ -97,13 +85,11 @@ async function openShop(setting: EmbeddedSurroundings) {
     ASSENT_API_KEYS: `admin:admin=${ADMIN_KEY}`,
   };
   async function publish({ body }: { readonly body: string }): Promise<void> {
-    if (world.isBrokerDown) throw new Error('The broker is down');
     await pool.query('INSERT INTO broker (body) VALUES ($1)', [body]);
   }
   const shop: Participant<Sql> = createParticipant({
     name: 'shop',
-    strict: true,
-    database: poolDatabase(pool),
+    database: sharedPool(pool),
     coordinator: { database, port, variables },
     outbox: { publish, operatorKey: OPERATOR_KEY },
     outcomes: { nats: null, retry: { attempts: 1 } },
@@ -111,12 +97,11 @@ async function openShop(setting: EmbeddedSurroundings) {
   });
   for (const topic of ['placed', 'paid'])
     shop.onMessage(topic, { consumer: `warehouse-${topic}` }, async ({ id, key }, { tx }) => {
-      if (world.bugs.has('warehouse') && id === 'failed') throw new Error('The warehouse is closed');
       await record(tx, `events of ${key}`, id);
     });
-  const sagas = declareSagas(shop, world);
+  const sagas = declareSagas(shop);
   await shop.start();
-  return { world, pool, depot, port, shop, sagas, until };
+  return { pool, depot, port, shop, sagas, until };
 }
 
 type Shop = Awaited<ReturnType<typeof openShop>>;
@@ -150,35 +135,19 @@ async function rerunOf(opened: Shop, gid: string): Promise<string> {
 }
 
 /** The coordinator sends batches once it has seen that the depot accepts them and responds quickly. */
-function untilBatched({ shop, world, until }: Shop): Promise<void> {
+function untilBatched({ shop, depot, until }: Shop): Promise<void> {
   return until('the depot has received a batch', async () => {
     await Promise.all(Array.from({ length: CRATES }, () => shop.client.handle('depot.ping').run({})));
-    return world.batches > 0;
+    return depot.hasGotBatch();
   });
 }
 
 const ORDERS = ['rerun-singly', 'rerun-by-job', 'rerun-later'];
 
-async function beginSagas(opened: Shop): Promise<void> {
-  const { sagas, world } = opened;
-  world.bugs.add('checkout').add('offer');
-  await sagas.offer.start({ item: 'refused' }, { gid: 'refused' });
-  for (const gid of ORDERS) await sagas.checkout.run({ item: gid }, { gid, key: gid });
-  world.bugs.delete('checkout');
-  await operate(opened, 'transactions/rerun-singly/actions/rerun', {});
-  await operate(opened, 'jobs', { action: 'rerun', query: { key: 'rerun-by-job', abortedBy: 'error' } });
-  for (const gid of ['rerun-singly', 'rerun-by-job']) await rerunOf(opened, gid);
-  await untilBatched(opened);
-  await sagas.delivery.start({ item: 'crates' }, { gid: 'crates' });
-  await untilUnpaid(opened, 'crates');
-  await untilShown(opened, 'refused', 'strict_refusal');
-}
-
 async function finishSagas(opened: Shop): Promise<object> {
-  const { shop, sagas, world, until } = opened;
+  const { shop, sagas, until } = opened;
   const wasParked = await isParked(opened, 'refused');
-  world.bugs.delete('offer');
-  if (wasParked) await operate(opened, 'transactions/refused/actions/retry', {});
+  await operate(opened, 'transactions/refused/actions/retry', {});
   await operate(opened, 'transactions/rerun-later/actions/rerun', {});
   await untilBatched(opened);
   const { resumed } = await sagas.delivery.start({ item: 'crates' }, { gid: 'crates' });
@@ -210,34 +179,16 @@ async function deliver({ shop, pool, until }: Shop, ...ids: string[]): Promise<v
     });
 }
 
-async function beginEvents(opened: Shop): Promise<void> {
-  opened.world.bugs.add('warehouse');
-  await publish(opened, 'ada', 'handled', 'delayed', 'after-delayed');
-  await publish(opened, 'bob', 'failed', 'after-failed');
-  await publish(opened, 'cyd', 'lost', 'after-lost');
-  await publish(opened, 'dan', 'first');
-  await deliver(opened, 'handled', 'after-delayed', 'failed', 'after-failed', 'after-lost', 'first');
-  opened.world.isBrokerDown = true;
-  await publish(opened, 'dan', 'unsent');
-}
-
 async function finishEvents(opened: Shop): Promise<object> {
-  const { shop, world, until } = opened;
+  const { shop, until } = opened;
   const waiting = async () => (await shop.deadLetters.list('waiting', undefined, { consumer: '', id: '' }, 100)).letters;
   const letters = (await waiting()).map(({ id }) => id).sort();
-  world.isBrokerDown = false;
-  world.bugs.delete('warehouse');
   await publish(opened, 'dan', 'new');
   await deliver(opened, 'handled', 'delayed', 'new', 'unsent');
   await shop.deadLetters.replay({ consumer: 'warehouse-placed', id: 'shop:placed:failed' });
   await shop.deadLetters.skip({ consumer: 'warehouse-paid', id: 'shop:paid:after-lost' }, 'The broker has lost it');
   await until('no letter waits', async () => (await waiting()).length === 0);
   return letters;
-}
-
-async function beginAll(opened: Shop): Promise<void> {
-  await beginEvents(opened);
-  await beginSagas(opened);
 }
 
 async function finishAll(opened: Shop): Promise<object> {
@@ -247,30 +198,13 @@ async function finishAll(opened: Shop): Promise<object> {
   return { ...sagas, letters, effects: Object.fromEntries(rows.map(({ subject, whats }) => [subject, whats])) };
 }
 
-async function withShop(setting: EmbeddedSurroundings, work: (opened: Shop) => Promise<object>): Promise<object> {
+export async function resume(setting: EmbeddedSurroundings): Promise<object> {
   const opened = await openShop(setting);
   try {
-    return await work(opened);
+    return await finishAll(opened);
   } finally {
     await opened.shop.stop();
     await opened.depot.close();
     await opened.pool.end();
   }
-}
-
-export function run(setting: EmbeddedSurroundings): Promise<object> {
-  return withShop(setting, (opened) => beginAll(opened).then(() => finishAll(opened)));
-}
-
-/** Returns when `strict` has parked a saga, while the others and the events wait. The caller then ends the process, as a crash would. */
-export async function leaveEmbedded(setting: EmbeddedSurroundings): Promise<void> {
-  const opened = await openShop(setting);
-  await beginAll(opened);
-  await pause(PARKED_AFTER_MS);
-  await opened.until('the saga is parked', () => isParked(opened, 'refused'));
-}
-
-/** Finishes what `leaveEmbedded` has left. */
-export function resume(setting: EmbeddedSurroundings): Promise<object> {
-  return withShop(setting, finishAll);
 }

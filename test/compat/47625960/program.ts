@@ -1,16 +1,14 @@
 /**
- * A service with `defaults: '0.6'`, written from the documentation of the build 47625960. Its methods and handlers return values that look
- * like failures, and rely on their commit. `record.mjs` runs `leaveEmbedded` with that build and dumps the database; the tests run `resume`
- * on the dump, and `run` on empty tables.
+ * The service of the build 47625960, ported to today's API. It had committed one order, and a saga waited for its payment. Its methods and
+ * handlers return records that look like failures, and rely on their commit.
  */
-import { AssentClient, type AssentClientOptions } from '@assent/client';
-import type { AssentModuleOptions } from '@assent/client/nest';
-import { createParticipant, guardPool, poolDatabase } from '@assent/participant/standalone';
+import { AssentClient } from '@assent/client';
+import { createParticipant, guardPool } from '@assent/participant/standalone';
 import { NotFoundException } from '@nestjs/common';
 import { Pool } from 'pg';
 import { defer } from 'rxjs';
 import { z } from 'zod';
-import type { EmbeddedSurroundings } from '../program.js';
+import { type EmbeddedSurroundings, sharedPool } from '../program.js';
 
 const Order = z.object({ item: z.string() });
 const NOTE = 'INSERT INTO effect (item, what) VALUES ($1, $2)';
@@ -18,7 +16,7 @@ const NOTE = 'INSERT INTO effect (item, what) VALUES ($1, $2)';
 async function openShop({ database, logger }: EmbeddedSurroundings) {
   const pool = guardPool(new Pool({ connectionString: database }));
   await pool.query('CREATE TABLE IF NOT EXISTS effect (id SERIAL PRIMARY KEY, item TEXT NOT NULL, what TEXT NOT NULL)');
-  const shop = createParticipant({ name: 'shop', defaults: '0.6', database: poolDatabase(pool), coordinator: { database }, logger });
+  const shop = createParticipant({ name: 'shop', isFailure: false, database: sharedPool(pool), coordinator: { database }, logger });
   shop.tcc('reserve', {
     payload: Order,
     async try({ item }, { tx }) {
@@ -40,31 +38,20 @@ async function openShop({ database, logger }: EmbeddedSurroundings) {
     return quote;
   });
   await shop.start();
-  return { pool, shop, assent: new AssentClient({ coordinator: shop.coordinator, defaults: '0.6' }) };
+  return { pool, shop, assent: new AssentClient({ coordinator: shop.coordinator, isFailure: false }) };
 }
 
 type Shop = Awaited<ReturnType<typeof openShop>>;
-
-async function beginSaga({ assent }: Shop, { until }: EmbeddedSurroundings): Promise<void> {
-  await assent.saga('buy', { gid: 'waiting', policy: 'patient' }).code('shop.buy', { item: 'waiting' }).run();
-  await until('the saga waits', async () => (await assent.get('waiting'))?.waitsFor?.[0]?.kind === 'signal');
-}
 
 function checkout({ assent }: Shop, gid: string): Promise<unknown> {
   const work = async () => {
     await assent.try('shop.reserve', { item: gid });
     return { success: false, requiresAction: true };
   };
-  return assent.globalTransaction('checkout', work, { gid, deadlineMs: 600_000 }).then(
+  return assent.globalTransaction('checkout', work, { gid, deadlineMs: 600_000, commitsOnReturn: true }).then(
     () => 'returned',
     () => 'threw',
   );
-}
-
-async function begin(opened: Shop, setting: EmbeddedSurroundings): Promise<void> {
-  await checkout(opened, 'repeated');
-  await setting.until('the order has committed', async () => (await opened.assent.get('repeated'))?.status === 'committed');
-  await beginSaga(opened, setting);
 }
 
 async function finish(opened: Shop, { until }: EmbeddedSurroundings): Promise<object> {
@@ -80,35 +67,14 @@ async function finish(opened: Shop, { until }: EmbeddedSurroundings): Promise<ob
   return ends;
 }
 
-async function withShop(setting: EmbeddedSurroundings, work: (opened: Shop) => Promise<object>): Promise<object> {
+/** Repeats the recorded order, and finishes the saga. */
+export async function resume(setting: EmbeddedSurroundings): Promise<object> {
   const opened = await openShop(setting);
   try {
-    return await work(opened);
+    return await finish(opened, setting);
   } finally {
     await opened.assent.close();
     await opened.shop.stop();
     await opened.pool.end();
   }
-}
-
-export function run(setting: EmbeddedSurroundings): Promise<object> {
-  return withShop(setting, async (opened) => {
-    await begin(opened, setting);
-    return finish(opened, setting);
-  });
-}
-
-/** Returns after one order, while a saga waits for its payment. The caller then ends the process, as a crash would. */
-export async function leaveEmbedded(setting: EmbeddedSurroundings): Promise<void> {
-  await begin(await openShop(setting), setting);
-}
-
-/** Repeats the order of `leaveEmbedded`, and finishes its saga. */
-export function resume(setting: EmbeddedSurroundings): Promise<object> {
-  return withShop(setting, (opened) => finish(opened, setting));
-}
-
-/** This function only has to compile. */
-export function optionsOf(url: string): AssentClientOptions & AssentModuleOptions {
-  return { baseUrl: url, defaults: '0.6', propagation: { hosts: ['inventory:3000'] } };
 }

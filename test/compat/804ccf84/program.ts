@@ -1,23 +1,9 @@
-/**
- * A strict participant whose sagas reserve with `saga.try`, written from the documentation of the build 804ccf84. `record.mjs` runs
- * `leaveEmbedded` with that build and dumps the database; the tests run `resume` on the dump, and `run` on empty tables.
- */
-import { AssentClient, type AssentClientOptions } from '@assent/client';
-import type { AssentModuleOptions } from '@assent/client/nest';
-import type { CoordinatorOptions, NatsAddress, ParticipantNatsOptions, ParticipantOptions, ParticipantSetup } from '@assent/participant';
-import {
-  BusinessRejection,
-  createParticipant,
-  guardPool,
-  poolDatabase,
-  type SagaContext,
-  type StandaloneOptions,
-  StepRefusedError,
-} from '@assent/participant/standalone';
-import type { NodeConnectionOptions } from '@nats-io/transport-node';
+/** The service of the build 804ccf84, ported to today's API. Its sagas had reserved with `saga.try`, and waited for their payment. */
+import { AssentClient } from '@assent/client';
+import { BusinessRejection, createParticipant, guardPool, type SagaContext, StepRefusedError } from '@assent/participant/standalone';
 import { Pool } from 'pg';
 import { z } from 'zod';
-import type { EmbeddedSurroundings } from '../program.js';
+import { type EmbeddedSurroundings, sharedPool } from '../program.js';
 
 const Order = z.object({ item: z.string() });
 type Order = z.infer<typeof Order>;
@@ -71,9 +57,7 @@ const functions: Record<string, (order: Order, saga: SagaContext) => Promise<unk
 async function openShop({ database, logger }: EmbeddedSurroundings) {
   const pool = guardPool(new Pool({ connectionString: database }));
   await pool.query('CREATE TABLE IF NOT EXISTS effect (id SERIAL PRIMARY KEY, item TEXT NOT NULL, what TEXT NOT NULL)');
-  // The application keeps a setting of its own among the options.
-  const settings = { name: 'shop', strict: true, region: 'eu' } as const;
-  const shop = createParticipant({ ...settings, database: poolDatabase(pool), coordinator: { database }, logger });
+  const shop = createParticipant({ name: 'shop', toRejection: false, database: sharedPool(pool), coordinator: { database }, logger });
   shop.tcc('reserve', {
     payload: Order,
     async try({ item }, { tx }) {
@@ -118,13 +102,6 @@ const SAGAS = {
   shipped: 'ship',
 };
 
-async function beginAll({ assent }: Shop, { until }: EmbeddedSurroundings): Promise<void> {
-  for (const [gid, name] of Object.entries(SAGAS)) {
-    await assent.saga(name, { gid, policy: 'patient' }).code(`shop.${name}`, { item: gid }).run();
-    await until(`${gid} waits`, async () => (await assent.get(gid))?.waitsFor?.[0]?.kind === 'signal');
-  }
-}
-
 /** Registers a TCC branch in each of three transactions, of which two throw. Returns their gids. */
 async function registerBranches({ assent }: Shop): Promise<string[]> {
   const errors = { registered: undefined, refused: notFound(), failed: new Error('A bug') };
@@ -133,7 +110,7 @@ async function registerBranches({ assent }: Shop): Promise<string[]> {
       await assent.try('shop.reserve', { item: gid });
       if (error !== undefined) throw error;
     };
-    await assent.globalTransaction('register', work, { gid, deadlineMs: 600_000 }).catch((thrown: unknown) => {
+    await assent.globalTransaction('register', work, { gid, deadlineMs: 600_000, commitsOnReturn: true }).catch((thrown: unknown) => {
       if (thrown !== error) throw thrown;
     });
   }
@@ -153,47 +130,13 @@ async function finishAll(opened: Shop, { until }: EmbeddedSurroundings): Promise
   return ends;
 }
 
-async function withShop(setting: EmbeddedSurroundings, work: (opened: Shop) => Promise<object>): Promise<object> {
+export async function resume(setting: EmbeddedSurroundings): Promise<object> {
   const opened = await openShop(setting);
   try {
-    return await work(opened);
+    return await finishAll(opened, setting);
   } finally {
     await opened.assent.close();
     await opened.shop.stop();
     await opened.pool.end();
   }
-}
-
-export function run(setting: EmbeddedSurroundings): Promise<object> {
-  return withShop(setting, async (opened) => {
-    await beginAll(opened, setting);
-    return finishAll(opened, setting);
-  });
-}
-
-/** Returns while all sagas hold a reservation and wait for their payment. The caller then ends the process, as a crash would. */
-export async function leaveEmbedded(setting: EmbeddedSurroundings): Promise<void> {
-  await beginAll(await openShop(setting), setting);
-}
-
-/** Finishes what `leaveEmbedded` has left. */
-export function resume(setting: EmbeddedSurroundings): Promise<object> {
-  return withShop(setting, (opened) => finishAll(opened, setting));
-}
-
-/** The application uses the same settings for requests of its own. This function and the following ones only have to compile. */
-export function headersOf({ key = '' }: AssentClientOptions | AssentModuleOptions | CoordinatorOptions): Record<string, string> {
-  return { 'x-api-key': key };
-}
-
-export function connectionOf(address: NatsAddress): NodeConnectionOptions {
-  return { ...address, servers: [...address.servers] };
-}
-
-export function secretsOf({ coordinator, nats }: ParticipantOptions, other: ParticipantNatsOptions): (string | undefined)[] {
-  return [coordinator?.key, nats?.pass, other.token];
-}
-
-export function tokensOf(setup: ParticipantSetup, { nats, outbox, outcomes }: StandaloneOptions): (string | undefined)[] {
-  return [setup.nats?.token, nats?.token, outbox?.nats?.token, outcomes?.nats?.token];
 }

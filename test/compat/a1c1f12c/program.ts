@@ -1,6 +1,6 @@
 /**
- * A shop written from the documentation of the build a1c1f12c, with declared movements and sagas as code. `record.mjs` runs `leave` with that
- * build and stores the databases; the tests run `resume` on them, and `run` on empty ones.
+ * The shop of the build a1c1f12c, ported to today's API. It had left one saga asleep, one between its steps because the printer was jammed,
+ * and two reservations that are neither confirmed nor cancelled.
  */
 import { AssentClient } from '@assent/client';
 import {
@@ -61,26 +61,21 @@ class ReserveStock {}
 @SagaStep('shop.take', { payload: Order, action: ({ sku, quantity }) => move(quantity, available(sku), sold(sku)) })
 class TakeStock {}
 
-const printer = { isJammed: false, attempts: 0 };
-
 @SagaStep('shop.print', { compensate: 'none' })
 class PrintLabel {
   @Action()
   print() {
-    printer.attempts += 1;
-    if (printer.isJammed) throw new Error('the printer is jammed');
     return { label: 'L1' };
   }
 }
 
-/** Long enough to stop the recorded build while the saga sleeps. */
 const SLEEP_MS = 60_000;
 
 @Injectable()
 class Flows {
   @Saga('shop.checkout', { payload: Order })
   async checkout(order: Order, saga: SagaContext) {
-    const wasJammed = await saga.value('jammed', () => printer.isJammed);
+    const wasJammed = await saga.value('jammed', () => false);
     await saga.step('shop.take', order);
     const printed = await saga.step('shop.print', {});
     await saga.step('shop.take', order);
@@ -96,10 +91,8 @@ class Flows {
   }
 }
 
-type Setting = Omit<Surroundings, 'nats'>;
-
 /** Runs `work` while the shop is serving calls. Returns its result together with the stock. */
-async function withShop(setting: Setting, work: (assent: AssentClient) => Promise<object>): Promise<object> {
+async function withShop(setting: Surroundings, work: (assent: AssentClient) => Promise<object>): Promise<object> {
   const { coordinator, key, port, file, logger } = setting;
   const database: TypeOrmModuleOptions = { type: 'better-sqlite3', database: file, enableWAL: true, entities: [Stock] };
   const migrations = [...participantMigrations, CreateStock1767000000900];
@@ -109,7 +102,7 @@ async function withShop(setting: Setting, work: (assent: AssentClient) => Promis
         useFactory: () => ({ ...database, migrations, migrationsRun: true }),
         dataSourceFactory: openDataSource,
       }),
-      ParticipantModule.forRoot({ name: 'shop', keys: key }),
+      ParticipantModule.forRoot({ name: 'shop', keys: key, isolationLevel: 'READ COMMITTED' }),
     ],
     providers: [ReserveStock, TakeStock, PrintLabel, Flows],
   })
@@ -125,47 +118,12 @@ async function withShop(setting: Setting, work: (assent: AssentClient) => Promis
   }
 }
 
-const tea = (quantity: number): Order => ({ sku: 'tea', quantity });
-
 async function post(url: string, body: object): Promise<void> {
   const response = await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
   if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
 }
 
-export function run(setting: Setting): Promise<object> {
-  return withShop(setting, async (assent) => {
-    const { result } = await assent.saga('checkout').code('shop.checkout', tea(1)).run({ wait: 'final' });
-    const { status } = await assent.tcc('order').branch('shop.reserve', tea(10)).run({ wait: 'final' });
-    const { rejection } = await assent.saga('checkout').code('shop.checkout', tea(50)).run({ wait: 'final' });
-    return { result, status, rejection: rejection?.code };
-  });
-}
-
-/** Leaves one saga asleep, one between its steps, and two reservations that are neither confirmed nor cancelled. */
-export function leave(setting: Setting): Promise<object> {
-  const { coordinator, until } = setting;
-  const transactions = `${coordinator}/v1/transactions`;
-  const succeeded = async (gid: string) => {
-    const { branches } = (await (await fetch(`${transactions}/${gid}`)).json()) as { branches: { forward: { outcome: string } }[] };
-    return branches[0]?.forward.outcome === 'succeeded';
-  };
-  return withShop(setting, async (assent) => {
-    printer.isJammed = true;
-    await assent.saga('subscription', { gid: 'asleep', policy: 'patient' }).code('shop.subscription', tea(1)).run();
-    await assent.saga('checkout', { gid: 'halfway', policy: 'patient' }).code('shop.checkout', tea(4)).run();
-    await post(`${coordinator}/v1/policies`, { name: 'month', reason: 'long reservations', deadlineMs: 2_592_000_000 });
-    for (const gid of ['to-confirm', 'to-cancel']) {
-      await post(transactions, { gid, name: 'order', pattern: 'tcc', policy: 'month', driver: 'initiator', branches: [] });
-      await post(`${transactions}/${gid}/branches`, { id: 'stock', contract: 'shop.reserve', run: 'coordinator', payload: tea(20) });
-    }
-    for (const gid of ['asleep', 'halfway', 'to-confirm', 'to-cancel']) await until(`${gid} has moved stock`, () => succeeded(gid));
-    await until('printing has failed twice', async () => printer.attempts >= 2);
-    return {};
-  });
-}
-
-/** Finishes what `leave` has left. */
-export function resume(setting: Setting): Promise<object> {
+export function resume(setting: Surroundings): Promise<object> {
   const { coordinator, until } = setting;
   return withShop(setting, async (assent) => {
     await post(`${coordinator}/v1/transactions/to-confirm/submit`, { branches: ['stock'] });

@@ -1,12 +1,9 @@
-/**
- * A service written from the documentation of the build ed75a21b. Its sagas authorize a card in an external branch, and wait for a signal.
- * `record.mjs` runs `leaveEmbedded` with that build and dumps the database; the tests call `run` on the dump, and on empty tables.
- */
+/** The service of the build ed75a21b, ported to today's API. Its sagas had authorized a card in an external branch, and waited for a signal. */
 import { AssentClient } from '@assent/client';
-import { BusinessRejection, createParticipant, guardPool, poolDatabase } from '@assent/participant/standalone';
+import { BusinessRejection, createParticipant, guardPool } from '@assent/participant/standalone';
 import { Pool } from 'pg';
 import { z } from 'zod';
-import type { EmbeddedSurroundings } from '../program.js';
+import { type EmbeddedSurroundings, sharedPool } from '../program.js';
 
 const CARDS = ['good', 'declined', 'lost', 'cancelled'];
 const Payment = z.object({ card: z.string() });
@@ -21,8 +18,7 @@ async function openShop({ database, logger }: EmbeddedSurroundings) {
     return rowCount !== 0;
   }
 
-  const tables = { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' as const };
-  const shop = createParticipant({ name: 'shop', defaults: '0.9', database: tables, coordinator: { database }, logger });
+  const shop = createParticipant({ name: 'shop', database: sharedPool(pool), coordinator: { database }, logger });
   const payment = shop.tcc('card', {
     external: true,
     idempotent: true,
@@ -46,7 +42,7 @@ async function openShop({ database, logger }: EmbeddedSurroundings) {
     if (order.card === 'cancelled') throw new BusinessRejection('CANCELLED', 'The customer has cancelled');
   });
   await shop.start();
-  return { pool, shop, checkout, assent: new AssentClient({ coordinator: shop.coordinator, defaults: '0.9' }) };
+  return { pool, shop, checkout, assent: new AssentClient({ coordinator: shop.coordinator }) };
 }
 
 type Shop = Awaited<ReturnType<typeof openShop>>;
@@ -67,13 +63,8 @@ async function finish({ assent, checkout, pool }: Shop, card: string): Promise<o
   return { signal, status, requests: rows.map(({ what, key }) => `${what} ${key}`) };
 }
 
-/** Returns when all orders wait for their signal or are declined. The caller then ends the process, as a crash would. */
-export async function leaveEmbedded(setting: EmbeddedSurroundings): Promise<void> {
-  await startAll(await openShop(setting));
-}
-
-/** Places the orders, or finds those of `leaveEmbedded`, and finishes them. */
-export async function run(setting: EmbeddedSurroundings): Promise<object> {
+/** Repeats the starts of the recorded orders, and finishes them. */
+export async function resume(setting: EmbeddedSurroundings): Promise<object> {
   const opened = await openShop(setting);
   try {
     await startAll(opened);

@@ -1,13 +1,12 @@
 /**
- * A service with `defaults: '0.7'`, written from the documentation of the build fa48554d. Its checkout writes a row of its own, and relies
- * on running again for a repeated key. `record.mjs` runs `leaveEmbedded` with that build and dumps the database; the tests run `resume` on
- * the dump, and `run` on empty tables.
+ * The service of the build fa48554d, ported to today's API. It had placed four orders under idempotency keys. Its checkout writes a row of
+ * its own, and relies on running again for a repeated key.
  */
 import { AssentClient } from '@assent/client';
-import { BusinessRejection, createParticipant, guardPool, poolDatabase } from '@assent/participant/standalone';
+import { BusinessRejection, createParticipant, guardPool } from '@assent/participant/standalone';
 import { Pool } from 'pg';
 import { z } from 'zod';
-import type { EmbeddedSurroundings } from '../program.js';
+import { type EmbeddedSurroundings, sharedPool } from '../program.js';
 
 const NOTE = 'INSERT INTO effect (item, what) VALUES ($1, $2)';
 /** The last one puts that word into the middle of a key. */
@@ -16,7 +15,7 @@ const ITEMS = ['tea', 'sold-out', 'free', 'undefined'];
 async function openShop({ database, logger }: EmbeddedSurroundings) {
   const pool = guardPool(new Pool({ connectionString: database }));
   await pool.query('CREATE TABLE IF NOT EXISTS effect (id SERIAL PRIMARY KEY, item TEXT NOT NULL, what TEXT NOT NULL)');
-  const shop = createParticipant({ name: 'shop', defaults: '0.7', database: poolDatabase(pool), coordinator: { database }, logger });
+  const shop = createParticipant({ name: 'shop', database: sharedPool(pool), coordinator: { database }, logger });
   shop.tcc('reserve', {
     payload: z.object({ item: z.string() }),
     async try({ item }, { tx }) {
@@ -31,20 +30,21 @@ async function openShop({ database, logger }: EmbeddedSurroundings) {
     },
   });
   await shop.start();
-  return { pool, shop, assent: new AssentClient({ coordinator: shop.coordinator, defaults: '0.7' }) };
+  return { pool, shop, assent: new AssentClient({ coordinator: shop.coordinator }) };
 }
 
 type Shop = Awaited<ReturnType<typeof openShop>>;
 
 function checkout({ assent, pool }: Shop, item: string): Promise<unknown> {
   const work = async () => {
-    await pool.query(NOTE, [item, 'asked']);
+    await assent.outsideTransaction(() => pool.query(NOTE, [item, 'asked']));
     if (item !== 'free') await assent.try('shop.reserve', { item }, { timeoutMs: 30_000 });
     return `ordered ${item}`;
   };
-  return assent.globalTransaction('checkout', work, { idempotencyKey: `order:${item}:checkout`, wait: 'final', timeoutMs: 30_000 }).then(
+  const options = { onRepeat: 'run', commitsOnReturn: true, wait: 'final', timeoutMs: 30_000 } as const;
+  return assent.globalTransaction('checkout', work, { ...options, idempotencyKey: `order:${item}:checkout` }).then(
     ({ value, transaction }) => [value, transaction.status],
-    ({ code, isFinal }: { readonly code: string; readonly isFinal?: boolean }) => [code, isFinal],
+    (error: Error & { readonly code?: string; readonly isFinal?: boolean }) => [error.code ?? error.name, error.isFinal],
   );
 }
 
@@ -59,12 +59,7 @@ async function orderAll(opened: Shop): Promise<object> {
   return ends;
 }
 
-/** Returns after the orders. The caller then ends the process, as a crash would. */
-export async function leaveEmbedded(setting: EmbeddedSurroundings): Promise<void> {
-  await orderAll(await openShop(setting));
-}
-
-/** Repeats the orders of `leaveEmbedded`. */
+/** Repeats the recorded orders. */
 export async function resume(setting: EmbeddedSurroundings): Promise<object> {
   const opened = await openShop(setting);
   try {
@@ -74,9 +69,4 @@ export async function resume(setting: EmbeddedSurroundings): Promise<object> {
     await opened.shop.stop();
     await opened.pool.end();
   }
-}
-
-export async function run(setting: EmbeddedSurroundings): Promise<object> {
-  await resume(setting);
-  return resume(setting);
 }

@@ -1,7 +1,7 @@
-/** XA transactions of version 0.2.0, whose branches prepared in parallel, and which now need the sum of those calls. */
+/** The branches of an XA transaction prepare one after another, so its deadline must cover the sum of those calls. */
 import type { Policy } from '@assent/protocol';
-import { parseBegin, parseOutcome } from '../golden/script.js';
-import { Stage } from '../golden/stage.js';
+import { parseBegin, parseOutcome } from './script.js';
+import { Stage } from './stage.js';
 
 const BRANCHES = Array.from({ length: 20 }, (_, n) => `bank${10 + n}`);
 

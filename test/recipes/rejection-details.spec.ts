@@ -1,4 +1,4 @@
-/** Programs of 0.3.0 keep what their rejections hold to themselves, and those of 0.4.0 send the details that they pass. */
+/** A rejection sends the details that it was given, and keeps what else it holds to itself. */
 import { BusinessRejection, createParticipant, type SagaContext } from 'assent/participant/standalone';
 import { playSaga, TestCoordinator } from 'assent/testing';
 

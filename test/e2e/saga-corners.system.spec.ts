@@ -1,4 +1,4 @@
-/** Sagas that were right on 0.3.0 and that 0.4.0 changed silently. Each has its earlier result again, or gets a warning. */
+/** Values before a saga's first step, inline steps whose attempts overlap, and signals by a key that two sagas share. */
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type Server } from 'node:http';
@@ -6,9 +6,9 @@ import type { AssentClient } from 'assent/client';
 import { BusinessRejection, createParticipant, type Participant, type SagaContext } from 'assent/participant/standalone';
 import { TestCoordinator } from 'assent/testing';
 import { keptLog } from '../../libs/participant/test/support/plain-pools.js';
-import { type TestCoordinator as StartedCoordinator, startCoordinator, type TestFolder, testFolder } from '../e2e/support/coordinators.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
+import { type TestCoordinator as StartedCoordinator, startCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 
 const log = keptLog();
 let folder: TestFolder;
