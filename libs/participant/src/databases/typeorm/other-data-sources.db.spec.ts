@@ -2,7 +2,7 @@
 import { outsideHandler } from '@assent/context';
 import { sqliteOptions } from '@assent/database/sqlite';
 import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
-import { DataSource, type DataSourceOptions } from 'typeorm';
+import { DataSource } from 'typeorm';
 import { allServers, describeOn, sqlites } from '../../../../../test/support/databases.js';
 import { type OpenedDatabase, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
@@ -53,7 +53,7 @@ describeOn([sqlites, allServers], 'another data source', (dbms) => {
   afterAll(() => database.drop());
 
   /** The first use creates the data source and its tables. */
-  const tenant = () => (opening ??= new DataSource(database.options as DataSourceOptions).initialize());
+  const tenant = () => (opening ??= new DataSource(database.options).initialize());
   const save = async (name: string) => (await tenant()).getRepository(Note).save({ name });
   const saved = async () => (await (await tenant()).getRepository(Note).find()).map(({ name }) => name).sort();
 

@@ -16,10 +16,15 @@ const guarded = shared('other-data-sources.v1', () => new WeakSet<object>());
 /** The driver behind each dialect of local transactions. */
 const ownDrivers = shared('participant-drivers.v1', () => new WeakMap<object, Driver>());
 
+interface Wrapped {
+  createQueryRunner: (this: DataSource) => QueryRunner;
+  initialize: (this: DataSource) => Promise<DataSource>;
+}
+
 /** Keeps the handlers on `dialect` from writing through any data source but `own`, including those that do not exist yet. */
 export function refuseOtherDataSources(dialect: object, own: DataSource): void {
   ownDrivers.set(dialect, own.driver);
-  const { prototype } = DataSource;
+  const prototype: Wrapped = DataSource.prototype;
   if (guarded.has(prototype)) return;
   guarded.add(prototype);
   prototype.createQueryRunner = new Proxy(prototype.createQueryRunner, {
