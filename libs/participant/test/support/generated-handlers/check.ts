@@ -19,7 +19,7 @@ interface Outcome {
   /** True if the response to a COMMIT was lost. */
   readonly isInDoubt: boolean;
   readonly rows: readonly string[];
-  readonly runs: readonly Pick<Run, 'inside' | 'leftovers' | 'independent' | 'excluded' | 'end'>[];
+  readonly runs: readonly Pick<Run, 'inside' | 'leftovers' | 'excluded' | 'end'>[];
 }
 
 export async function checkGeneratedHandlers<Tx>(target: HandlerTarget<Tx>, count = 20): Promise<void> {
