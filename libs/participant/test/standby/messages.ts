@@ -33,7 +33,7 @@ async function openShop(url: string) {
   shop.step('sell', { moves: { action: () => move(1, stock.available('tea'), stock.sold('tea')) } });
   shop.onMessage('order.placed', { consumer: 'packing' }, ({ id }, { tx }) => writeEffect(tx, { gid: id, op: 'packed' }));
   shop.onMessage('order.broken', { consumer: 'failing' }, () => Promise.reject(new Error('a bug')));
-  shop.onMessage('order.early', { consumer: 'holding', order: 'hold' }, () => undefined);
+  shop.onMessage('order.early', { consumer: 'holding' }, () => undefined);
   await shop.start();
   const close = () => shop.stop().then(() => Promise.all([pool.end(), once(coordinator.close(), 'close')]));
   return { shop, sent, close };
@@ -69,7 +69,8 @@ export function messagesSuite(cluster: Cluster): void {
     ['held', 'order.early', 'dead_letter WHERE id'],
   ])('acknowledges an event that was %s only once the standby knows', async (_how, topic, rows) => {
     const [id, atMs] = [newGid(), Date.now()];
-    const event = { service: 'order', topic, id, key: id, seq: 2, atMs, payload: {}, after: [{ topic, id: 'missing', seq: 1, atMs }] };
+    const after = topic === 'order.early' ? [{ topic, id: 'missing', seq: 1, atMs }] : [];
+    const event = { service: 'order', topic, id, key: id, seq: 2, atMs, payload: {}, after };
     const receive = () => opened.shop.inbox.receive(event);
     const stored = `SELECT 1 FROM ${rows} LIKE '%${id}'`;
     await cluster.cancellingWaits(async () => {
