@@ -1,5 +1,5 @@
 /**
- * The outbox relay on PostgreSQL against the broker's bare client, and a strict consumer against a plain one. `throughput.mjs` and
+ * The outbox relay on PostgreSQL against the broker's bare client, and an ordered consumer against a plain one. `throughput.mjs` and
  * `backlog.mjs` in `test/brokers` describe the loads.
  */
 import { brokerKinds, runClient } from '../../../support/brokers.js';
@@ -41,14 +41,14 @@ export const brokers: Scenario = {
 async function consumeBacklog({ ground, settings, figures, say }: Bench): Promise<void> {
   if (!postgresIsInstalled()) return say('the backlog of a consumer is skipped: it requires PostgreSQL');
   const { url } = await ground.postgresDatabase();
-  type Rates = Readonly<Record<'plain' | 'strict', number>>;
+  type Rates = Readonly<Record<'plain' | 'ordered', number>>;
   const rounds = await runClient<Rates[]>({ url: '' }, 'backlog.mjs', url, ...(settings.isQuick ? ['500', '1'] : ['5000', '5']));
   figures.add(
-    'brokers.backlog.strict_ratio',
+    'brokers.backlog.ordered_ratio',
     'ratio',
-    rounds.map(({ strict, plain }) => strict / plain),
+    rounds.map(({ ordered, plain }) => ordered / plain),
   );
-  for (const consumer of ['plain', 'strict'] as const)
+  for (const consumer of ['plain', 'ordered'] as const)
     figures.add(
       `brokers.backlog.${consumer}_per_s`,
       'per second',
