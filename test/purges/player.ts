@@ -116,7 +116,7 @@ export class Player {
     const { client, shop } = this.system;
     const refused = { subject: 'browsing', what: 'nothing', isRefused: true };
     await client.saga('browse').step('warehouse.book', refused).run(WAIT);
-    await client.globalTransaction('browse', () => shop.get(LocalTransactions).commitWith(async () => undefined), WAIT);
+    await client.globalTransaction('browse', () => shop.get(LocalTransactions).commitWith(async () => true), WAIT);
   }
 
   private async round(first: ActionOf<'round'>['first']): Promise<void> {

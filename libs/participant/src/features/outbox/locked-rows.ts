@@ -15,10 +15,13 @@ const PENDING = `kind = 'transaction' AND state IN (${waiting}, ${failed}) AND e
 export class LockedRows {
   constructor(private readonly transactions: Transactions) {}
 
-  /** Returns the oldest waiting starts of each of these locks, whichever instance has committed them. Index: either with the state. */
+  /** Returns the oldest waiting starts of each of these locks, whichever instance has committed them. Index: (order_key, state). */
   async oldestOf(lockKeys: readonly string[], limit: number): Promise<readonly StartMessage[]> {
-    const { isWaiting, order } = oldestWaiting(this.transactions.dialect.name);
-    const oldest = `SELECT * FROM (${SELECT_MESSAGES} WHERE kind = 'transaction' AND order_key = ? AND ${isWaiting} ${order} LIMIT ${limit}) t`;
+    const { name } = this.transactions.dialect;
+    const { isWaiting, order } = oldestWaiting(name);
+    // In PostgreSQL, only the index that begins with the kind is sorted by `seq`.
+    const ofLock = name === 'postgres' ? "kind = 'transaction' AND order_key = ?" : 'order_key = ?';
+    const oldest = `SELECT * FROM (${SELECT_MESSAGES} WHERE ${ofLock} AND ${isWaiting} ${order} LIMIT ${limit}) t`;
     return readMessages(this.transactions, lockKeys.map(() => oldest).join(' UNION ALL '), [...lockKeys]);
   }
 
