@@ -102,7 +102,7 @@ describeOn(postgres, 'handles', (server) => {
     expect((await client.tcc('b').branch(hold, order).run(final)).results[hold.contract]).toMatchObject({ held: 2 });
     expect((await client.message('c').deliver(take, order).run(final)).status).toBe('committed');
     expect((await client.saga('d').code(pack, order).run(final)).result?.slice(0, 4)).toBe('1970');
-    expect((await client.globalTransaction('e', () => client.try(hold, order))).value.held).toBe(2);
+    expect((await client.globalTransaction('e', () => client.try(hold, order), { commitsOnReturn: true })).value.held).toBe(2);
   });
 
   it('start, signal and find sagas', async () => {
