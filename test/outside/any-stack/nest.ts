@@ -40,7 +40,13 @@ class Checkout {
 }
 
 @Module({
-  imports: [ParticipantModule.forRoot({ name: 'shop', keys: process.env.SHOP_KEY ?? '', database: poolDatabase(pool) })],
+  imports: [
+    ParticipantModule.forRoot({
+      name: 'shop',
+      keys: process.env.SHOP_KEY ?? '',
+      database: { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' },
+    }),
+  ],
   providers: [Take, Checkout],
 })
 class Shop {}

@@ -4,7 +4,11 @@ import pg from 'pg';
 import { placeOrders, take } from './orders.js';
 
 const pool = guardPool(new pg.Pool({ connectionString: process.env.DATABASE_URL }));
-const shop = createParticipant({ name: 'shop', keys: process.env.SHOP_KEY ?? '', database: poolDatabase(pool) });
+const shop = createParticipant({
+  name: 'shop',
+  keys: process.env.SHOP_KEY ?? '',
+  database: { ...poolDatabase(pool), isolationLevel: 'READ COMMITTED' },
+});
 shop.step('take', {
   async action(_, { tx }) {
     if (!(await take(tx, 2))) throw new BusinessRejection('OUT_OF_STOCK', 'too few are left');

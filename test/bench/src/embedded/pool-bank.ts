@@ -6,7 +6,10 @@ import pg from 'pg';
 import type { Transfer } from '../../../support/bank.js';
 import { serveRounds } from './rounds.js';
 
-const database = poolDatabase(guardPool(new pg.Pool({ connectionString: process.argv[2] })));
+const database = {
+  ...poolDatabase(guardPool(new pg.Pool({ connectionString: process.argv[2] }))),
+  isolationLevel: 'READ COMMITTED' as const,
+};
 const bank = createParticipant({ name: 'bank', database, coordinator: true, createTables: true });
 
 type Context = Branch<{ query(text: string, values: number[]): Promise<unknown> }>;

@@ -12,7 +12,6 @@ export interface Setup {
   /** Further options of Assent's `ParticipantModule`. */
   readonly options: {
     readonly keys: string;
-    readonly defaults?: '0.6' | '0.7' | '0.8' | '0.9';
     readonly batches?: boolean;
     readonly isolationLevel?: 'READ COMMITTED' | 'SERIALIZABLE';
   };
@@ -28,11 +27,6 @@ export interface Setup {
 
 /** With `movements`, stock and money share commits. With `grouped`, the order's own row does so too. */
 export type Handlers = 'handwritten' | 'movements' | 'grouped';
-
-/** The options of a method that stores no rows of its own. A baseline before 0.9 would refuse them. */
-export function withoutOwnRows({ options }: Setup): { readonly commitsOnReturn?: true } {
-  return options.defaults === '0.9' ? { commitsOnReturn: true } : {};
-}
 
 type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 

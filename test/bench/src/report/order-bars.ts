@@ -35,9 +35,13 @@ export const orderBars: readonly Bar[] = [
       ),
     ),
   ),
-  ...Object.entries({ kept: 'checkout', kept_saga: 'saga function' }).flatMap(([entrant, title]) =>
+  ...Object.entries({ newest: 'checkout', newest_saga: 'saga function', newest_tries: 'saga of three tries' }).flatMap(([entrant, title]) =>
     [64, 1].map((inFlight) =>
-      throughputBar(`${title} with kept defaults, ${inFlight} in flight`, `order-release.${inFlight}.${entrant}.change`, 1 - NOISE),
+      throughputBar(
+        `${title} as in the README, ${inFlight} in flight, against the baseline`,
+        `order-release.${inFlight}.${entrant}.change`,
+        1 - NOISE,
+      ),
     ),
   ),
   throughputBar('checkout with three tags, against without', 'order-tags.64.tagged.ratio', 0.95),

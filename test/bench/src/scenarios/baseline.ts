@@ -1,9 +1,8 @@
 /** This build against the checkout that `--baseline` names. Each side runs its own coordinator and its own library. */
-import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { addResults, contest, looping, ratiosOf, warmUp } from '../contest.js';
 import type { Figures, Unit } from '../figures.js';
-import type { Variant } from '../order/products.js';
 import { dist } from '../processes.js';
 import { type Form, SLOW_LOAD, startSagaForms } from '../saga-forms.js';
 import { roundsAt } from '../settings.js';
@@ -82,12 +81,6 @@ export function addRuns<Part extends string>(
     figures.add(`${prefix}.${part}`, units[part], valuesOf(0));
     figures.add(`${prefix}.earlier.${part}`, units[part], valuesOf(1));
   }
-}
-
-export function newestDefaultsOf(checkout: string): NonNullable<Variant['options']> {
-  const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as { readonly version: string };
-  const defaults = (['0.9', '0.8', '0.7', '0.6'] as const).find((since) => version.localeCompare(since, 'en', { numeric: true }) >= 0);
-  return defaults === undefined ? {} : { defaults };
 }
 
 /** Returns a temporary `dist` that has the product of the baseline and the programs of this benchmark. */

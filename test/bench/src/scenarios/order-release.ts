@@ -3,7 +3,7 @@ import { ratiosOf } from '../contest.js';
 import { ALONE, compare, type Entrant, type Entrants, SHORT, warmUpAll } from '../order/comparison.js';
 import { assentProduct } from '../order/products.js';
 import { startAll } from '../order/system.js';
-import { buildOfBaseline, newestDefaultsOf } from './baseline.js';
+import { buildOfBaseline } from './baseline.js';
 import type { Scenario } from './scenario.js';
 
 /** Each holds the row for 400 ms, so 75 fit into the deadline. */
@@ -11,28 +11,25 @@ const BURST_ORDERS = 100;
 
 export const orderOfRelease: Scenario = {
   name: 'order-release',
-  title: 'that checkout under the newest defaults, also in a burst, against the defaults and the build of --baseline',
+  title: 'that checkout, also in a burst, and the sagas, against the build of --baseline',
   async run(bench) {
     const { ground, baseline, settings, figures, say } = bench;
     if (baseline === null) return say('skipped: it requires --baseline DIR');
-    const options = newestDefaultsOf(baseline);
-    const { earlier, kept, newest } = await startAll(ground, {
-      earlier: assentProduct(ground, { build: buildOfBaseline(bench), options }),
-      kept: assentProduct(ground, { options }),
+    const { earlier, newest } = await startAll(ground, {
+      earlier: assentProduct(ground, { build: buildOfBaseline(bench) }),
       newest: assentProduct(ground),
     });
     const checkouts: Entrants = {
       earlier: [earlier, '/checkout'],
-      kept: [kept, '/checkout'],
       newest: [newest, '/checkout'],
     };
     const sagas: Entrants = {
       earlier_saga: [earlier, '/saga/handwritten'],
-      kept_saga: [kept, '/saga/handwritten'],
+      newest_saga: [newest, '/saga/handwritten'],
       earlier_tries: [earlier, '/saga/tries?wait=decided'],
-      kept_tries: [kept, '/saga/tries?wait=decided'],
+      newest_tries: [newest, '/saga/tries?wait=decided'],
     };
-    const references = { kept: 'earlier', newest: 'kept', kept_saga: 'earlier_saga', kept_tries: 'earlier_tries' };
+    const references = { newest: 'earlier', newest_saga: 'earlier_saga', newest_tries: 'earlier_tries' };
 
     await warmUpAll(bench, { ...checkouts, ...sagas });
     for (const load of [SHORT, ALONE]) {

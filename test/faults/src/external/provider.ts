@@ -34,6 +34,8 @@ export const phaseOf = ({ paymentId }: ProviderRequest): Phase => (paymentId ===
 export class Provider {
   readonly counts = { 'slow answers': 0, declines: 0, 'forward answers lost': 0, 'end answers lost': 0 };
   trap: Trap | null = null;
+  /** While this is set, it takes the money and then answers 503. */
+  isFailing = false;
   private readonly accounts = new Map<string, Account>();
   private readonly replies = new Map<string, Reply>();
   private readonly server = createServer((request, response) => void this.serve(request, response).catch(() => response.destroy()));
@@ -88,7 +90,7 @@ export class Provider {
       await trap.strike(request);
     }
     // A reused connection that the server has just closed would be an unplanned fault.
-    response.writeHead(status, { connection: 'close' }).end(JSON.stringify(body));
+    response.writeHead(this.isFailing ? 503 : status, { connection: 'close' }).end(JSON.stringify(body));
   }
 
   private async carryOut(request: ProviderRequest): Promise<Reply> {

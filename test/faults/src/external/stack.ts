@@ -27,18 +27,24 @@ export interface PaymentStack {
 
 const urlOf = (port: number) => `http://127.0.0.1:${port}`;
 
-async function serviceOf(app: 'order' | 'payment', home: string, variables: Variables): Promise<ServiceProcess> {
+interface Variant extends Pick<PaymentStack, 'isIdempotent'> {
+  /** The program of the order service. */
+  readonly program?: 'order' | 'checkout';
+}
+
+async function serviceOf(program: 'order' | 'checkout' | 'payment', home: string, variables: Variables): Promise<ServiceProcess> {
+  const app = program === 'payment' ? 'payment' : 'order';
   const port = await freePort();
   const env = { ...variables, KEY, PORT: String(port) };
-  const entry = `test/faults/src/external/${app}-main.js`;
+  const entry = `test/faults/src/external/${program}-main.js`;
   return new ServiceProcess({ app, label: `${app}-${port}`, home, env, entry, baseUrl: urlOf(port), readyPath: '/ready' });
 }
 
-async function assemble(home: string, database: Mariadb, { isIdempotent }: Pick<PaymentStack, 'isIdempotent'>): Promise<PaymentStack> {
+async function assemble(home: string, database: Mariadb, { isIdempotent, program = 'order' }: Variant): Promise<PaymentStack> {
   const provider = new Provider(await freePort(), isIdempotent ? ['forward', 'end'] : ['end']);
   const port = await freePort();
   const COORDINATOR_URL = urlOf(port);
-  const order = await serviceOf('order', home, { COORDINATOR_URL });
+  const order = await serviceOf(program, home, { COORDINATOR_URL });
   const DATABASE_URL = new URL('/shop_payment', database.url).href;
   const RUNS_FILE = join(home, 'runs.txt');
   const runsOf = (orderId: string) =>
@@ -61,10 +67,7 @@ async function assemble(home: string, database: Mariadb, { isIdempotent }: Pick<
   return { isIdempotent, database, provider, balancer, coordinator, order, payments, runsOf };
 }
 
-export async function withPaymentStack<T>(
-  variant: Pick<PaymentStack, 'isIdempotent'>,
-  work: (stack: PaymentStack) => Promise<T>,
-): Promise<T> {
+export async function withPaymentStack<T>(variant: Variant, work: (stack: PaymentStack) => Promise<T>): Promise<T> {
   const home = mkdtempSync(join(tmpdir(), 'assent-external-'));
   process.once('exit', () => rmSync(home, { recursive: true, force: true }));
   const database = await Mariadb.start();

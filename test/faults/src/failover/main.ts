@@ -124,7 +124,7 @@ class Orders {
 
   @Post('orders/:gid')
   async place(@Param('gid') gid: string, @Body() order: Order): Promise<void> {
-    const saga = this.assent.saga('checkout', { gid, policy: 'patient' });
+    const saga = this.assent.saga('checkout', { gid });
     const start = gid.startsWith('function')
       ? saga.code('order.checkout', order)
       : saga.step('inventory.take', order).step('payment.take', order).step('order.take', order, { pivot: true });
@@ -144,7 +144,12 @@ const database = {
 @Module({
   imports: [
     TypeOrmModule.forRootAsync({ useFactory: () => database, dataSourceFactory: openDataSource }),
-    ParticipantModule.forRoot({ name: env.NAME, keys: env.KEY, coordinator: { urls: [env.COORDINATOR_URL] } }),
+    ParticipantModule.forRoot({
+      name: env.NAME,
+      keys: env.KEY,
+      isolationLevel: 'READ COMMITTED',
+      coordinator: { urls: [env.COORDINATOR_URL] },
+    }),
     AssentModule.forRoot({ baseUrl: env.COORDINATOR_URL }),
     OutboxModule.forRoot({ operatorKey: env.KEY }),
   ],

@@ -15,6 +15,7 @@ const env = z
   .parse(process.env);
 const way = ways[env.LEDGER_WAY]!;
 const names = { name: 'ledger', keys: env.LEDGER_KEY };
+const isolationLevel = 'REPEATABLE READ';
 
 const Payment = z.object({ amount: z.number() });
 type Payment = z.infer<typeof Payment>;
@@ -44,7 +45,10 @@ class Runs {
 
 async function serveWithTypeorm(): Promise<void> {
   @Module({
-    imports: [TypeOrmModule.forRoot({ type: 'mariadb', url: env.LEDGER_DATABASE_URL }), ParticipantModule.forRoot(names)],
+    imports: [
+      TypeOrmModule.forRoot({ type: 'mariadb', url: env.LEDGER_DATABASE_URL }),
+      ParticipantModule.forRoot({ ...names, isolationLevel }),
+    ],
     controllers: [Runs],
     providers: [Pay],
   })
@@ -59,7 +63,7 @@ async function serveWithDriver(): Promise<void> {
   const driver = way.client === 'mariadb' ? (ofClients('mariadb') as typeof mysql) : mysql;
   const { hostname, port, username, pathname } = new URL(env.LEDGER_DATABASE_URL);
   const pool = driver.createPool({ host: hostname, port: Number(port), user: username, database: pathname.slice(1), ...way.options });
-  const ledger = createParticipant({ ...names, database: poolDatabase(guardPool(pool)) });
+  const ledger = createParticipant({ ...names, database: { ...poolDatabase(guardPool(pool)), isolationLevel } });
   ledger.step('pay', { payload: Payment, action: (payment, { gid, tx }) => handle(payment, gid, tx), compensate: 'none' });
   await ledger.start();
   const server = createServer((request, response) => ledger.listener(request, response, () => response.end(String(runs))));

@@ -15,7 +15,8 @@ const env = z
     COORDINATOR_URL: z.string(),
     DATABASE_URL: z.string(),
     KEY: z.string(),
-    DEFAULTS: z.enum(['0.6', '0.7', '0.8', '0.9']),
+    /** Only a released build gets this option. */
+    DEFAULTS: z.string().optional(),
     TROUBLE: z.enum(['hanging', 'slow', 'failing', 'locked', 'hot', 'stalled', 'grouped']),
   })
   .parse(process.env);
@@ -31,7 +32,7 @@ const connectionLimit = env.TROUBLE === 'hot' || env.TROUBLE === 'grouped' ? USU
 const pool = guardPool(mysql.createPool({ uri: env.DATABASE_URL, connectionLimit }));
 const carrier = createParticipant({
   name: 'carrier',
-  defaults: env.DEFAULTS,
+  ...(env.DEFAULTS !== undefined && { defaults: env.DEFAULTS }),
   keys: env.KEY,
   createTables: true,
   coordinator: { urls: [env.COORDINATOR_URL] },
@@ -91,7 +92,7 @@ const actions: Readonly<Record<string, (gid: string, contract: string) => Promis
     return 'unknown';
   },
   async buy(gid, contract) {
-    const options = { gid, ...(env.DEFAULTS === '0.9' && { commitsOnReturn: true }) };
+    const options = { gid, ...(env.DEFAULTS === undefined && { commitsOnReturn: true }) };
     await carrier.client.globalTransaction('order', () => carrier.client.try(contract, {}), options);
     return 'success';
   },

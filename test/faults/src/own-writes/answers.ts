@@ -10,7 +10,7 @@ const KINDS = [
   ['placed', /^placed$/],
   ['refused', /sold out|cannot pay|cart is gone/],
   ['unknown', /^connection lost|local_unknown/],
-  ['aborted', /local_busy|local_rolled_back|already_decided|BranchUndecidedError/],
+  ['aborted', /local_busy|local_rolled_back|already_aborting|deadline_passed|BranchUndecidedError/],
   ['hung', /^hung$/],
 ] as const;
 

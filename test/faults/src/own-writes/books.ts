@@ -23,7 +23,7 @@ function runsWith(stack: OwnWritesStack, ...statuses: readonly string[]) {
   return stack.query('coordinator', 'SELECT business_key FROM global_transaction WHERE status IN (?)', [statuses]);
 }
 
-export function untilAllFinished(stack: OwnWritesStack): Promise<void> {
+function untilAllFinished(stack: OwnWritesStack): Promise<void> {
   return until('all runs have finished', async () => (await runsWith(stack, 'active', 'committing', 'aborting')).length === 0);
 }
 

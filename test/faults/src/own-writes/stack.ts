@@ -65,11 +65,9 @@ export class OwnWritesStack {
   });
   private balancer: Balancer | undefined;
 
-  /** `builds` has the build of each node; `undefined` stands for this one. */
   constructor(
     readonly server: DatabaseServer,
     readonly checkout: Checkout,
-    private readonly builds: readonly (string | undefined)[] = [],
   ) {
     process.once('exit', () => rmSync(this.home, { recursive: true, force: true }));
   }
@@ -162,7 +160,7 @@ export class OwnWritesStack {
     const keys = Object.keys(participants).map((participant) => `${participant}=${SIGNING_KEY}`);
     const variables = coordinatorVariables({ name, port, databaseUrl: this.databaseOf('coordinator', side), home, participants });
     const env = { ...variables, ASSENT_PARTICIPANT_KEYS: keys.join(), ASSENT_LOG_LEVEL: 'warn', ...this.server.variables };
-    const place = { home, build: this.builds[side], baseUrl: urlOf(port), readyPath: '/health/ready' };
+    const place = { home, baseUrl: urlOf(port), readyPath: '/health/ready' };
     processes.coordinator.push(new ServiceProcess({ app: 'coordinator', label: name, env, ...place }));
   }
 }

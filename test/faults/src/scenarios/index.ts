@@ -37,7 +37,6 @@ import { ordersByRpc } from './orders-by-rpc.js';
 import { ordersUnderFailuresScenarios } from './orders-under-failures.js';
 import { outageScenario } from './outage.js';
 import { ownWritesScenarios } from './own-writes.js';
-import { ownWritesOldNode } from './own-writes-old-node.js';
 import { participantKilled, participantPaused } from './participant-hurt.js';
 import { databasePartition, participantPartition } from './partitions.js';
 import { paymentPage } from './payment-page.js';
@@ -54,6 +53,7 @@ import { subscription } from './subscription.js';
 import { threeClients, threeDatabases } from './three-databases.js';
 import { travelScenarios } from './travel.js';
 import { nodesCutOffInTurn, nodesKilledInTurn, nodesSplit } from './two-nodes.js';
+import { undecidedPayments } from './undecided-payments.js';
 import { unreliableParticipants } from './unreliable-participants.js';
 
 /** Campaigns in the same kind of shop stand side by side, so that a short run can do them in one. */
@@ -81,10 +81,10 @@ export const scenarios: readonly Scenario[] = [
   groupedOrders,
   repeatedOrders,
   ...externalPaymentScenarios,
+  undecidedPayments,
   paymentPage,
   ...cardOutageScenarios,
   ...ownWritesScenarios,
-  ownWritesOldNode,
   mongodb,
   ...brokerScenarios,
   databaseCluster,

@@ -19,7 +19,8 @@ interface CarrierOptions {
   readonly serverUrl: string;
   /** The `dist` of an earlier release. By default, this build runs. */
   readonly build?: string | undefined;
-  readonly defaults: string;
+  /** The newest value that this release knows. */
+  readonly defaults?: string | undefined;
   readonly trouble: string;
   readonly instances: number;
 }
@@ -52,7 +53,7 @@ export async function withCarrier<T>(
     build,
     coordinatorDatabaseUrl: Object.assign(databaseOf('coordinator'), { port: proxy.port }).href,
     databaseUrls: Array<string>(instances).fill(databaseOf('carrier').href),
-    env: { DEFAULTS: defaults, TROUBLE: trouble },
+    env: { ...(defaults !== undefined && { DEFAULTS: defaults }), TROUBLE: trouble },
   };
   const slowDownCoordinator = (delayMs: number) => proxy.delay(delayMs);
   return withLoneService(options, ({ instanceUrls: urls }) => work({ urls, query, slowDownCoordinator })).finally(() => proxy.close());

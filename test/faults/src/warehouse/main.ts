@@ -129,7 +129,7 @@ function database() {
 @Module({
   imports: [
     TypeOrmModule.forRootAsync({ useFactory: database, dataSourceFactory: openDataSource }),
-    ParticipantModule.forRoot({ name: env.WAREHOUSE_NAME, keys: env.WAREHOUSE_KEY }),
+    ParticipantModule.forRoot({ name: env.WAREHOUSE_NAME, keys: env.WAREHOUSE_KEY, isolationLevel: 'READ COMMITTED' }),
   ],
   controllers: [StockController],
   providers: [Reserve, Sell],
