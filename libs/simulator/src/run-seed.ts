@@ -66,7 +66,6 @@ async function restoreAndJudge(world: World, restore: () => Promise<void>): Prom
   world.durable.distrust();
   await carryOut(world, restore());
   if (world.durable.unfinished > 0) await carryOut(world, world.resumePaused());
-  if (world.options.traffic === 'default policy') judgeLimits(world);
   world.shop?.judge();
   if (world.shop === null) judgeRestoredTries(world, before);
 }
@@ -143,6 +142,7 @@ async function judge(world: World): Promise<void> {
   }
   judgeMessages(world);
   if (world.options.traffic === 'batches') judgeBatches(world);
+  if (world.options.traffic === 'default policy') judgeLimits(world);
   world.shop?.judge();
   byHand.judge(effects);
   const untidy = byHand.untidyPools();
