@@ -39,7 +39,7 @@ const abortAsOperator = () => shop.assent.abort(shop.assent.current().gid, 'frau
 const byRequest = (work: () => unknown) => lastValueFrom(app.http.post(app.url, job(work)));
 const byMessage = (work: () => unknown) => lastValueFrom(app.proxy.send('run', job(work)));
 const untilDecided = (): Promise<unknown> =>
-  charge().catch((error: unknown) => (error instanceof BranchUndecidedError ? untilDecided() : Promise.reject(error)));
+  charge().catch((error: Error) => (error instanceof BranchUndecidedError ? untilDecided() : Promise.reject(error)));
 
 /** Reserves tea, runs `between`, and stores the order. */
 async function checkout(between: () => unknown = ignore, options: GlobalTransactionOptions = {}): Promise<object> {
@@ -87,6 +87,13 @@ function soldOut(between: () => unknown): Promise<object> {
   return checkout(between);
 }
 
+/** Drives its transaction with the client's own methods. */
+async function registerLate(): Promise<object> {
+  const { gid } = await shop.assent.begin({ name: 'checkout', pattern: 'tcc', driver: 'initiator', branches: [] });
+  await pastDeadline();
+  return shop.assent.register(gid, { id: 'tea', contract: 'stock.reserve', run: 'coordinator' });
+}
+
 const expired = { status: 409, retryAfterMs: null, body: { status: 409, code: 'gid_expired', title: '', detail: '' } };
 
 const CASES: readonly (readonly [string, number, string | undefined, () => Promise<object>])[] = [
@@ -98,6 +105,7 @@ const CASES: readonly (readonly [string, number, string | undefined, () => Promi
   ["an operator's abort", 409, 'already_aborting', () => checkout(abortAsOperator)],
   ["an operator's abort before a request", 409, 'already_aborting', () => checkout(() => abortAsOperator().then(() => byRequest(reserve)))],
   ['a deadline with a chosen gid', 409, 'already_aborting', () => checkout(pastDeadline, { gid: 'order-7' })],
+  ['a deadline before register', 409, 'already_aborting', registerLate],
   ['a key of other options', 409, 'gid_conflict', () => checkout().then(() => checkout(ignore, { deadlineMs: 9_000 }))],
   ['an expired gid', 409, 'gid_expired', () => withNetwork(async () => expired)],
   ['an invalid gid', 400, 'invalid_request', () => checkout(ignore, { gid: 'order 7' })],
@@ -167,6 +175,16 @@ it('has a case for each row and each code of the table', () => {
     expect(tested).toEqual(expect.arrayContaining(codes));
     expect(tested.length).toBeGreaterThan(0);
   }
+});
+
+it('tells the caller of a joined service that a payment is unknown, even after a loop of tries', async () => {
+  const statuses: unknown[] = [];
+  const askBothWays = async () => {
+    await byRequest(untilDecided).catch(({ status }: { readonly status: number }) => statuses.push(status));
+    await byMessage(untilDecided).catch(({ statusCode }: Answer) => statuses.push(statusCode));
+  };
+  await expect(withProviderDown(askBothWays)).rejects.toBeInstanceOf(BranchUndecidedError);
+  expect(statuses).toEqual([503, 503]);
 });
 
 describe('a checkout over HTTP', () => {

@@ -13,7 +13,7 @@ const rethrowing: ExceptionFilter = {
   },
 };
 
-const rejecting: ExceptionFilter = { catch: (error) => Promise.reject(error) };
+const rejecting: ExceptionFilter = { catch: (error: Error) => Promise.reject(error) };
 
 @Controller()
 class Handlers {

@@ -38,7 +38,7 @@ describe('after the attempts of a try are exhausted', () => {
 
   it('a loop that repeats undecided tries ends, and its caller gets no rejection', async () => {
     const untilDecided = (): Promise<unknown> =>
-      charge().catch((error: unknown) => (error instanceof BranchUndecidedError ? untilDecided() : Promise.reject(error)));
+      charge().catch((error: Error) => (error instanceof BranchUndecidedError ? untilDecided() : Promise.reject(error)));
     await expect(place(untilDecided)).rejects.toMatchObject(undecided);
   });
 

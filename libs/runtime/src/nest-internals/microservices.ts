@@ -51,7 +51,7 @@ interface Microservice {
   readonly container: { getModules(): object };
   readonly server?: RpcServer;
   readonly serverInstance?: RpcServer;
-  registerListeners(): void;
+  registerListeners: (this: Microservice) => void;
 }
 
 const listenersByModules = new WeakMap<object, ServerListener>();
