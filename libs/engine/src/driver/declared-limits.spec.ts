@@ -66,7 +66,7 @@ describe('a saga without a policy', () => {
   ])('has calls that are due %s', async (_when, request, dueInMs) => {
     const sagas = await Sagas.with(declaring(undefined));
     await begin(sagas, request);
-    expect(sagas.world.branches.calls.map(({ dueByMs, begunAtMs }) => dueByMs! - begunAtMs!)).toEqual([dueInMs]);
+    expect(sagas.world.branches.calls.map(({ dueByMs, begunAtMs }) => dueByMs! - begunAtMs)).toEqual([dueInMs]);
   });
 });
 
