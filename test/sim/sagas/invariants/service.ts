@@ -28,8 +28,14 @@ export interface Conditions {
 
 /** The programs do no I/O, so the library never needs this time. */
 const REMAINING_MS = 500;
-/** All runs have the same gid and start time, so the result of a callback that a busy machine made late would reach later runs. */
-const INLINE_CALL = { remainingMs: 60_000, isLocal: true };
+const INLINE_CALL_MS = 60_000;
+let inlineCalls = 0;
+
+/** All runs have the same gid and start time, so the result of a callback that a busy machine made slow would reach later calls. */
+function inlineCallOf(gid: string) {
+  inlineCalls += 1;
+  return { gid: `${gid}.${inlineCalls}`, remainingMs: INLINE_CALL_MS };
+}
 
 const json = (status: number, body: unknown): LocalResponse => ({ status, headers: {}, body: JSON.stringify(body) });
 
@@ -141,7 +147,7 @@ export class Service {
     const own = contract === 'shop.saga' && { version: this.version, ...(schema && { schema }) };
     const warn = (message: string) => void this.warnings.push(message);
     const mistakes = this.conditions.slip && ('park' as const);
-    const timing = op === 'run' || op === 'undo' ? INLINE_CALL : { remainingMs: REMAINING_MS };
+    const timing = op === 'run' || op === 'undo' ? inlineCallOf(gid) : { remainingMs: REMAINING_MS };
     return { gid, branch, op, begunAtMs, ...timing, strict: this.isStrict, mistakes, warn, ...own };
   }
 }
