@@ -149,7 +149,7 @@ describe('the body of a call', () => {
 
 describe('the options of a saga function', () => {
   it('are picked from a larger object', () => {
-    const options = { version: 2 ** 31 - 1, rules: 2, decimals: 'strings', strict: true } as const;
+    const options = { version: 2 ** 31 - 1, rules: 2, decimals: 'strings', strict: false } as const;
     expect(sagaOptionsIn('@Saga', { ...options, ...{ payload: 7 } })).toEqual(options);
   });
 

@@ -177,6 +177,6 @@ it.each([
   ['"check" has returned false', { check: () => false }],
   ['"meanWhile" has no effect', { meanWhile: () => undefined }],
 ])('prints that %s, and passes even if it is strict', async (text, slip) => {
-  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), { ...slip });
+  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), slip as object);
   expect(printed()).toEqual([expect.stringContaining(text)]);
 });
