@@ -28,8 +28,8 @@ async function aShop(plan = WAITS) {
     await act(ABORT, successorGidOf(gid));
     return successorGidOf(gid);
   };
-  const rerun = async (gid: string) => {
-    await act({ kind: 'rerun', accept: ['key'] }, gid);
+  const rerun = async (gid: string, ...doubts: readonly string[]) => {
+    await act({ kind: 'rerun', accept: ['key', ...doubts] }, gid);
     return family.stored(gid).definition.rerunAs!;
   };
   const refusalInJob = async (gid: string) => {
@@ -67,7 +67,7 @@ it.each(['reject', 'wait'] as const)('lets the rerun of a successor wait for its
   await begin('a', subscription('tea'), ifHeld);
   const aborted = await abortSuccessor('a');
   await begin('b', subscription('coffee'), ifHeld);
-  const again = await rerun(aborted);
+  const again = await rerun(aborted, 'lock');
   expect(family.stored(again).status).toBe('active');
 });
 
@@ -88,7 +88,7 @@ describe('An action on a rerun', () => {
   it('leaves those of the aborted saga, which the rerun has only repeated', async () => {
     const { family, act, rerun } = await aShop({ groups: [detached(WAITS), WAIT] });
     await act(ABORT, 'g');
-    await act({ ...ABORT, children: true }, await rerun('g'));
+    await act({ ...ABORT, children: true }, await rerun('g', 'step:loose'));
     expect(family.stored(gidAt('loose')).status).toBe('active');
   });
 });

@@ -95,7 +95,7 @@ describe('A newer saga with the same key', () => {
   it('does not bring back an order whose rerun was cancelled, unless the job accepts that', async () => {
     const { aborted, abort, rerun } = await aShop();
     for (const gid of ['a', 'b']) await aborted(gid, KEY);
-    await rerun('a');
+    await rerun('a', { accept: ['declined'] });
     await abort('a');
     expect(await rerun('b', { ...inJobOf('a', 'b'), accept: [] })).toBe('rerun_in_doubt');
     expect(await rerun('b', { ...inJobOf('a', 'b'), accept: ['declined'] })).toBe('done');
@@ -105,8 +105,8 @@ describe('A newer saga with the same key', () => {
     const { aborted, rerun } = await aShop();
     await aborted('a', KEY);
     await aborted('b', { ...KEY, payload: { ...WAITS, at: 2 } });
-    expect(await rerun('a', inJobOf('a', 'b'))).toBe('rerun_in_doubt');
-    expect(await rerun('a', inJobOf('a'))).toBe('done');
+    expect(await rerun('a', { ...inJobOf('a', 'b'), accept: ['declined'] })).toBe('rerun_in_doubt');
+    expect(await rerun('a', { ...inJobOf('a'), accept: ['declined'] })).toBe('done');
   });
 });
 
@@ -325,7 +325,7 @@ describe('A detached child', () => {
     await abort(gidAt('loose'));
     await abort('g');
     expect(await rerun(gidAt('loose'))).toBe('not_rerunnable');
-    await rerun('g');
+    await rerun('g', { accept: ['step:loose'] });
     expect(family.stored(childGidOf(rerunOf('g'), 'loose')).status).toBe('active');
   });
 });
@@ -348,7 +348,7 @@ it('ignores a repeated signal that a predecessor has read, but takes one again t
   await signal('g');
   await signal('g', 'ok');
   const successor = (await abort('g')).view.gid;
-  await rerun(successor);
+  await rerun(successor, { accept: ['signal:ok'] });
   const again = rerunOf(successor);
   expect(await signal(again)).toMatchObject({ kind: 'repeated' });
   expect(await signal(again, 'ok')).toMatchObject({ kind: 'done' });

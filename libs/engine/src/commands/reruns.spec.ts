@@ -36,7 +36,7 @@ async function afterBadDeployment() {
       await world.allFinal([request.gid]);
     },
     rerun: (gid: string, action = byHand({ kind: 'rerun' })) => clock.settled(outcomeAt(a, gid, action)),
-    preview: (gid: string) => clock.settled(a.previewAction(gid, byHand({ kind: 'rerun' }))),
+    preview: (gid: string, ...accept: readonly string[]) => clock.settled(a.previewAction(gid, byHand({ kind: 'rerun', accept }))),
     get: (gid: string) => clock.settled(a.get(gid)),
     reruns: async () => {
       await world.allFinal(all());
@@ -144,7 +144,7 @@ describe('A rerun', () => {
     const ids = ['stock', 'mail', 'pay', 'ship'];
     const branches = ids.map((id, at) => branch(id, { after: ids.slice(0, at).slice(-1), compensate: at === 0 ? 'default' : 'none' }));
     await finish({ ...request, definition: { ...request.definition, branches } });
-    expect((await preview('g')).effect?.rerun).toMatchObject({ kept: ['mail'], maybeKept: ['pay'], policy: 'brief' });
+    expect((await preview('g', 'step:*')).effect?.rerun).toMatchObject({ kept: ['mail'], maybeKept: ['pay'], policy: 'brief' });
   });
 
   it('keeps the lock, the deadline and the senders of signals, and takes the latest policy', async () => {
