@@ -48,7 +48,7 @@ it.each([
       accepted.push(() => resolve({ kind: 'accepted', view: viewOf(request) }));
     });
   api.use(scriptedEngine({ begin }));
-  const payload = wrap({ pattern: 'saga', branches: [{ contract: 'inventory.deduct', payload: { lines: Array(600).fill({}) } }] });
+  const payload = wrap({ pattern: 'saga', branches: [{ contract: 'inventory.deduct', payload: { lines: Array(570).fill({}) } }] });
   const send = () => api.app.inject({ method: 'POST', url, payload });
   for (const _round of [1, 2]) {
     const held = Promise.all([send(), send()]);
