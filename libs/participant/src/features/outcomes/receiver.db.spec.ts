@@ -8,6 +8,7 @@ import { of } from 'rxjs';
 import { describeOn, postgresFirst, sqlites } from '../../../../../test/support/databases.js';
 import { until } from '../../../../../test/support/until.js';
 import { migrations, openDataSource, openOn } from '../../../test/support/data-sources.js';
+import { clearEventTables } from '../../../test/support/event-instances.js';
 import { DeadLetterService, OnMessage, type ServiceEvent } from '../../bindings/nest-typeorm/outcomes.js';
 import {
   EventRejectedError,
@@ -37,6 +38,15 @@ class Warehouse {
   async pack(event: ServiceEvent) {
     await handle(event);
     handled.push(event.id);
+  }
+}
+
+/** It retries inside `receive`, whereas a handler that holds stores an event that has to wait for long. */
+@Injectable()
+class ReportingWarehouse extends Warehouse {
+  @OnMessage('order.placed', { consumer: 'warehouse', order: 'report' })
+  override pack(event: ServiceEvent) {
+    return super.pack(event);
   }
 }
 
@@ -89,7 +99,7 @@ describeOn([sqlites, postgresFirst], 'events on any broker', (dbms) => {
   });
   afterEach(async () => {
     for (const one of apps.splice(0)) await one.close();
-    for (const table of ['outbox_message', 'outbox_used_id', 'outcome_inbox', 'dead_letter']) await sql(`DELETE FROM ${table}`);
+    await clearEventTables(database.dataSource);
   });
   afterAll(() => database.close());
 
@@ -159,7 +169,7 @@ describeOn([sqlites, postgresFirst], 'events on any broker', (dbms) => {
   });
 
   it('stores a dead letter when a retry would come too late, and leaves it to the operator', async () => {
-    await start({ retry: { initialIntervalMs: 15_000 } });
+    await start({ retry: { initialIntervalMs: 15_000 } }, {}, [ReportingWarehouse]);
     handle = failOn('e1');
     await Promise.all([inbox.receive(event(1)), inbox.receive(event(2))]);
     handle = () => undefined;
@@ -188,7 +198,7 @@ describeOn([sqlites, postgresFirst], 'events on any broker', (dbms) => {
     let isOpen = false;
     handle = () => until('the test continues', () => isOpen);
     await expect(inbox.receive(event(1))).rejects.toThrow('not processed within 20 ms');
-    expect(await app.get(OutcomeLags).now()).toEqual([{ consumer: 'shop-order_placed-pack', lagMs: 1_000 }]);
+    expect(await app.get(OutcomeLags).now()).toEqual([{ consumer: 'warehouse', lagMs: 1_000 }]);
     isOpen = true;
     await until('a redelivery succeeds', () =>
       inbox.receive(event(1)).then(
@@ -232,7 +242,7 @@ describeOn([sqlites, postgresFirst], 'events on any broker', (dbms) => {
       jest.fn(() => new Promise(() => undefined)),
       { close },
     );
-    await start({ retry, receiveTimeoutMs: 9 * hour }, { publish, publishTimeoutMs: hour });
+    await start({ retry, receiveTimeoutMs: 9 * hour }, { publish, publishTimeoutMs: hour }, [ReportingWarehouse]);
     const failing = jest.fn(failOn('e1'));
     handle = failing;
     const rejected = expect(inbox.receive(event(1))).rejects.toThrow('the service is stopping');
