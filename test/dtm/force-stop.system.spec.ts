@@ -28,7 +28,7 @@ it('a submitted message to a wrong URL is refused, and resolve ends it', async (
   await until('it is stuck', () => wire.calls.length > 0);
   expect(await wire.post('forceStop', { gid: 's2' })).toMatchObject(namingResolve(409));
   const { branches } = (await wire.coordinator.get('/v1/transactions/s2')).body as unknown as { branches: { id: string }[] };
-  const resolved = await act('s2', 'resolve', { branch: branches[0]?.id, outcome: 'failed', force: true });
+  const resolved = await act('s2', 'resolve', { branch: branches[0]?.id, op: 'deliver', outcome: 'failed', force: true });
   expect(resolved.body).toMatchObject({ transaction: { status: 'committed', mixed: true } });
 });
 
@@ -39,8 +39,8 @@ it('a saga whose compensation has a wrong URL keeps aborting, and resolve lets t
   expect(await wire.post('forceStop', { gid: 's3' })).toMatchObject(namingResolve(425));
   const { actions } = (await wire.coordinator.get('/v1/transactions/s3/actions')).body as unknown as { actions: object[] };
   expect(actions).toContainEqual(expect.objectContaining({ name: 'resolve', forceTargets: [{ branch: '02', op: 'compensate' }] }));
-  expect((await act('s3', 'resolve', { branch: '02', outcome: 'succeeded' })).body.detail).toContain('"force"');
-  expect((await act('s3', 'resolve', { branch: '02', outcome: 'succeeded', force: true })).status).toBe(200);
+  expect((await act('s3', 'resolve', { branch: '02', op: 'compensate', outcome: 'succeeded' })).body.detail).toContain('"force"');
+  expect((await act('s3', 'resolve', { branch: '02', op: 'compensate', outcome: 'succeeded', force: true })).status).toBe(200);
   await until('it has ended', async () => (await wire.statusOf('s3')) === 'failed');
   expect(wire.calls.map(({ path }) => path)).toContain('undo-stock');
 });

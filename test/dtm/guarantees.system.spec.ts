@@ -70,10 +70,18 @@ it('says of a transaction that still runs that it does, not that it has failed',
   expect([status, body]).toEqual([425, { dtm_result: 'ONGOING', message: 'ONGOING' }]);
 });
 
-it('takes a good answer for good, whatever its text and whichever good status it has', async () => {
-  wire.script({ note: answer(200, '{"text":"the last FAILURE was ONGOING"}'), made: answer(201), none: answer(204) });
+it('takes any 2xx status for a success', async () => {
+  wire.script({ note: answer(200, '{"text":"no failure"}'), made: answer(201), none: answer(204) });
   expect(await wire.post('submit', { ...wire.saga('good', 'note', 'made', 'none'), ...waited })).toEqual(SUCCESS);
   expect(wire.calls).toHaveLength(3);
+});
+
+it('takes the keywords in a text for data if ASSENT_DTM_LOOSE_ANSWERS is off', async () => {
+  const strict = await Wire.start({ ASSENT_DTM_LOOSE_ANSWERS: 'off' });
+  strict.script({ note: answer(200, '{"text":"the last FAILURE was ONGOING"}') });
+  const response = await strict.post('submit', { ...strict.saga('data', 'note'), ...waited }).finally(() => strict.stop());
+  expect(response).toEqual(SUCCESS);
+  expect(strict.calls).toHaveLength(1);
 });
 
 it('calls a slow branch once, also if its transaction is submitted again meanwhile', async () => {
