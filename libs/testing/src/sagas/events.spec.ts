@@ -57,7 +57,14 @@ const CARELESS: [string, Code][] = [
   ['before its first step', async (saga, emit) => [void emit(), await saga.sleep(MINUTE)]],
   ['after a step', async (saga, emit) => [await step(saga), void emit(), await saga.sleep(MINUTE)]],
   ['after a value', async (saga, emit) => [await saga.value('n', () => 1), void emit(), await saga.sleep(MINUTE)]],
-  ['between a request and its await', async (saga, emit) => Promise.all([saga.sleep(MINUTE), void emit()])],
+  [
+    'between a request and its await',
+    async (saga, emit) => {
+      const sleep = saga.sleep(MINUTE);
+      emit();
+      await sleep;
+    },
+  ],
   ['beside an open sleep', async (saga, emit) => Promise.all([saga.sleep(MINUTE), step(saga).then(() => void emit())])],
 ];
 
