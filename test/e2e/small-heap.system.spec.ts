@@ -80,5 +80,6 @@ it.each([...Object.keys(SHAPES).map((shape) => [60_000, shape] as const), [15_00
 
 it('stays up if the starts do not wait, and their participant never responds', async () => {
   const branches = [{ contract: 'slow.deduct', payload: { lines: listOf(60_000, SHAPES['text beyond Latin-1']!) } }];
-  for (const _round of [1, 2]) expect(REPEATABLE_OR_SERVED).toEqual(expect.arrayContaining([...(await startAll(600, branches, {}))]));
+  const outcomes = [...(await startAll(600, branches, {})), ...(await startAll(600, branches, {}))];
+  expect(REPEATABLE_OR_SERVED).toEqual(expect.arrayContaining(outcomes));
 });

@@ -49,6 +49,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
       </section>
     );
   const { items, next, asOf } = loaded;
+  const present = items.map((item) => changes.present.get(item.gid) ?? item);
   // Deselect rows that no longer match the filters or are no longer listed.
   const chosen = new Set(items.map(({ gid }) => gid).filter((gid) => marked.has(gid) && !changes.gone.has(gid)));
   const load = async () => {
@@ -70,11 +71,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
       {query.has('tag') && <p className="hint">Case and spaces count in a tag, so other spellings are not listed.</p>}
       <Changed changes={changes} show={show} />
       {chosen.size > 0 && (
-        <Chosen
-          items={items.filter(({ gid }) => chosen.has(gid)).map((item) => changes.present.get(item.gid) ?? item)}
-          query={filtersIn(query)}
-          clear={() => choose(new Set())}
-        />
+        <Chosen items={present.filter(({ gid }) => chosen.has(gid))} query={filtersIn(query)} clear={() => choose(new Set())} />
       )}
       {chosen.size === 0 && <RerunAll items={items} query={query} />}
       {items.length > 0 && (
@@ -87,12 +84,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
         <p className="hint">None among the newest transactions. Look further: older ones may match.</p>
       )}
       {failed !== null && <Failure error={failed} />}
-      <Footer
-        items={items.map((item) => changes.present.get(item.gid) ?? item)}
-        hasMore={next !== null}
-        isLoading={isLoading}
-        load={() => void load()}
-      />
+      <Footer items={present} hasMore={next !== null} isLoading={isLoading} load={() => void load()} />
     </section>
   );
 }

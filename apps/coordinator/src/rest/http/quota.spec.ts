@@ -50,7 +50,7 @@ it.each([
   api.use(scriptedEngine({ begin }));
   const payload = wrap({ pattern: 'saga', branches: [{ contract: 'inventory.deduct', payload: { lines: Array(570).fill({}) } }] });
   const send = () => api.app.inject({ method: 'POST', url, payload });
-  for (const _round of [1, 2]) {
+  for (let round = 0; round < 2; round += 1) {
     const held = Promise.all([send(), send()]);
     await until('both are parsed', () => accepted.length === 2);
     const refused = await send();
