@@ -101,7 +101,8 @@ function serviceModule(name: string, options: DataSourceOptions) {
 }
 
 async function startService(name: string, options: DataSourceOptions): Promise<INestApplication> {
-  const app = await NestFactory.create(serviceModule(name, options), { logger: ['error', 'warn'] });
+  // Nest would warn because the data sources of both services share a process.
+  const app = await NestFactory.create(serviceModule(name, options), { logger: ['error'] });
   await app.listen(0, '127.0.0.1');
   await app.get(DataSource).getRepository(Stock).save({ sku: 'tea', available: 100, reserved: 0, sold: 0 });
   return app;

@@ -5,8 +5,11 @@ import { Body, Controller, Injectable, Module, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { startCoordinator, type TestCoordinator, type TestFolder, testFolder } from './support/coordinators.js';
 import { refusal, ScriptedParticipant } from './support/scripted-participant.js';
+
+captureWarnings('has no database that Assent can see');
 
 const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 

@@ -98,14 +98,18 @@ const data: readonly SagaCase[] = [
     expected: { result: { echo: { cents: 1_200, currency: 'EUR' } }, effects: ['charge'] },
   },
   {
-    name: 'receives empty objects and null as results, and a date in a value as text',
+    name: 'receives empty objects and null as results',
     code: async (saga) => [
       await step(saga, 'a', { returns: {} }),
       (await step(saga, 'b', { returns: null })) === null,
       (await step(saga, 'c')) === undefined,
-      typeof (await saga.value('ends', () => new Date(0))),
     ],
-    expected: { result: [{}, true, true, 'string'], effects: ['a', 'b', 'c'] },
+    expected: { result: [{}, true, true], effects: ['a', 'b', 'c'] },
+  },
+  {
+    name: 'is stopped by a date in a value, which it would receive as text',
+    code: (saga) => saga.value('ends', () => new Date(0)),
+    expected: { changed: /ends.* contains a Date/ },
   },
   {
     name: 'receives a large number that it has recorded itself as a number in every run',
@@ -142,14 +146,16 @@ const data: readonly SagaCase[] = [
     name: 'keeps the error of a value that it has caught, even if the callback works later',
     code: async (saga) => {
       const read = () => (effectsOf(saga.gid).has('charge') ? 110 : Promise.reject(new Error('no rate')));
-      return step(saga, 'charge', { echo: await saga.value('rate', read).catch(({ message }: Error) => message) });
+      return step(saga, 'charge', { echo: await saga.value('rate', read, { errors: [Error] }).catch(({ message }: Error) => message) });
     },
     expected: { result: { echo: 'no rate' }, effects: ['charge'] },
   },
   {
     name: 'gets the class of the error of a value in every run',
-    code: async (saga) =>
-      step(saga, 'a', { echo: await saga.value('v', () => BigInt('?')).catch((error) => error instanceof SyntaxError) }),
+    code: async (saga) => {
+      const value = saga.value('v', () => BigInt('?'), { errors: [SyntaxError] });
+      return step(saga, 'a', { echo: await value.catch((error) => error instanceof SyntaxError) });
+    },
     expected: { result: { echo: true }, effects: ['a'] },
   },
 ];
