@@ -12,7 +12,7 @@ describeOnMongo('the example', () => {
         'Ada orders 2 x tea: 201 {"status":"placed"}',
         'Ada sends the same order again: 201 {"status":"placed"}',
         '20 of 30 orders of coffee: 201 {"status":"placed"}',
-        '10 of 30 orders of coffee: 409 {"statusCode":409,"message":"coffee is sold out"}',
+        '10 of 30 orders of coffee: 409 {"statusCode":409,"code":"OUT_OF_STOCK","message":"coffee is sold out"}',
         'coffee: 0 available, 0 reserved',
         'tea: 98 available, 0 reserved',
         expect.stringMatching(/^Published order\/order\.placed\//),
