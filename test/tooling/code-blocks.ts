@@ -21,8 +21,6 @@ const ENTRY_POINTS = [
   'assent/client/nest',
   'assent/participant',
   'assent/participant/outcomes',
-  'assent/payments',
-  'assent/payments/nest',
   'assent/testing',
 ];
 
@@ -34,6 +32,8 @@ const OTHER_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   '@nestjs/microservices': ['EventPattern', 'MessagePattern', 'Payload', 'RpcException'],
   '@nestjs/testing': ['Test'],
   '@nestjs/typeorm': ['InjectRepository', 'TypeOrmModule'],
+  'assent/payments': ['Payments', 'fromDecimal', 'pay', 'refund', 'servePayments', 'toDecimal'],
+  'assent/payments/nest': ['paymentProviders'],
   rxjs: ['lastValueFrom'],
   stripe: ['Stripe'],
   typeorm: ['Column', 'DataSource', 'Entity', 'EntityManager', 'In', 'MoreThan', 'MoreThanOrEqual', 'PrimaryColumn', 'Repository'],

@@ -11,6 +11,8 @@ import { contractOf, SAGA_OPTIONS } from './stored.js';
  *
  * @example
  * ```ts
+ * import type { PaymentProvider } from 'assent/payments';
+ *
  * function serve(adapter: PaymentProvider) {
  *   const participant = createParticipant({ name: 'payment', coordinator: { urls: ['http://localhost:4100'] } });
  *   return servePayments(participant, 'payment.stripe', adapter);

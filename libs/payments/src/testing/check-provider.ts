@@ -48,6 +48,8 @@ const newKey = () => `${KEY_PREFIX}${randomHex()}-1000`;
  *
  * @example
  * ```ts
+ * import type { PaymentProvider } from 'assent/payments';
+ *
  * const check = (provider: PaymentProvider, payInSandbox: (linkId: string) => Promise<void>) =>
  *   checkPaymentProvider({ provider, sale: { amount: 2000, currency: 'eur' }, pay: (link) => payInSandbox(link.id) });
  * ```
