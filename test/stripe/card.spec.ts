@@ -1,6 +1,10 @@
 /** The stories of a card that the server charges, as a saga and as TCC, with the kit's clock. */
 import { randomUUID } from 'node:crypto';
-import { DAY, HOUR, MINUTE, shopOnTheKit } from './support/kit-shop.js';
+import { AssentClient } from 'assent/client';
+import { DAY, HOUR, MINUTE } from '../payments/support/stage.js';
+import { shopOnTheKit } from './support/kit-shop.js';
+import { failOnce, outage } from './support/mishaps.js';
+import type { Quantities } from './support/shop.js';
 
 const shop = shopOnTheKit();
 const { stripe, coordinator } = shop;
@@ -27,7 +31,7 @@ describe.each(['saga', 'TCC'] as const)('a card in a %s', (pattern) => {
   // TCC does not retry `pay`, so a test below covers a 500 that has had no effect.
   const survived = pairs([OPENING, '/confirm', '/capture']).filter((pair) => pattern === 'saga' || pair.join() !== 'error,/confirm');
   it.each(survived)('buys once after the mishap %s at %s', async (mishap, route) => {
-    const hasHit = shop.failOnce(route, mishap);
+    const hasHit = failOnce(stripe, route, mishap);
     await shop.charge(pattern, 'pm_card_visa');
     expect(await shop.settledEnd()).toBe('sold');
     expect(hasHit()).toBe(true);
@@ -38,14 +42,14 @@ describe.each(['saga', 'TCC'] as const)('a card in a %s', (pattern) => {
     stripe.payments.customers.clear();
     return card;
   };
-  it.each<[string, () => Promise<string>, 'tea' | 'sticker', RegExp]>([
-    ['is declined', () => shop.saveCard('pm_card_chargeDeclined'), 'tea', /DECLINED|declined/],
-    ['is challenged', async () => 'pm_card_authenticationRequired', 'tea', /DECLINED|declined/],
-    ['is to pay 30 cents', async () => 'pm_card_visa', 'sticker', /NOT_PAYABLE|cannot be paid/],
-    ['belongs to a deleted customer', ofDeletedCustomer, 'tea', /NOT_PAYABLE|cannot be paid/],
-    ['belongs to another customer', async () => stripe.saveCard('pm_card_visa').paymentMethod, 'tea', /NOT_PAYABLE|cannot be paid/],
-  ])('is released at once if it %s', async (_title, card, sku, reason) => {
-    const { code, message } = await shop.charge(pattern, await card(), sku);
+  it.each<[string, () => Promise<string>, Quantities, RegExp]>([
+    ['is declined', () => shop.saveCard('pm_card_chargeDeclined'), { tea: 1 }, /DECLINED|declined/],
+    ['is challenged', async () => 'pm_card_authenticationRequired', { tea: 1 }, /DECLINED|declined/],
+    ['is to pay 30 cents', async () => 'pm_card_visa', { sticker: 1 }, /NOT_PAYABLE|cannot be paid/],
+    ['belongs to a deleted customer', ofDeletedCustomer, { tea: 1 }, /NOT_PAYABLE|cannot be paid/],
+    ['belongs to another customer', async () => stripe.saveCard('pm_card_visa').paymentMethod, { tea: 1 }, /NOT_PAYABLE|cannot be paid/],
+  ])('is released at once if it %s', async (_title, card, cart, reason) => {
+    const { code, message } = await shop.charge(pattern, await card(), cart);
     await coordinator.settle(1_000);
     expect(code ?? message).toMatch(reason);
     expect(await shop.end()).toBe('released');
@@ -53,23 +57,42 @@ describe.each(['saga', 'TCC'] as const)('a card in a %s', (pattern) => {
   });
 
   it('is released, and not parked, if the response to its decline is lost', async () => {
-    shop.failOnce('/confirm', 'response_lost');
+    failOnce(stripe, '/confirm', 'response_lost');
     await shop.charge(pattern, 'pm_card_chargeDeclined');
     expect(await shop.settledEnd()).toBe('released');
   });
 
   it.each([OPENING, '/confirm'])('is never charged if Stripe is down for three minutes from %s on', async (route) => {
-    shop.outage(3 * MINUTE, route);
+    outage(stripe, 3 * MINUTE, route);
     await shop.charge(pattern, 'pm_card_visa');
     expect(await shop.settledEnd()).toBe('released');
     expect(money()).toEqual(['none']);
   });
 
   it('is parked if Stripe is down for three hours at the opening', async () => {
-    shop.outage(3 * HOUR);
+    outage(stripe, 3 * HOUR);
     await shop.charge(pattern, 'pm_card_visa');
     await expect(coordinator.settle()).rejects.toThrow('external_outcome_unknown');
     expect(money()).toEqual([]);
+  });
+
+  it('is refunded in part after a return, and in full after a cancellation', async () => {
+    const id = randomUUID();
+    await shop.charge(pattern, 'pm_card_visa', undefined, id);
+    await shop.post(id, 'returns', { id: 'r', sku: 'tea', quantity: 1 });
+    expect(await shop.settledEnd()).toBe('sold');
+    await shop.post(id, 'cancel');
+    expect(await shop.settledEnd()).toBe('refunded');
+    expect(stripe.books()).toMatchObject([{ refunds: [500, 1_700] }]);
+  });
+
+  it('is refunded if its order is cancelled before the capture has succeeded', async () => {
+    const id = randomUUID();
+    const untilMs = stripe.nowMs() + 5 * MINUTE;
+    stripe.mishapOf = ({ route }) => (route.endsWith('/capture') && stripe.nowMs() < untilMs ? 'down' : undefined);
+    await shop.charge(pattern, 'pm_card_visa', undefined, id);
+    expect([await shop.post(id, 'cancel'), money()]).toMatchObject([{ isBooked: true }, ['held']]);
+    expect(await shop.settledEnd()).toBe('refunded');
   });
 
   it('fails loudly if its hold has expired before the capture', async () => {
@@ -82,40 +105,47 @@ describe.each(['saga', 'TCC'] as const)('a card in a %s', (pattern) => {
   });
 });
 
-describe('a card in a saga whose shipping refuses', () => {
+describe('a card in a saga whose sale is refused', () => {
+  beforeEach(() => coordinator.inject({ kind: 'rejected', contract: 'order.sell' }));
+
   it('has its hold released', async () => {
-    expect(await shop.charge('saga', 'pm_card_visa', 'piano')).toMatchObject({ status: 'aborted', code: 'NOT_SHIPPABLE' });
+    expect(await shop.charge('saga', 'pm_card_visa')).toMatchObject({ status: 'aborted', code: 'REJECTED_BY_TEST' });
     expect(await shop.settledEnd()).toBe('released');
     expect(money()).toEqual(['released']);
   });
 
   it.each(MISHAPS)('has its hold released after the mishap %s at the cancel', async (mishap) => {
-    shop.failOnce('/cancel', mishap);
-    await shop.charge('saga', 'pm_card_visa', 'piano');
+    failOnce(stripe, '/cancel', mishap);
+    await shop.charge('saga', 'pm_card_visa');
     expect(await shop.settledEnd()).toBe('released');
     expect(money()).toEqual(['released']);
   });
 
-  it('is refunded if it is captured automatically, even if the first refund fails', async () => {
+  it('is refunded if it is captured automatically', async () => {
     stripe.mishapOf = ({ route, form }) => void (route === OPENING && form.set('capture_method', 'automatic'));
-    stripe.payments.failingRefunds = 1;
-    await shop.charge('saga', 'pm_card_visa', 'piano');
+    await shop.charge('saga', 'pm_card_visa');
     expect(await shop.settledEnd()).toBe('refunded');
   });
 });
 
+it("gives the card's saga the policy standard, although it is started by its name", async () => {
+  const id = randomUUID();
+  await shop.charge('saga', 'pm_card_visa', undefined, id);
+  expect(await shop.get('order', AssentClient).get(`charge-${id}`)).toMatchObject({ policy: { name: 'standard' } });
+});
+
 describe('a TCC purchase', () => {
   it('is released after a 500 at `pay`, which it does not retry', async () => {
-    shop.failOnce('/confirm', 'error');
+    failOnce(stripe, '/confirm', 'error');
     expect(await shop.charge('TCC', 'pm_card_visa')).toMatchObject({ httpStatus: 500 });
     expect(await shop.settledEnd()).toBe('released');
   });
 
   it('buys once if it is sent twice, and refuses another cart with its id', async () => {
-    const wish = { id: randomUUID(), sku: 'tea', quantity: 1, paymentMethod: 'pm_card_visa' };
-    const replies = [await shop.post('/purchases', wish), await shop.post('/purchases', wish)];
-    expect(replies).toMatchObject([{ status: 'committed' }, { status: 'committed' }]);
-    expect(await shop.post('/purchases', { ...wish, quantity: 2 })).toMatchObject({ httpStatus: 409 });
+    const id = randomUUID();
+    const buy = (tea: number) => shop.charge('TCC', 'pm_card_visa', { tea }, id);
+    expect([await buy(1), await buy(1)]).toMatchObject([{ status: 'committed' }, { status: 'committed' }]);
+    expect(await buy(2)).toMatchObject({ httpStatus: 409 });
     expect(await shop.settledEnd()).toBe('sold');
   });
 });

@@ -1,103 +1,117 @@
-/** Both programs under every fault of the strict kit, and payments that race cancellations. The goods must match the money. */
+/** The module and the card under every fault of the kit. The goods must match the money, and the kit must have nothing to warn about. */
 import type { Scenario } from 'assent/testing';
-import { itInMatrix } from '../support/databases.js';
+import { PayPalStage } from '../payments/support/paypal-stage.js';
+import { type Books, PROVIDER, SALE, type Stage } from '../payments/support/stage.js';
 import { captureWarnings } from '../support/warnings.js';
 import { shopOnTheKit } from './support/kit-shop.js';
+import { StripeStage } from './support/stripe-stage.js';
 
-// The webhook and TCC's `pay` use Stripe's client outside any handler, and each scenario reaches only some of the shop's handlers.
-captureWarnings('outside any handler', 'These handlers never ran in the scenario');
+// Each scenario reaches only some of the shop's own handlers, and TCC's `hold` uses Stripe's client outside any handler.
+captureWarnings('These handlers never ran in the scenario', 'paymentIntents.confirm');
 
-const shop = shopOnTheKit();
-const { stripe, coordinator } = shop;
-
-async function underEveryFault(run: () => unknown, options: Partial<Scenario<unknown>> = {}): Promise<Set<string>> {
+/** Returns the ends that the runs have reached, each with the status of the first transaction. */
+async function endsOf(stage: Stage, books: Books, scenario: Omit<Scenario<unknown>, 'check'>, end = () => stage.outcome()) {
   const ends = new Set<string>();
-  const report = await coordinator.underEveryFault({
-    before: () => shop.reset(),
-    run,
-    async check({ transactions: [{ status }] }) {
-      const end = await shop.end();
-      ends.add(end);
-      expect(status === 'committed' ? ['sold'] : ['released', 'refunded']).toContain(end);
+  const warn = jest.spyOn(process, 'emitWarning');
+  const report = await stage.coordinator.underEveryFault({
+    ...scenario,
+    before() {
+      stage.clear(books);
+      return scenario.before?.();
     },
-    strict: true,
-    lateSignals: true,
-    ...options,
+    check: ({ transactions: [{ status }] }) => void ends.add(`${status}: ${end()}`),
   });
   expect(report.waitingForOperator).toBeUndefined();
-  return ends;
+  expect(warn.mock.calls.filter(([warning]) => /payment\.provider|lookUp/.test(String(warning)))).toEqual([]);
+  return [...ends].sort();
 }
 
-/** A customer whose checkout has no URL yet asks again. */
-async function payOnThePage(sku: 'tea' | 'piano' = 'tea'): Promise<string> {
-  const first = await shop.checkout(sku);
-  const url = first.url || (await shop.post(`/orders/${first.id}/checkout`)).progress?.url;
-  if (url) stripe.pay(url);
-  return first.id;
+/** A customer who has no link yet asks again. */
+async function orderOn(stage: Stage) {
+  const { gid, link } = await stage.order();
+  if (link === '') await stage.advance(120_000);
+  return { gid, link: link || (await stage.linkOf(gid)) };
 }
 
-describe('an order on the payment page', () => {
-  it('is sold, released or refunded with its webhook', async () => {
-    const ends = await underEveryFault(() => payOnThePage().then(() => shop.report()));
-    expect(ends).toEqual(new Set(['sold', 'released', 'refunded']));
+const SOLD_OR_RELEASED = ['aborted: released', 'committed: sold'];
+
+describe('with Stripe Checkout', () => {
+  const shop = new StripeStage();
+  const { stage, stripe } = shop;
+  const underEveryFault = (run: () => unknown) => endsOf(stage, shop, { before: () => stripe.reset(), run });
+
+  async function pay() {
+    const order = await orderOn(stage);
+    if (order.link !== '') shop.pay(order);
+    return order;
+  }
+
+  it('a sale with its webhook is sold or released', async () => {
+    expect(await underEveryFault(() => pay().then(() => stage.report()))).toEqual(SOLD_OR_RELEASED);
   });
 
-  it('is sold, released or refunded without its webhook', async () => {
-    const ends = await underEveryFault(payOnThePage, { lateSignals: false });
-    expect(ends).toEqual(new Set(['sold', 'released', 'refunded']));
+  it('a sale without its webhook is sold or released', async () => {
+    expect(await underEveryFault(pay)).toEqual(SOLD_OR_RELEASED);
   });
 
-  itInMatrix('is released if it is abandoned', async () => {
-    const ends = await underEveryFault(() => shop.checkout(), { lateSignals: false });
-    expect(ends).toEqual(new Set(['released']));
+  it('an abandoned order is released', async () => {
+    expect(await underEveryFault(() => stage.order())).toEqual(['aborted: released']);
   });
 
-  it('is refunded if the customer pays and cancels', async () => {
-    const run = async () => shop.post(`/orders/${await payOnThePage()}/cancel`);
-    const ends = await underEveryFault(run, { without: ['abort'], lateSignals: false });
-    expect(ends).toContain('refunded');
+  it('a paid order that is cancelled is released, unless it was sold first', async () => {
+    const ends = await underEveryFault(async () => stage.cancel(await pay()).catch(() => undefined));
+    expect(ends.filter((end) => end !== 'committed: sold')).toEqual(['aborted: released']);
   });
 
-  itInMatrix('is refunded if shipping refuses', async () => {
-    const ends = await underEveryFault(() => payOnThePage('piano').then(() => shop.report()), { without: ['abort'] });
-    expect(ends).toContain('refunded');
+  it.each([
+    [500, '500'],
+    ['rest', '2000'],
+  ] as const)('a refund of %s is paid once if its saga commits, and otherwise not at all', async (amount, paid) => {
+    const run = async () => {
+      const { id } = stripe.payments.add({ ...SALE, description: null, metadata: {}, payment_method_types: [], status: 'succeeded' });
+      await stage.refund(amount, { payment: { provider: PROVIDER, id, ...SALE } });
+    };
+    const ends = await endsOf(stage, shop, { before: () => stripe.reset(), run }, () => shop.refunds().join() || 'nothing');
+    expect(ends.filter((end) => end !== 'aborted: nothing')).toEqual([`committed: ${paid}`]);
   });
 });
 
-describe.each(['saga', 'TCC'] as const)('a card in a %s', (pattern) => {
-  it('is sold or released if it is good', async () => {
-    const ends = await underEveryFault(() => shop.charge(pattern, 'pm_card_visa'), { lateSignals: false });
-    expect(ends).toEqual(new Set(['sold', 'released']));
+describe('with PayPal', () => {
+  const shop = new PayPalStage();
+  const { stage } = shop;
+  const underEveryFault = (run: () => unknown) => endsOf(stage, shop, { before: () => shop.reset(), run });
+
+  async function approve() {
+    const order = await orderOn(stage);
+    shop.approve(order);
+    await stage.report();
+    return order;
+  }
+
+  it('a capture is sold or released', async () => {
+    expect(await underEveryFault(approve)).toEqual(SOLD_OR_RELEASED);
   });
 
-  it('is released if it is declined', async () => {
-    const ends = await underEveryFault(() => shop.charge(pattern, 'pm_card_chargeDeclined'), { lateSignals: false });
-    expect(ends).toEqual(new Set(['released']));
+  it('a capture that a cancellation races is sold or released', async () => {
+    const ends = await underEveryFault(async () => stage.cancel(await approve()).catch(() => undefined));
+    expect(ends.filter((end) => end !== 'committed: sold')).toEqual(['aborted: released']);
   });
 });
 
-it('gives each payment its goods or one refund if payments, webhooks and cancellations race', async () => {
-  const orders = [];
-  for (let count = 0; count < 24; count += 1) orders.push(await shop.checkout());
-  await Promise.all(
-    orders.map(async ({ id, url }, at) => {
-      const cancel = () => shop.post(`/orders/${id}/cancel`);
-      const pay = async () => [stripe.pay(url), await shop.report()];
-      const races = [
-        () => Promise.all([pay(), cancel()]),
-        () => Promise.all([cancel(), pay()]),
-        () => pay().then(cancel),
-        () => cancel().then(pay),
-      ];
-      await races[at % races.length]!();
-    }),
-  );
-  await coordinator.settle();
+describe('in the example', () => {
+  const shop = shopOnTheKit();
 
-  const { shipped, missing } = await shop.goods();
-  const books = stripe.books();
-  const kept = books.filter(({ money }) => money !== 'refunded').map(({ reference }) => reference);
-  expect(kept.sort()).toEqual(shipped.map((id) => `checkout-${id}`).sort());
-  expect(missing).toBe(shipped.length);
-  expect(books.length).toBeGreaterThanOrEqual(18);
+  async function underEveryFault(run: () => unknown) {
+    const ends = new Set<string>();
+    await shop.coordinator.underEveryFault({ before: () => shop.reset(), run, check: async () => void ends.add(await shop.end()) });
+    return [...ends].sort();
+  }
+
+  it.each(['saga', 'TCC'] as const)('a good card in a %s is sold or released', async (pattern) => {
+    expect(await underEveryFault(() => shop.charge(pattern, 'pm_card_visa'))).toEqual(['released', 'sold']);
+  });
+
+  it.each(['saga', 'TCC'] as const)('a declined card in a %s is released', async (pattern) => {
+    expect(await underEveryFault(() => shop.charge(pattern, 'pm_card_chargeDeclined'))).toEqual(['released']);
+  });
 });

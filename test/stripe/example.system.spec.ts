@@ -1,9 +1,10 @@
 /** The example on real processes, as its README starts it: its stories, and a person in a browser. */
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { Browser } from 'playwright-core';
-import { StripeImitation } from '../../examples/payments/src/imitation/imitation.js';
+import type { Browser, Page } from 'playwright-core';
+import { StripeImitation } from '../../examples/payments/src/imitation/stripe/imitation.js';
 import { LaunchedProcess } from '../../libs/runtime/src/processes/index.js';
 import { describeInBrowser, openBrowser, START_WITHIN_MS } from '../console/support/stage.js';
 import { NATIVE_TSC, runCommand } from '../outside/support/command.js';
@@ -28,6 +29,11 @@ it("compiles, with these suites, against the types of Stripe's client", async ()
 });
 
 it('tells its stories, and prints the goods beside the money', () => expectPayments('npm run --silent example -- payments'));
+
+it('checks its adapters', async () => {
+  const output = await runCommand(process.execPath, [...COMMAND, '--check'], { env: PLAIN_ENVIRONMENT });
+  expect(output.match(/\w+(?= keeps every rule)/g)).toEqual(['PaymentIntents', 'Checkout']);
+});
 
 describe('given keys', () => {
   // It plays the sandbox, so that no request leaves this machine.
@@ -69,26 +75,78 @@ describeInBrowser('a person', () => {
     await example.stop();
   });
 
-  it('orders, sees the saga wait in the console, has a card declined, pays, and gets the shipment', async () => {
+  let shop: Page;
+  let assent: Page;
+  const newest = () => shop.getByRole('article').first();
+  const press = (name: string) => newest().getByRole('button', { name, exact: true }).dblclick();
+  const untilShown = (text: string) => newest().getByText(text).waitFor();
+  /** `SCREENSHOTS` names a folder in which a person can look at each stage. */
+  const capture = async (page: Page, name: string) => {
+    if (process.env.SCREENSHOTS) await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}.png`), fullPage: true });
+  };
+
+  async function search(text: string, expected: string) {
+    await assent.goto(printed('Console'));
+    await assent.getByRole('searchbox').first().fill(text);
+    await assent.keyboard.press('Enter');
+    await assent.getByRole('row').filter({ hasText: expected }).first().waitFor();
+  }
+
+  beforeAll(async () => {
     const context = await browser.newContext();
-    context.setDefaultTimeout(120_000);
-    const [shop, assent] = [await context.newPage(), await context.newPage()];
+    context.setDefaultTimeout(90_000);
+    [shop, assent] = [await context.newPage(), await context.newPage()];
     await shop.goto(printed('Shop'));
-    await shop.getByRole('button', { name: 'Order tea' }).click();
-    await shop.getByRole('heading', { name: '€5.00' }).waitFor();
+  });
 
-    const [{ id }] = (await (await fetch(`${printed('Shop')}orders`, { headers: { 'x-customer': 'ada' } })).json()) as [{ id: string }];
-    await assent.goto(`${printed('Console')}transactions/checkout-${id}`);
-    await assent
-      .getByText(/signal.*paid/i)
-      .first()
-      .waitFor();
-
+  it('orders once with a double click, has a card declined, pays, returns a tea, and cancels the rest', async () => {
+    await shop.getByRole('button', { name: 'Order', exact: true }).dblclick();
+    await shop.getByRole('heading', { name: '22.00 EUR' }).waitFor();
     await shop.getByRole('button', { name: 'Decline the card' }).click();
     await shop.getByText('Your card was declined.').waitFor();
     await shop.getByRole('button', { name: 'Pay', exact: true }).click();
-    await shop.getByRole('cell', { name: 'shipped' }).waitFor();
-    expect(await shop.getByRole('row').allInnerTexts()).toEqual([expect.stringMatching(/^1 × tea\s+shipped/)]);
+    await untilShown('Paid');
+
+    await press('Return one tea');
+    await untilShown('Returned: 1 × tea. Ada gets €5.00 back.');
+    await capture(shop, 'shop-paid');
+    await press('Cancel');
+    await untilShown('Ada gets €22.00 back.');
+    expect(await shop.getByRole('article').count()).toBe(1);
     expect(example.lastOutput).not.toMatch(/warn|error/i);
+  });
+
+  it("finds the order's payment and refunds in the console, from the id that the shop shows", async () => {
+    await search(await newest().getByRole('code').innerText(), 'takeBack');
+    await capture(assent, 'console-order');
+    await assent.getByRole('row').filter({ hasText: 'takeBack' }).first().getByRole('link').first().click();
+    await assent.getByText('payment.stripe-refund').first().waitFor();
+    await capture(assent, 'console-take-back');
+    await assent.locator('a[href*="transactions/child-"]').first().click();
+    const paymentId = /pi_\w+/.exec(
+      await assent
+        .getByText(/pi_\w+/)
+        .first()
+        .innerText(),
+    )![0];
+    await capture(assent, 'console-refund');
+
+    await search(paymentId, 'payment.stripe-follow');
+    await capture(assent, 'console-payment');
+    expect(await assent.getByRole('row').filter({ hasText: 'payment.stripe-refund' }).count()).toBe(2);
+  });
+
+  it('is told in words why an order has failed, and reaches the orders before the newest ten', async () => {
+    await shop.setViewportSize({ width: 390, height: 800 });
+    await shop.getByLabel('piano').fill('1');
+    await shop.getByRole('button', { name: 'Order', exact: true }).click();
+    await shop.getByRole('alert').getByText('The piano is sold out').waitFor();
+    await untilShown('piano');
+    await capture(shop, 'shop-phone');
+
+    const request = { headers: { 'x-customer': 'ada' }, data: { lines: [{ sku: 'sample', quantity: 1 }] } };
+    for (let count = 0; count < 9; count += 1) await shop.request.put(`${printed('Shop')}orders/${randomUUID()}`, request);
+    await shop.getByRole('button', { name: 'Older orders' }).click();
+    await untilShown('Ada gets €22.00 back.');
   });
 });

@@ -1,7 +1,7 @@
 /** The imitation's rules that no story of the shop depends on directly, as Stripe's client sees them. */
 import Stripe from 'stripe';
-import { StripeImitation } from '../../examples/payments/src/imitation/imitation.js';
-import { stripeClient } from '../../examples/payments/src/payment/stripe-client.js';
+import { stripeClient } from '../../examples/payments/src/adapters/stripe-client.js';
+import { StripeImitation } from '../../examples/payments/src/imitation/stripe/imitation.js';
 import { until } from '../support/until.js';
 
 const DAY_MS = 86_400_000;
@@ -20,6 +20,7 @@ beforeEach(() => {
   imitation.mishapOf = () => undefined;
   imitation.webhooks.delays = () => [];
 });
+afterEach(() => jest.restoreAllMocks());
 afterAll(() => imitation.stop());
 
 function openLink(name = 'tea') {
@@ -73,11 +74,35 @@ it('shows a description as text, and no form once the link has expired', async (
   expect(await (await fetch(url!)).text()).not.toContain('<form');
 });
 
-it('lists events in pages', async () => {
-  const links = await Promise.all(Array.from({ length: 12 }, () => openLink()));
-  for (const { url } of links) imitation.pay(url!);
-  const events = await stripe.events.list({ type: 'checkout.session.completed' }).autoPagingToArray({ limit: 100 });
-  expect(events.map(({ data }) => data.object).reverse()).toMatchObject(links.map(({ id }) => ({ id })));
+it('offers only the payment methods that are both allowed and eligible', async () => {
+  jest.replaceProperty(imitation.payments, 'eligibleMethods', ['card', 'link']);
+  const line_items = [{ price_data: { currency: 'eur', unit_amount: 500, product_data: { name: 'tea' } }, quantity: 1 }];
+  const session = await stripe.checkout.sessions.create({
+    mode: 'payment',
+    line_items,
+    allowed_payment_method_types: ['card', 'sepa_debit'],
+  });
+  expect(session.payment_method_types).toEqual(['card']);
+  expect(imitation.pay(session.id, { method: 'sepa_debit' })).toBe('declined');
+});
+
+it("gives a session an id of 66 characters, and its payment none of the session's metadata", async () => {
+  const line_items = [{ price_data: { currency: 'eur', unit_amount: 500, product_data: { name: 'tea' } }, quantity: 1 }];
+  const { id } = await stripe.checkout.sessions.create({ mode: 'payment', line_items, metadata: { reference: 'r' } });
+  imitation.pay(id);
+  const { payment_intent } = await stripe.checkout.sessions.retrieve(id);
+  expect([id.length, (await stripe.paymentIntents.retrieve(payment_intent as string)).metadata]).toEqual([66, {}]);
+});
+
+it('refunds parts until nothing is left, and lists them in pages with the newest first', async () => {
+  const { id: payment_intent } = await stripe.paymentIntents.create({ ...HOLD, capture_method: 'automatic', confirm: true });
+  for (let amount = 1; amount <= 11; amount += 1) await stripe.refunds.create({ payment_intent, amount });
+  await expect(stripe.refunds.create({ payment_intent, amount: 435 })).rejects.toThrow('434');
+  await stripe.refunds.create({ payment_intent });
+  await expect(stripe.refunds.create({ payment_intent })).rejects.toMatchObject({ code: 'charge_already_refunded' });
+
+  const { data, has_more } = await stripe.refunds.list({ payment_intent });
+  expect([data.map(({ amount }) => amount), has_more]).toEqual([[434, 11, 10, 9, 8, 7, 6, 5, 4, 3], true]);
 });
 
 it('sends each copy of a webhook until the shop acknowledges it', async () => {

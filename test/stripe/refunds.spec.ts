@@ -1,179 +1,241 @@
-/** The stories in which a payment on the page is refunded, and those of webhooks that must change nothing. */
-import Stripe from 'stripe';
-import { sweep } from '../../examples/payments/src/payment/sweep.js';
-import { Webhook } from '../../examples/payments/src/payment/webhook.controller.js';
-import { DAY, HOUR, MINUTE, shopOnTheKit } from './support/kit-shop.js';
+/** Each story begins with a sale of 2,000 cents, of which parts or the rest are refunded. */
+import { stripeClient } from '../../examples/payments/src/adapters/stripe-client.js';
+import { DAY, HOUR, MINUTE, SECOND } from '../payments/support/stage.js';
+import { failOnce } from './support/mishaps.js';
+import { StripeStage } from './support/stripe-stage.js';
 
-const shop = shopOnTheKit();
-const { stripe, coordinator } = shop;
-const sweepNow = () => sweep(shop.get('payment', Stripe), shop.get('payment', Webhook));
+const shop = new StripeStage();
+const { stage, stripe, routes } = shop;
 
-/** The example accepts only cards, so this adds the debit's type to its link, as the guide tells such a shop to do. */
-async function payByDebit(): Promise<{ id: string; succeed(): void }> {
-  const { id, url } = await shop.checkout();
-  const session = [...stripe.sessions.all.values()].find((link) => link.url === url)!;
-  session.allowed_payment_method_types.push('sepa_debit');
-  stripe.pay(url, { method: 'sepa_debit' });
-  await shop.report();
-  return { id, succeed: () => stripe.sessions.settleDebit(session.id) };
+beforeEach(() => shop.buy());
+
+const payment = () => [...stage.sold.values()][0]!;
+const refundByHand = (amount: number) =>
+  stripe.refunds.create(new URLSearchParams({ payment_intent: payment().id, amount: String(amount) }));
+
+async function settledRefunds(): Promise<number[]> {
+  await stage.settle();
+  return shop.refunds();
 }
 
-describe('a payment is refunded', () => {
-  it('without a warning if the customer pays and cancels, without a webhook and only once with a late one', async () => {
-    const { id, url } = await shop.checkout();
-    stripe.pay(url);
-    await shop.post(`/orders/${id}/cancel`);
-    expect(await shop.settledEnd()).toBe('refunded');
-    expect(await shop.report()).toEqual([200]);
-    await coordinator.settle();
-    expect(stripe.payments.refunds).toHaveLength(1);
-    expect(shop.logged).toEqual([]);
+async function refundAndFail(amount: number): Promise<void> {
+  await stage.refund(amount);
+  await stage.advance(SECOND);
+  stripe.refunds.all.at(-1)!.status = 'failed';
+}
+
+describe('each refund is paid once', () => {
+  it('if two parts are equal, without a warning', async () => {
+    await stage.refund(500);
+    await stage.advance(SECOND);
+    await stage.refund(500);
+    expect([await settledRefunds(), stage.logged]).toEqual([[500, 500], []]);
   });
 
-  it('if its webhook arrives between the cancellation and the compensation', async () => {
-    const { id, url } = await shop.checkout();
-    coordinator.inject({ kind: 'request_lost', contract: 'payment.open', op: 'compensate' });
-    await shop.post(`/orders/${id}/cancel`);
-    stripe.pay(url);
-    expect(await shop.report()).toEqual([200]);
-    expect(await shop.settledEnd()).toBe('refunded');
-  });
-
-  it('if the customer pays after a cancellation that could not expire the link', async () => {
-    const { id, url } = await shop.checkout();
-    shop.outage(HOUR);
-    await shop.post(`/orders/${id}/cancel`);
-    await coordinator.advance(MINUTE);
-    expect(stripe.pay(url)).toBe('complete');
-    await shop.report();
-    expect(await shop.settledEnd()).toBe('refunded');
+  it('if five parts are sent at once', async () => {
+    await Promise.all([1, 2, 3, 4, 5].map(() => stage.refund(400)));
+    expect(await settledRefunds()).toEqual([400, 400, 400, 400, 400]);
   });
 
   it.each([
-    ['has the status failed', () => (stripe.payments.failingRefunds = 1)],
-    ['meets a 500', () => shop.failOnce('/refunds', 'error')],
-    ['takes effect, but loses its response', () => shop.failOnce('/refunds', 'response_lost')],
-  ])('if shipping refuses, and the first refund %s', async (_title, arrange) => {
-    arrange();
-    stripe.pay((await shop.checkout('piano')).url);
-    await shop.report();
-    expect(await shop.settledEnd()).toBe('refunded');
-    expect(coordinator.calls.filter(({ contract }) => contract === 'payment.refund').length).toBeGreaterThan(1);
+    ['a part', () => stage.refund(500).then(() => stage.advance(SECOND))],
+    ['a refund by hand', () => refundByHand(500)],
+  ])('if the rest follows %s', async (_title, before) => {
+    await before();
+    await stage.refund('rest');
+    expect(await settledRefunds()).toEqual([500, 1_500]);
   });
 
-  it('if the webhook is lost, and Stripe is down at the timeout', async () => {
-    stripe.pay((await shop.checkout()).url);
-    shop.outage(HOUR);
-    expect(await shop.settledEnd()).toBe('refunded');
+  it('if a refund by hand comes between the list and the request for the rest', async () => {
+    stripe.mishapOf = ({ route }) => void (route === routes.refund && stripe.refunds.all.length === 0 && refundByHand(500));
+    await stage.refund('rest');
+    expect(await settledRefunds()).toEqual([500, 1_500]);
   });
 
-  it.each([
-    ['reported', () => shop.report()],
-    ['swept', sweepNow],
-  ])('if a debit succeeds after the timeout, and is %s', async (_title, learn) => {
-    const debit = await payByDebit();
-    expect(await shop.settledEnd()).toBe('released');
-    debit.succeed();
-    await learn();
-    expect(await shop.settledEnd()).toBe('refunded');
+  it('if the rest overtakes a part whose request is late, which is then too large', async () => {
+    failOnce(stripe, routes.refund, 'late');
+    const part = await stage.refund(500);
+    await stage.advance(100);
+    await stage.refund('rest');
+    expect([await settledRefunds(), await stage.statusOf(part)]).toEqual([[2_000], 'aborted REFUND_TOO_LARGE']);
   });
 
-  it('by an operator after Stripe has been down for a week at the refund', async () => {
-    shop.outage(8 * DAY, '/refunds');
-    stripe.pay((await shop.checkout('piano')).url);
-    await shop.report();
-    await expect(coordinator.settle()).rejects.toThrow(/refund-pi_\w+.*parked/s);
-    await coordinator.advance(2 * DAY);
-    await coordinator.retry();
-    expect(await shop.settledEnd()).toBe('refunded');
+  it('if the rest is asked for by two sagas and twice outside a saga', async () => {
+    const outside = [payment(), { ...payment(), currency: 'EUR' }].map((one) => stage.payments.refundRest(one));
+    await Promise.all([stage.refund('rest'), stage.refund('rest'), ...outside]);
+    expect(await settledRefunds()).toEqual([2_000]);
   });
 });
 
-it('ships for a debit only once it has succeeded', async () => {
-  const debit = await payByDebit();
-  await coordinator.advance(MINUTE);
-  expect(await shop.goods()).toMatchObject({ shipped: [] });
-  debit.succeed();
-  await shop.report();
-  expect(await shop.settledEnd()).toBe('sold');
-});
+describe.each([
+  [500, 500],
+  ['rest', 2_000],
+] as const)('a refund of %s is paid once', (amount, paid) => {
+  /** The retry comes after a second, so `meanwhile` runs before it. */
+  async function loseResponse(meanwhile: () => unknown): Promise<void> {
+    failOnce(stripe, routes.refund, 'response_lost');
+    await stage.refund(amount);
+    await stage.advance(100);
+    expect(shop.refunds()).toEqual([paid]);
+    meanwhile();
+  }
 
-it('refunds nothing for a cancelled order whose total is zero', async () => {
-  const { id, url } = await shop.checkout('sample');
-  stripe.pay(url);
-  await shop.post(`/orders/${id}/cancel`);
-  expect(await shop.settledEnd()).toBe('released');
-  expect(coordinator.callNames.join()).not.toContain('payment.refund');
-});
+  it('if it loses its response, and Stripe has forgotten its key', async () => {
+    await loseResponse(() => stripe.api.forgetKeys());
+    expect(await settledRefunds()).toEqual([paid]);
+  });
 
-it('opens one ticket for a refund that fails later, although its webhook is doubled', async () => {
-  stripe.pay((await shop.checkout('piano')).url);
-  await coordinator.settle();
-  const refund = stripe.payments.refunds[0]!;
-  stripe.payments.failRefund(refund);
-  expect(await shop.report()).toEqual([200, 200]);
-  expect(await stripe.webhooks.send(stripe.webhooks.events[1]!)).toBe(200);
-  expect(await shop.tickets()).toEqual([{ refundId: refund.id, paymentId: refund.payment_intent }]);
-});
+  it('if it loses its response, and the list lags', async () => {
+    await loseResponse(() => Object.assign(stripe.refunds, { listLagMs: 10 * MINUTE }));
+    expect(await settledRefunds()).toEqual([paid]);
+  });
 
-it('opens one ticket for a failed refund whose webhook is lost, although the sweep meets it twice', async () => {
-  stripe.pay((await shop.checkout('piano')).url);
-  await coordinator.settle();
-  const refund = stripe.payments.refunds[0]!;
-  stripe.payments.failRefund(refund);
-  await sweepNow();
-  await sweepNow();
-  expect(await shop.tickets()).toEqual([{ refundId: refund.id, paymentId: refund.payment_intent }]);
-});
-
-describe('nothing changes', () => {
-  it("after another installation's payment with our gid, which gets a 200", async () => {
-    const { id } = await shop.checkout();
-    const { url } = await shop.get('payment', Stripe).checkout.sessions.create({
-      mode: 'payment',
-      line_items: [{ price_data: { currency: 'eur', unit_amount: 500, product_data: { name: 'tea' } }, quantity: 1 }],
-      allowed_payment_method_types: ['card'],
-      client_reference_id: `checkout-${id}`,
+  it('if it loses its response, and 120 newer refunds hide it behind a forgotten key', async () => {
+    await loseResponse(() => {
+      const [own] = stripe.refunds.all;
+      for (let count = 0; count < 120; count += 1) stripe.refunds.all.push({ ...own!, id: `re_${count}`, metadata: {}, status: 'failed' });
+      stripe.api.forgetKeys();
     });
-    stripe.pay(url!);
-    expect(await shop.report()).toEqual([200]);
-    await coordinator.settle();
-    expect(await shop.goods()).toEqual({ shipped: [], missing: 0 });
-    expect(stripe.books()).toMatchObject([{ money: 'taken' }]);
+    expect(await settledRefunds()).toEqual([paid]);
   });
 
-  it('after a webhook with a bad signature or with none, which gets a 400', async () => {
-    const { id, url } = await shop.checkout();
-    stripe.pay(url);
-    expect(await stripe.webhooks.send(stripe.webhooks.events[0]!, 'whsec_other')).toBe(400);
-    expect((await fetch(stripe.webhooks.endpoints[0]!, { method: 'POST' })).status).toBe(400);
-    await coordinator.advance(MINUTE);
-    expect(await shop.sagaOf(id)).toMatchObject({ status: 'active' });
+  it('if its first request takes effect 20 minutes late', async () => {
+    failOnce(stripe, routes.refund, 'late');
+    await stage.refund(amount);
+    expect(await settledRefunds()).toEqual([paid]);
   });
 
-  it('if the sweep meets a payment that was refunded by hand', async () => {
-    const debit = await payByDebit();
-    await coordinator.settle();
-    debit.succeed();
-    stripe.payments.refund(stripe.books()[0]!.id);
-    await sweepNow();
-    expect(await shop.settledEnd()).toBe('refunded');
-    expect(stripe.payments.refunds).toHaveLength(1);
+  it('if its first request hangs until the client gives up', async () => {
+    process.env.STRIPE_TIMEOUT_MS = '500';
+    await stage.deploy(shop.adapter(stripeClient()));
+    failOnce(stripe, routes.refund, 'hang_after_effect');
+    await stage.refund(amount);
+    expect(await settledRefunds()).toEqual([paid]);
   });
 
-  it('if the sweep meets a sold order whose transaction is deleted, and it goes on to the next debit', async () => {
-    const late = await payByDebit();
-    await coordinator.settle();
-    const sold = await payByDebit();
-    late.succeed(); // Its webhook is lost, and the sweep meets it last.
-    sold.succeed();
-    await stripe.webhooks.send(stripe.webhooks.events.at(-1)!);
-    await coordinator.settle();
-    await coordinator.reset();
+  it('if its saga is repeated after the retention', async () => {
+    await stage.refund(amount, { gid: 'return-1' });
+    await stage.passRetention();
+    await stage.refund(amount, { gid: 'return-1' });
+    expect([await settledRefunds(), await stage.statusOf('return-1')]).toEqual([[paid], 'committed']);
+  });
+});
 
-    await sweepNow();
-    await coordinator.settle();
-    expect(await shop.goods()).toEqual({ shipped: [sold.id], missing: 1 });
-    expect(stripe.books().map(({ money }) => money)).toEqual(['refunded', 'taken']);
+describe('after a stored error', () => {
+  beforeEach(() => void failOnce(stripe, routes.refund, 'error'));
+
+  it('a part waits for a day', async () => {
+    await stage.refund(500);
+    await stage.advance(23 * HOUR);
+    expect(shop.refunds()).toEqual([]);
+    expect(await settledRefunds()).toEqual([500]);
+  });
+
+  it('the rest is paid within a minute', async () => {
+    await stage.refund('rest');
+    await stage.advance(MINUTE);
+    expect(shop.refunds()).toEqual([2_000]);
+  });
+});
+
+describe('a refund is not paid', () => {
+  it('if it is too large', async () => {
+    refundByHand(1);
+    const gid = await stage.refund(2_000);
+    expect([await settledRefunds(), await stage.statusOf(gid)]).toEqual([[1], 'aborted REFUND_TOO_LARGE']);
+  });
+
+  it('if it is one of two at once that are too large together', async () => {
+    const gids = await Promise.all([stage.refund(1_500), stage.refund(1_500)]);
+    expect(await settledRefunds()).toEqual([1_500]);
+    expect((await Promise.all(gids.map((gid) => stage.statusOf(gid)))).sort()).toEqual(['aborted REFUND_TOO_LARGE', 'committed']);
+  });
+
+  it('if it is a part and the provider has no keys, whereas all that remains is paid', async () => {
+    await stage.deploy(Object.assign(shop.adapter(), { hasIdempotentRefunds: false }));
+    const part = await stage.refund(500);
+    expect([await settledRefunds(), await stage.statusOf(part)]).toEqual([[], 'aborted PARTIAL_REFUND_UNSAFE']);
+    await stage.refund(2_000);
+    expect(await settledRefunds()).toEqual([2_000]);
+  });
+
+  it('if its amount is zero', async () => {
+    const gid = await stage.refund(0);
+    expect([await settledRefunds(), await stage.statusOf(gid)]).toEqual([[], 'committed']);
+  });
+
+  it('and is parked if its payment is disputed', async () => {
+    stripe.payments.retrieve(payment().id).isDisputed = true;
+    await stage.refund('rest');
+    await expect(stage.settle()).rejects.toThrow(/parked.*charged back/s);
+  });
+});
+
+describe('a follower', () => {
+  it('looks five times in 31 days, first after an hour, and then ends', async () => {
+    await stage.refund(500);
+    await stage.advance(SECOND);
+    const startMs = stage.nowMs;
+    const hours: number[] = [];
+    stripe.mishapOf = () => void hours.push(Math.round((stage.nowMs - startMs) / HOUR));
+    await stage.settle();
+    expect(hours).toEqual([1, 25, 7 * 24 + 1, 19 * 24 + 1, 31 * 24 + 1]);
+  });
+
+  it.each([
+    ['fails on day 29', 'failed', 29 * DAY, 'has failed'],
+    ['is cancelled', 'canceled', 0, 'has failed'],
+    ['stays pending', 'pending', 0, 'is still pending'],
+  ] as const)('parks with REFUND_FAILED, and sends nothing, if its refund %s', async (_title, status, afterMs, problem) => {
+    await stage.refund(500);
+    await stage.advance(SECOND + afterMs);
+    stripe.refunds.all[0]!.status = status;
+    await expect(stage.settle()).rejects.toThrow(new RegExp(`follow.*parked.*by-hand.*REFUND_FAILED.*${payment().id} ${problem}`, 's'));
+    expect(stripe.refunds.all).toHaveLength(1);
+  });
+
+  it('accepts a refund that is pending for ten days', async () => {
+    await stage.refund(500);
+    await stage.advance(SECOND);
+    stripe.refunds.all[0]!.status = 'pending';
+    await stage.advance(10 * DAY);
+    stripe.refunds.all[0]!.status = 'succeeded';
+    expect(await settledRefunds()).toEqual([500]);
+  });
+
+  it('parks with REFUND_FAILED if its refund is doubled, because the keys do nothing', async () => {
+    failOnce(stripe, routes.refund, 'late');
+    await stage.refund(500);
+    await stage.advance(MINUTE);
+    stripe.api.forgetKeys();
+    await expect(stage.settle()).rejects.toThrow(/parked.*REFUND_FAILED.*exists 2 times/s);
+  });
+});
+
+describe('after a failed refund', () => {
+  it('the shop can repeat its amount', async () => {
+    await refundAndFail(2_000);
+    await stage.refund(2_000);
+    await stage.advance(SECOND);
+    expect(shop.refunds()).toEqual([2_000]);
+  });
+
+  it.each([
+    ['without', () => undefined, []],
+    ['with', () => refundByHand(500), [500]],
+  ])('the rest parks with REFUND_UNCLEAR, %s a repair at Stripe', async (_title, repair, refunds) => {
+    await refundAndFail(500);
+    repair();
+    await stage.refund('rest');
+    await expect(stage.settle()).rejects.toThrow(/provider-refund.*parked.*by-hand.*REFUND_UNCLEAR/s);
+    expect(shop.refunds()).toEqual(refunds);
+  });
+
+  it('the rest does nothing if a repair has left none', async () => {
+    await refundAndFail(500);
+    refundByHand(2_000);
+    const gid = await stage.refund('rest');
+    await stage.advance(SECOND);
+    expect(await stage.statusOf(gid)).toBe('committed');
   });
 });

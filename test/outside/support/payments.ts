@@ -11,14 +11,15 @@ export async function expectPayments(command: string, cwd = '.'): Promise<void> 
   const output = await runCommand('bash', ['-c', `${command} --once 2>&1`], { cwd, env: PLAIN_ENVIRONMENT });
   const rows = [...output.matchAll(/^│ +\d+ +│(.*)/gm)].map(([, cells]) => cells!.match(/(?<=')[^'│]+(?=')/g));
   expect(rows).toEqual([
-    ['pays on the page', 'shipped', '€10.00 taken'],
-    ['pays, and the webhook is lost', 'shipped', '€10.00 taken'],
-    ['pays and cancels', 'back in stock', '€10.00 refunded'],
-    ['abandons the page', 'back in stock', 'none taken'],
-    ['uses a saved card (saga)', 'shipped', '€10.00 taken'],
-    ['uses a saved card (TCC)', 'shipped', '€10.00 taken'],
+    ['pays on the page', 'paid', '1 cup, 2 tea', '€22.00 paid, €0.00 refunded'],
+    ['pays while cancelling', 'cancelled', 'none', '€22.00 paid, €22.00 refunded'],
+    ['cancels a paid order', 'cancelled', 'none', '€22.00 paid, €22.00 refunded'],
+    ['returns one tea after shipping', 'shipped', '1 cup, 1 tea', '€22.00 paid, €5.00 refunded'],
+    ['abandons the page', 'cancelled', 'none', 'nothing paid'],
+    ['uses a saved card (saga)', 'paid', '1 cup, 2 tea', '€22.00 paid, €0.00 refunded'],
+    ['uses a saved card (TCC)', 'paid', '1 cup, 2 tea', '€22.00 paid, €0.00 refunded'],
   ]);
-  expect(output).toContain('Tea in stock: 92 of 100');
+  expect(output).toContain('Tea in stock: 93 of 100');
   expect(output).not.toMatch(/warn|error/i);
 }
 

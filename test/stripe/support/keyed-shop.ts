@@ -1,16 +1,52 @@
-/** The shop with a real coordinator, which has access control and an API key for each service. */
+/** The shop with a real coordinator in production mode, which has an API key for each service, for a viewer and for an operator. */
 import { randomBytes } from 'node:crypto';
 import { makeApiKey } from '../../../apps/coordinator/src/rest/access/index.js';
-import { startCoordinator, type TestCoordinator, testFolder } from '../../e2e/support/coordinators.js';
+import { send, startCoordinator, type TestCoordinator, testFolder } from '../../e2e/support/coordinators.js';
 import { freePortsInARow } from '../../support/ports.js';
 import { until } from '../../support/until.js';
 import { SERVICES, Shop } from './shop.js';
 
+const KEYS = { viewer: makeApiKey(), operator: makeApiKey() };
+
+interface Listed {
+  readonly gid: string;
+  readonly name: string;
+  readonly key: string | null;
+  readonly status: string;
+}
+
 class KeyedShop extends Shop {
-  /** Waits for the order's saga, if it has one, and for its refund. The services must not have logged anything. */
-  async expectEnd(end: string, orderId?: string): Promise<void> {
-    if (orderId !== undefined) await until('the saga has finished', async () => (await this.sagaOf(orderId))!.status.endsWith('ed'));
-    await until(`the order is ${end}`, async () => (await this.end()) === end);
+  assent: TestCoordinator;
+  /** The lines of the coordinator's log. */
+  readonly log: string[] = [];
+
+  /** Sends a request to the coordinator. With a body, it is a POST. */
+  ask(role: keyof typeof KEYS, path: string, body?: object) {
+    return send(this.assent.url, body === undefined ? 'GET' : 'POST', path, body, { 'x-api-key': KEYS[role] });
+  }
+
+  /** What the console's search box shows to a viewer. */
+  async find(text: string): Promise<Listed[]> {
+    return (await this.ask('viewer', `/v1/transactions?find=${encodeURIComponent(text)}`)).body.items as unknown as Listed[];
+  }
+
+  /** Waits until only followers are open. */
+  untilFinished(): Promise<void> {
+    return until('the sagas have finished', async () => {
+      const { body } = await this.ask('viewer', '/v1/transactions?status=active,committing,aborting&limit=100');
+      return (body.items as unknown as Listed[]).every(({ name }) => name.endsWith('-follow'));
+    });
+  }
+
+  /** Waits for the sagas, and for the books to show one of these ends, as in `sold|released`. The services must not have logged anything. */
+  async expectEnd(end: string): Promise<void> {
+    await this.untilFinished();
+    let seen = '';
+    const hasEnded = async () => {
+      seen = await this.end();
+      return new RegExp(`^(${end})$`).test(seen);
+    };
+    await until(`the order is ${end}`, hasEnded, { withinMs: 60_000, details: () => seen });
     expect(this.logged).toEqual([]);
   }
 }
@@ -19,7 +55,6 @@ class KeyedShop extends Shop {
 export function shopWithKeys(): KeyedShop {
   const shop = new KeyedShop();
   const folder = testFolder();
-  let assent: TestCoordinator;
 
   beforeAll(async () => {
     const firstPort = await freePortsInARow(SERVICES.length);
@@ -31,21 +66,29 @@ export function shopWithKeys(): KeyedShop {
         SIGNING_KEY: `whsec_${randomBytes(32).toString('base64')}`,
       };
     });
-    assent = await startCoordinator(folder, {
+    const keys = [
+      ...services.map(({ name, ASSENT_KEY }) => `${name}:service=${ASSENT_KEY}`),
+      ...Object.entries(KEYS).map(([role, key]) => `${role}:${role}=${key}`),
+    ];
+    const variables = {
+      ASSENT_MODE: 'production',
       ASSENT_AUTH: 'on',
-      ASSENT_API_KEYS: services.map(({ name, ASSENT_KEY }) => `${name}:service=${ASSENT_KEY}`).join(),
+      ASSENT_LOG_LEVEL: 'info',
+      ASSENT_API_KEYS: keys.join(),
       ASSENT_PARTICIPANTS: services.map(({ name, BRANCH_PORT }) => `${name}=http://127.0.0.1:${BRANCH_PORT}`).join(),
       ASSENT_PARTICIPANT_KEYS: services.map(({ name, SIGNING_KEY }) => `${name}=${SIGNING_KEY}`).join(),
-    });
+    };
+    shop.assent = await startCoordinator(folder, variables, 'ready', { write: (line: string) => void shop.log.push(line) });
+    process.env.NODE_ENV = 'production';
     await shop.start((service) => {
-      const { name: _, ...variables } = services.find(({ name }) => name === service)!;
-      Object.assign(process.env, variables, { ASSENT_URL: assent.url });
+      const { name: _, ...own } = services.find(({ name }) => name === service)!;
+      Object.assign(process.env, own, { ASSENT_URL: shop.assent.url });
     });
   });
   beforeEach(() => shop.reset());
   afterAll(async () => {
     await shop.stop();
-    await assent.stop();
+    await shop.assent.stop();
     folder.remove();
   });
 

@@ -1,16 +1,12 @@
 /** The shop on the test kit, whose clock is also Stripe's. */
 import { COORDINATOR, TestCoordinator, unreliable } from 'assent/testing';
 import Stripe from 'stripe';
-import type { Mishap } from '../../../examples/payments/src/imitation/imitation.js';
-import { stripeClient } from '../../../examples/payments/src/payment/stripe-client.js';
+import { stripeClient } from '../../../examples/payments/src/adapters/stripe-client.js';
+import { KIT_OPTIONS } from '../../payments/support/stage.js';
 import { Shop } from './shop.js';
 
-export const MINUTE = 60_000;
-export const HOUR = 60 * MINUTE;
-export const DAY = 24 * HOUR;
-
 export class KitShop extends Shop {
-  readonly coordinator = new TestCoordinator({}, { handlerTimeoutMs: 60_000 });
+  readonly coordinator = new TestCoordinator({}, KIT_OPTIONS);
 
   /** Lets all transactions finish first. */
   async settledEnd(): Promise<string> {
@@ -18,24 +14,13 @@ export class KitShop extends Shop {
     return this.end();
   }
 
-  /** Stripe's API is down for this long, from the first request whose route ends with `route` on. */
-  outage(forMs: number, route = ''): void {
-    let untilMs: number | undefined;
-    this.stripe.mishapOf = (request) => {
-      if (request.route.endsWith(route)) untilMs ??= this.stripe.nowMs() + forMs;
-      return this.stripe.nowMs() < (untilMs ?? 0) ? 'down' : undefined;
-    };
-  }
-
-  /** Hits the first request whose route ends with `route`. The returned function tells whether there was one. */
-  failOnce(route: string, mishap: Mishap): () => boolean {
-    let hasHit = false;
-    this.stripe.mishapOf = (request) => {
-      if (hasHit || !request.route.endsWith(route)) return undefined;
-      hasHit = true;
-      return mishap;
-    };
-    return () => hasHit;
+  /** Orders and pays on the page, and returns the order's id once it is sold. */
+  async buy(): Promise<string> {
+    const { id, url } = await this.checkout();
+    this.stripe.pay(url);
+    await this.report();
+    await this.coordinator.advance(1_000);
+    return id;
   }
 }
 

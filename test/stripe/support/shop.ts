@@ -3,12 +3,15 @@ import { randomUUID } from 'node:crypto';
 import { type INestApplication, Logger, type Type } from '@nestjs/common';
 import { Test, type TestingModuleBuilder } from '@nestjs/testing';
 import { AssentClient } from 'assent/client';
+import type { Payments } from 'assent/payments';
 import { EntityManager } from 'typeorm';
-import { StripeImitation } from '../../../examples/payments/src/imitation/imitation.js';
-import type { TestCard } from '../../../examples/payments/src/imitation/payments.js';
-import { Shipment, Stock } from '../../../examples/payments/src/inventory/stock.js';
-import { Customer, PRICES_IN_CENTS } from '../../../examples/payments/src/order/orders.js';
-import { Ticket } from '../../../examples/payments/src/payment/support.js';
+import { StripeImitation } from '../../../examples/payments/src/imitation/stripe/imitation.js';
+import type { TestCard } from '../../../examples/payments/src/imitation/stripe/payments.js';
+import { Stock } from '../../../examples/payments/src/inventory/stock.js';
+import { PRICES_IN_CENTS, type Sku } from '../../../examples/payments/src/order/catalogue.js';
+import { keptLines, Order } from '../../../examples/payments/src/order/order.entity.js';
+import { Customer } from '../../../examples/payments/src/order/orders.js';
+import { totalOf } from '../../../examples/payments/src/shared/order.js';
 import { paymentMessages } from '../../../examples/payments/src/shared/settings.js';
 import { freePort } from '../../support/ports.js';
 
@@ -20,9 +23,15 @@ const MODULES = {
 };
 export type Service = keyof typeof MODULES;
 export const SERVICES = Object.keys(MODULES) as Service[];
-type Sku = keyof typeof PRICES_IN_CENTS;
+export type Quantities = Partial<Record<Sku, number>>;
 
 const IN_STOCK = 1_000;
+/** It costs 2,200 cents. */
+const CART = { tea: 2, cup: 1 };
+const SKUS = Object.keys(PRICES_IN_CENTS) as Sku[];
+const initialStockOf = (sku: string) => (sku === 'piano' ? 0 : IN_STOCK);
+
+export const linesOf = (cart: Quantities = CART) => Object.entries(cart).map(([sku, quantity]) => ({ sku, quantity }));
 
 export interface Reply {
   readonly httpStatus: number;
@@ -30,7 +39,7 @@ export interface Reply {
   readonly status?: string;
   readonly code?: string;
   readonly message?: string;
-  readonly progress?: { readonly url: string };
+  readonly progress?: { readonly link?: { readonly url: string } };
 }
 
 /** Connects a service to its coordinator, through the builder or through variables. */
@@ -40,6 +49,8 @@ export class Shop {
   readonly stripe = new StripeImitation();
   /** The warnings and errors that the services have logged since the last `reset`. */
   readonly logged: string[] = [];
+  /** The topic and the key of each event that the order service has published. */
+  private readonly events: string[] = [];
   private readonly apps = new Map<Service, INestApplication>();
   private reported = 0;
 
@@ -57,15 +68,11 @@ export class Shop {
   }
 
   async reset(): Promise<void> {
-    const { payments, sessions, webhooks } = this.stripe;
-    this.stripe.mishapOf = () => undefined;
-    payments.intents.clear();
-    payments.failingRefunds = payments.refunds.length = webhooks.events.length = this.reported = this.logged.length = 0;
-    sessions.all.clear();
-    await this.get('inventory', EntityManager).clear(Shipment);
-    await this.get('payment', EntityManager).clear(Ticket);
+    this.stripe.reset();
+    this.reported = this.logged.length = this.events.length = 0;
+    await this.get('order', EntityManager).clear(Order);
     await this.get('order', EntityManager).clear(Customer);
-    const stock = Object.keys(PRICES_IN_CENTS).map((sku) => ({ sku, available: IN_STOCK }));
+    const stock = SKUS.map((sku) => ({ sku, available: initialStockOf(sku) }));
     await this.get('inventory', EntityManager).upsert(Stock, stock, ['sku']);
   }
 
@@ -73,31 +80,40 @@ export class Shop {
     return this.apps.get(service)!.get(token);
   }
 
-  async post(path: string, body: object = {}, customer = 'ada'): Promise<Reply> {
-    const headers = { 'content-type': 'application/json', 'x-customer': customer };
+  /** Sends a request as Ada, who is also staff, unless `headers` says otherwise. */
+  async send(method: string, path: string, body?: object, headers: object = {}): Promise<Reply> {
     const response = await fetch(`${await this.apps.get('order')!.getUrl()}${path}`, {
-      method: 'POST',
-      headers,
+      method,
+      headers: { 'content-type': 'application/json', 'x-customer': 'ada', 'x-role': 'staff', ...headers },
       body: JSON.stringify(body),
     });
     return { httpStatus: response.status, ...((await response.json()) as object) };
   }
 
-  async place(sku: Sku = 'tea'): Promise<string> {
-    return (await this.post('/orders', { sku, quantity: 1 })).id!;
+  post(id: string, route: string, body: object = {}, headers: object = {}): Promise<Reply> {
+    return this.send('POST', `/orders/${id}/${route}`, body, headers);
+  }
+
+  fill(id: string, cart?: Quantities): Promise<Reply> {
+    return this.send('PUT', `/orders/${id}`, { lines: linesOf(cart) });
+  }
+
+  async place(cart?: Quantities): Promise<string> {
+    return (await this.fill(randomUUID(), cart)).id!;
   }
 
   /** Places an order and asks for its payment page. `url` is empty if there is none. */
-  async checkout(sku: Sku = 'tea'): Promise<{ id: string; url: string }> {
-    const id = await this.place(sku);
-    const { progress } = await this.post(`/orders/${id}/checkout`);
-    return { id, url: progress?.url ?? '' };
+  async checkout(cart?: Quantities): Promise<{ id: string; url: string }> {
+    const id = await this.place(cart);
+    const { progress } = await this.post(id, 'checkout');
+    return { id, url: progress?.link?.url ?? '' };
   }
 
   /** Orders with a card, and returns the shop's reply to the payment. */
-  async charge(pattern: 'saga' | 'TCC', paymentMethod: string, sku: Sku = 'tea'): Promise<Reply> {
-    if (pattern === 'TCC') return this.post('/purchases', { id: randomUUID(), sku, quantity: 1, paymentMethod });
-    return this.post(`/orders/${await this.place(sku)}/charge`, { paymentMethod });
+  async charge(pattern: 'saga' | 'TCC', paymentMethod: string, cart?: Quantities, id: string = randomUUID()): Promise<Reply> {
+    if (pattern === 'TCC') return this.send('POST', '/purchases', { id, lines: linesOf(cart), paymentMethod });
+    await this.fill(id, cart);
+    return this.post(id, 'charge', { paymentMethod });
   }
 
   async saveCard(card: TestCard): Promise<string> {
@@ -113,33 +129,62 @@ export class Shop {
     return Promise.all(events.map((event) => this.stripe.webhooks.send(event)));
   }
 
+  payments(): Payments {
+    return this.apps.get('payment')!.get('payment.stripe');
+  }
+
   sagaOf(orderId: string) {
     return this.get('order', AssentClient).get(`checkout-${orderId}`);
   }
 
-  tickets(): Promise<Ticket[]> {
-    return this.get('payment', EntityManager).find(Ticket);
+  orders(): Promise<Order[]> {
+    return this.get('order', EntityManager).find(Order);
   }
 
-  async goods(): Promise<{ shipped: string[]; missing: number }> {
-    const inventory = this.get('inventory', EntityManager);
-    const missing = (await inventory.find(Stock)).reduce((sum, { available }) => sum + IN_STOCK - available, 0);
-    return { shipped: (await inventory.find(Shipment)).map(({ orderId }) => orderId), missing };
+  /** Describes each place where the orders' rows disagree with the stock, with the money at Stripe, or with the events. */
+  async disagreements(): Promise<string[]> {
+    const orders = await this.orders();
+    const books = this.stripe.books();
+    const sold = orders.filter(({ status }) => status === 'paid' || status === 'shipped');
+    const stock = await this.get('inventory', EntityManager).find(Stock);
+    const goods = sold.flatMap(keptLines);
+    const sumOf = (numbers: number[]) => numbers.reduce((sum, number) => sum + number, 0);
+    const compare = (what: string, found: unknown, expected: unknown) =>
+      found === expected ? [] : `${what}: ${found} instead of ${expected}`;
+    return [
+      ...stock.flatMap(({ sku, available }) =>
+        compare(`${sku} taken`, initialStockOf(sku) - available, sumOf(goods.map((line) => (line.sku === sku ? line.quantity : 0)))),
+      ),
+      ...compare('money kept', sumOf(books.map(({ kept }) => kept)), totalOf(goods)),
+      ...compare('holds', books.filter(({ money }) => money === 'held').length, 0),
+      ...orders.flatMap((order) => {
+        const kept = sumOf(books.filter(({ description }) => description.endsWith(order.id)).map((entry) => entry.kept));
+        const topics = this.events.filter((event) => event.endsWith(order.id)).map((event) => event.split(' ')[0]);
+        const expected = [order.payment !== null && 'order.sold', order.status === 'cancelled' && 'order.cancelled'].filter(Boolean);
+        return [
+          compare(`money of a ${order.status} order`, kept, sold.includes(order) ? totalOf(keptLines(order)) : 0),
+          compare(`events of a ${order.status} order`, topics.join(), expected.join()),
+        ].flat();
+      }),
+    ];
   }
 
-  /** What has become of the only order: `sold`, `free`, `released` or `refunded`. Any other text describes books that do not match. */
+  /** What has become of the only order: `sold`, `released`, `refunded` or `pending`. Any other text describes books that do not match. */
   async end(): Promise<string> {
-    const { shipped, missing } = await this.goods();
-    const money = this.stripe.books().flatMap(({ money }) => (money === 'none' || money === 'released' ? [] : [money]));
-    const books = `${shipped.length} shipped, ${missing} out of the stock, money ${money.join(' and ') || 'untouched'}`;
-    return ENDS[books] ?? books;
+    const disagreements = await this.disagreements();
+    if (disagreements.length > 0) return disagreements.join('; ');
+    const [{ status } = { status: 'cancelled' }] = await this.orders();
+    if (status === 'paid' || status === 'shipped') return 'sold';
+    if (status === 'pending') return status;
+    return this.stripe.books().some(({ money }) => money === 'taken') ? 'refunded' : 'released';
   }
 
   private async launch(service: Service, connect: Connect): Promise<INestApplication> {
     const note = (message: unknown) => void this.logged.push(String(message));
     // Loading a module warns that the three services share the name of their data source.
     Logger.overrideLogger(false);
-    const builder = Test.createTestingModule({ imports: [await MODULES[service]()] }).setLogger({ log() {}, warn: note, error: note });
+    const log = (message: unknown, context: unknown) => void (context === 'Events' && this.events.push(String(message)));
+    const builder = Test.createTestingModule({ imports: [await MODULES[service]()] }).setLogger({ log, warn: note, error: note });
     connect(service, builder);
     const app = (await builder.compile()).createNestApplication({ rawBody: true });
     if (service === 'payment') app.connectMicroservice(paymentMessages(), { inheritAppConfig: true });
@@ -149,10 +194,3 @@ export class Shop {
     return app;
   }
 }
-
-const ENDS: Record<string, string> = {
-  '1 shipped, 1 out of the stock, money taken': 'sold',
-  '1 shipped, 1 out of the stock, money untouched': 'free',
-  '0 shipped, 0 out of the stock, money untouched': 'released',
-  '0 shipped, 0 out of the stock, money refunded': 'refunded',
-};

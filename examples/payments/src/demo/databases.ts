@@ -1,14 +1,16 @@
-/** Creates and fills one SQLite file for each service, and reads the shipments. */
+/** Creates and fills one SQLite file for each service, and reads the stock. */
 import { join } from 'node:path';
 import { DataSource, type EntityManager } from 'typeorm';
-import { Shipment, Stock } from '../inventory/stock.js';
-import { Customer, PRICES_IN_CENTS } from '../order/orders.js';
+import { Stock } from '../inventory/stock.js';
+import { PRICES_IN_CENTS } from '../order/catalogue.js';
+import { Customer } from '../order/orders.js';
 import { databaseOptions } from '../shared/database.js';
 
 export const SERVICES = ['order', 'inventory', 'payment'] as const;
 export type Service = (typeof SERVICES)[number];
 
-const ENTITIES = { order: [Customer], inventory: [Stock, Shipment] };
+export const IN_STOCK = 100;
+const ENTITIES = { order: [Customer], inventory: [Stock] };
 
 export class Databases {
   constructor(private readonly folder: string) {}
@@ -18,13 +20,13 @@ export class Databases {
   }
 
   async fill(customers: Customer[]): Promise<void> {
-    const stock = Object.keys(PRICES_IN_CENTS).map((sku) => ({ sku, available: 100 }));
+    const stock = Object.keys(PRICES_IN_CENTS).map((sku) => ({ sku, available: sku === 'piano' ? 0 : IN_STOCK }));
     await this.use('inventory', (manager) => manager.insert(Stock, stock));
     await this.use('order', (manager) => manager.insert(Customer, customers));
   }
 
-  goods(): Promise<{ stock: Stock[]; shipments: Shipment[] }> {
-    return this.use('inventory', async (manager) => ({ stock: await manager.find(Stock), shipments: await manager.find(Shipment) }));
+  async available(sku: string): Promise<number> {
+    return (await this.use('inventory', (manager) => manager.findOneByOrFail(Stock, { sku }))).available;
   }
 
   private async use<T>(service: keyof typeof ENTITIES, work: (manager: EntityManager) => Promise<T>): Promise<T> {

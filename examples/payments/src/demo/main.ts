@@ -1,13 +1,18 @@
-/** Starts everything. With `--once`, it tells a few stories and prints the goods beside the money; otherwise it waits for your orders. */
+/**
+ * Starts everything, and waits for your orders. With `--once`, it tells a few stories and prints the goods beside the money. With `--check`,
+ * it only checks the adapters.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AssentClient } from 'assent/client';
-import { StripeImitation } from '../imitation/imitation.js';
-import { stripeClient } from '../payment/stripe-client.js';
-import { Databases } from './databases.js';
+import { stripeClient } from '../adapters/stripe-client.js';
+import { StripeImitation } from '../imitation/stripe/imitation.js';
+import { checkAdapters } from './check.js';
+import { Databases, IN_STOCK } from './databases.js';
 import { Processes, type Urls } from './processes.js';
 import { otherStories, Shop, type Stories, storiesOfPayers } from './stories.js';
+import { until } from './until.js';
 
 /** How long the orders of `--once` wait for their payment. */
 const SHORT_WAIT_MS = 8_000;
@@ -22,7 +27,8 @@ function chooseStripe(): StripeImitation | undefined {
   const { STRIPE_SECRET_KEY, STRIPE_WEBHOOK_SECRET } = process.env;
   if (!STRIPE_SECRET_KEY) return new StripeImitation();
   if (!/^[sr]k_test_/.test(STRIPE_SECRET_KEY)) giveUp('STRIPE_SECRET_KEY must be the key of a sandbox. Unset it to use the imitation.');
-  if (!STRIPE_WEBHOOK_SECRET) giveUp('With STRIPE_SECRET_KEY, also set STRIPE_WEBHOOK_SECRET, which "stripe listen" prints.');
+  if (!STRIPE_WEBHOOK_SECRET && mode !== '--check')
+    giveUp('With STRIPE_SECRET_KEY, also set STRIPE_WEBHOOK_SECRET, which "stripe listen" prints.');
   return undefined;
 }
 
@@ -33,31 +39,44 @@ async function saveCard(): Promise<{ stripeId: string; paymentMethod: string }> 
   return { stripeId: customer.id, paymentMethod: card.id };
 }
 
-/** An aborted order starts the saga of its refund, which the second round waits for. */
+/** The follower of a refund sleeps for a month, so this does not wait for it. Each other saga starts its successors before it ends. */
 async function untilFinished(assentUrl: string): Promise<void> {
   const assent = new AssentClient({ baseUrl: assentUrl });
-  for (let round = 0; round < 2; round += 1) {
-    const { items } = await assent.list();
-    for (const { gid } of items) await assent.wait(gid, 'final', 60_000);
-  }
+  await until('all sagas have finished', async () => {
+    const { items } = await assent.list({ limit: 100 });
+    return items.every(({ name, status }) => status === 'committed' || status === 'aborted' || name.endsWith('-follow'));
+  });
   await assent.close();
 }
 
-async function tell(stories: Stories, urls: Urls): Promise<void> {
-  console.log(`Each story orders 2 x tea for €10.00, and its order waits ${SHORT_WAIT_MS / 1000} seconds for the payment.`);
+function moneyOf(orderId: string): string {
+  if (!imitation) return "see Stripe's dashboard";
+  const euros = (cents: number) => `€${(cents / 100).toFixed(2)}`;
+  const payment = imitation.books().find(({ description, money }) => description.endsWith(orderId) && money === 'taken');
+  return payment ? `${euros(payment.amount)} paid, ${euros(payment.amount - payment.kept)} refunded` : 'nothing paid';
+}
+
+async function tell(stories: Stories, shop: Shop, urls: Urls): Promise<void> {
+  console.log(`Each story orders two teas and a cup for €22.00, and its order waits ${SHORT_WAIT_MS / 1000} seconds for the payment.`);
   const orders = new Map<string, string>();
   for (const [title, story] of Object.entries(stories)) orders.set(title, await story());
   await untilFinished(urls.assent);
 
-  const { stock, shipments } = await databases.goods();
-  const rows = [...orders].map(([title, id]) => {
-    const payment = imitation?.books().find(({ reference }) => reference.endsWith(id));
-    const money = payment ? `€${(payment.cents / 100).toFixed(2)} ${payment.money}` : 'none taken';
-    const goods = shipments.some(({ orderId }) => orderId === id) ? 'shipped' : 'back in stock';
-    return { Ada: title, goods, money: imitation ? money : "see Stripe's dashboard" };
-  });
+  const rows = [];
+  for (const [title, id] of orders) {
+    const { status, kept } = await shop.order(id);
+    const goods = kept.map(({ quantity, sku }) => `${quantity} ${sku}`).join(', ') || 'none';
+    rows.push({ Ada: title, order: status, goods, money: moneyOf(id) });
+  }
   console.table(rows);
-  console.log(`Tea in stock: ${stock.find(({ sku }) => sku === 'tea')?.available} of 100`);
+  console.log(`Tea in stock: ${await databases.available('tea')} of ${IN_STOCK}`);
+}
+
+async function check(): Promise<void> {
+  console.log(`Checking the adapters against ${imitation ? 'an imitation of Stripe' : 'your Stripe sandbox'}...`);
+  Object.assign(process.env, await imitation?.start());
+  await checkAdapters(imitation);
+  await exit(0);
 }
 
 async function demonstrate(): Promise<void> {
@@ -70,7 +89,7 @@ async function demonstrate(): Promise<void> {
 
   if (isOnce) {
     const shop = new Shop(urls.shop);
-    await tell({ ...(imitation && storiesOfPayers(shop, imitation)), ...otherStories(shop, paymentMethod) }, urls);
+    await tell({ ...(imitation && storiesOfPayers(shop, imitation)), ...otherStories(shop, paymentMethod) }, shop, urls);
     await exit(0);
   }
   console.log(`Shop:     ${urls.shop}/\nConsole:  ${urls.assent}/console/\nWebhooks: ${urls.webhook}`);
@@ -88,9 +107,10 @@ async function exit(code: number): Promise<void> {
   process.exit(code);
 }
 
-const args = process.argv.slice(2);
-if (args.some((arg) => arg !== '--once')) giveUp('The payments example takes only this argument: [--once]');
-const isOnce = args.length > 0;
+const [mode, ...others] = process.argv.slice(2);
+const isKnown = others.length === 0 && [undefined, '--once', '--check'].includes(mode);
+if (!isKnown) giveUp('The payments example takes only one of these arguments: [--once | --check]');
+const isOnce = mode === '--once';
 const imitation = chooseStripe();
 const folder = mkdtempSync(join(tmpdir(), 'assent-payments-'));
 const databases = new Databases(folder);
@@ -98,7 +118,7 @@ const processes = new Processes(folder);
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => void exit(0));
 try {
-  await demonstrate();
+  await (mode === '--check' ? check() : demonstrate());
 } catch (error) {
   console.error(error);
   await exit(1);

@@ -5,11 +5,10 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { HOST } from '../shared/settings.js';
 import { type Databases, SERVICES } from './databases.js';
+import { until } from './until.js';
 
-const READY_WITHIN_MS = 180_000;
 /** A service connects to `assent dev` by itself only without the settings for production, which your shell may have. */
 const DEVELOPMENT = { NODE_ENV: 'development', ASSENT_KEY: undefined, SIGNING_KEY: undefined, BRANCH_PORT: undefined };
 
@@ -46,7 +45,7 @@ export class Processes {
         MESSAGE_PORT: ports.messages,
         DATABASE: databases.locationOf(name),
       });
-      return untilReady(`The ${name} service`, service, () => isListening(ports[name]));
+      return untilReady(`the ${name} service`, service, () => isListening(ports[name]));
     });
     await Promise.all(starts);
     return urls;
@@ -88,11 +87,9 @@ async function isListening(port: string): Promise<boolean> {
   return true;
 }
 
-async function untilReady(name: string, child: ChildProcess, isReady: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = Date.now() + READY_WITHIN_MS;
-  while (!(await isReady().catch(() => false))) {
-    const hasEnded = child.exitCode !== null || child.signalCode !== null;
-    if (hasEnded || Date.now() > deadlineMs) throw new Error(`${name} has not started.`);
-    await pause(100);
-  }
+function untilReady(name: string, child: ChildProcess, isReady: () => Promise<boolean>): Promise<void> {
+  return until(`${name} is ready`, () => {
+    if (child.exitCode !== null || child.signalCode !== null) throw new Error(`The process of ${name} has ended.`);
+    return isReady().catch(() => false);
+  });
 }

@@ -1,45 +1,45 @@
 /** The two steps of the sagas, and the branch of the TCC purchase. */
-import { Action, type BranchContext, BusinessRejection, Cancel, Compensate, Confirm, SagaStep, TccBranch, Try } from 'assent/participant';
-import type { Order } from '../shared/order.js';
-import { putBack, ship, take } from './stock.js';
+import { Action, type BranchContext, Cancel, Compensate, Confirm, SagaStep, TccBranch, Try } from 'assent/participant';
+import type { Line } from '../shared/order.js';
+import { putBack, take } from './stock.js';
+
+type Goods = { lines: Line[] };
 
 @SagaStep('inventory.deduct')
 export class DeductStock {
   @Action()
-  deduct(order: Order, { manager }: BranchContext) {
-    return take(manager, order);
+  deduct({ lines }: Goods, { manager }: BranchContext) {
+    return take(manager, lines);
   }
 
   @Compensate()
-  restore(order: Order, { manager }: BranchContext) {
-    return putBack(manager, order);
+  restore({ lines }: Goods, { manager }: BranchContext) {
+    return putBack(manager, lines);
   }
 }
 
-/** It refuses pianos, so that you can see what happens to a paid order that cannot be shipped. */
-@SagaStep('inventory.ship', { pivot: true })
-export class ShipOrder {
+/** It follows the pivot of a cancellation or a return, so nothing undoes it. */
+@SagaStep('inventory.restock', { compensate: 'none' })
+export class Restock {
   @Action()
-  async handOver(order: Order, { manager }: BranchContext) {
-    if (order.sku === 'piano') throw new BusinessRejection('NOT_SHIPPABLE', 'The carrier has refused the parcel');
-    await ship(manager, order);
+  restock({ lines }: Goods, { manager }: BranchContext) {
+    return putBack(manager, lines);
   }
 }
 
 @TccBranch('inventory.reserve')
 export class ReserveStock {
   @Try()
-  reserve(order: Order, { manager }: BranchContext) {
-    return take(manager, order);
+  reserve({ lines }: Goods, { manager }: BranchContext) {
+    return take(manager, lines);
   }
 
+  /** The try has already taken the goods from the stock. */
   @Confirm()
-  sell(order: Order, { manager }: BranchContext) {
-    return ship(manager, order);
-  }
+  keep() {}
 
   @Cancel()
-  release(order: Order, { manager }: BranchContext) {
-    return putBack(manager, order);
+  release({ lines }: Goods, { manager }: BranchContext) {
+    return putBack(manager, lines);
   }
 }

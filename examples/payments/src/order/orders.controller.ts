@@ -1,45 +1,74 @@
-/** Places and lists orders, and starts the saga that charges a card for one. */
-import { Body, Controller, Get, Header, Param, Post } from '@nestjs/common';
-import { AssentClient } from 'assent/client';
-import { CustomerId } from './customer-id.js';
-import { Card, Cart, Orders } from './orders.js';
-import { SHOP_PAGE } from './shop-page.js';
+/** The routes that pay for an order, cancel it and return a part of it. */
+import { Body, ConflictException, Controller, Param, Post, UseGuards } from '@nestjs/common';
+import { AssentClient, type TransactionResult } from 'assent/client';
+import { CustomerId, StaffOnly } from './access.js';
+import { ChosenCard, OrderId, Return } from './catalogue.js';
+import { Checkout } from './checkout.saga.js';
+import type { Order } from './order.entity.js';
+import { labelsOf, Orders } from './orders.js';
+import { TakeBack } from './take-back.saga.js';
 
-@Controller()
+/** The card's saga gives up after 30 seconds, and its customer should learn that. */
+const CHARGE_WAIT_MS = 35_000;
+
+@Controller('orders/:id')
 export class OrdersController {
   constructor(
     private readonly orders: Orders,
     private readonly assent: AssentClient,
   ) {}
 
-  @Get()
-  @Header('content-type', 'text/html; charset=utf-8')
-  page() {
-    return SHOP_PAGE;
+  @Post('checkout')
+  async checkout(@Param('id', { schema: OrderId }) id: string, @CustomerId() customerId: string) {
+    const order = await this.orders.find({ id, customerId });
+    if (order.status !== 'cart' && order.status !== 'pending') throw new ConflictException(`The order is ${order.status}`);
+    // With this gid, a second click gets the same link.
+    return answerOf(await this.assent.handle(Checkout).run({ id }, { gid: `checkout-${id}`, wait: 'suspended', ...labelsOf(order) }));
   }
 
-  @Post('orders')
-  place(@Body({ schema: Cart }) cart: Cart, @CustomerId() customerId: string) {
-    return this.orders.place(cart, customerId);
+  @Post('charge')
+  async charge(
+    @Param('id', { schema: OrderId }) id: string,
+    @Body({ schema: ChosenCard }) chosen: ChosenCard,
+    @CustomerId() customerId: string,
+  ) {
+    const order = await this.orders.find({ id, customerId });
+    const card = await this.orders.cardOf(customerId, chosen);
+    const options = { gid: `charge-${id}`, timeoutMs: CHARGE_WAIT_MS, ...labelsOf(order) };
+    return answerOf(await this.assent.handle('payment.cardCheckout').run({ id, card }, options));
   }
 
-  @Get('orders')
-  async list(@CustomerId() customerId: string) {
-    const orders = await this.orders.newestOf(customerId);
-    return Promise.all(
-      orders.map(async ({ id, sku, quantity, cents }) => {
-        const saga = await this.assent.get(`checkout-${id}`);
-        return { id, sku, quantity, cents, status: saga?.status ?? 'placed', code: saga?.cause?.code };
-      }),
-    );
+  @Post('cancel')
+  async cancel(@Param('id', { schema: OrderId }) id: string, @CustomerId() customerId: string) {
+    const answer = await this.takeBack(await this.orders.find({ id, customerId }));
+    // This only frees the goods sooner, because a cancelled order cannot be sold.
+    await this.assent.abort(`checkout-${id}`, 'Cancelled by the customer', { kind: 'rejection' }).catch(() => {});
+    return answer;
   }
 
-  /** The gid is that of the payment page's saga, so that an order cannot be paid in both ways. */
-  @Post('orders/:id/charge')
-  async charge(@Param('id') id: string, @Body({ schema: Card }) card: Card, @CustomerId() customerId: string) {
-    const order = await this.orders.findOwn(id, customerId);
-    const charge = await this.orders.chargeFor(order, customerId, card);
-    const { status, cause } = await this.assent.handle('payment.cardCheckout').run(charge, { gid: `checkout-${order.id}` });
-    return { status, code: cause?.code };
+  @Post('ship')
+  @UseGuards(StaffOnly)
+  async ship(@Param('id', { schema: OrderId }) id: string) {
+    await this.orders.ship(id);
+    return { status: 'shipped' };
   }
+
+  @Post('returns')
+  @UseGuards(StaffOnly)
+  async addReturn(@Param('id', { schema: OrderId }) id: string, @Body({ schema: Return }) part: Return) {
+    return this.takeBack(await this.orders.find({ id }), part);
+  }
+
+  /** `isBooked` is false if the order service is too busy to decide in time. The saga then goes on. */
+  private async takeBack(order: Order, part?: Return) {
+    const { status, cause } = await this.assent.handle(TakeBack).run({ id: order.id, part }, { wait: 'decided', ...labelsOf(order) });
+    if (cause) throw new ConflictException(cause.message);
+    return { isBooked: status !== 'active' };
+  }
+}
+
+/** Only the message of a rejection is meant for the customer. */
+function answerOf({ status, progress, cause }: TransactionResult) {
+  if (status === 'active') return { status, progress };
+  return { status, code: cause?.code, message: cause?.kind === 'rejection' ? cause.message : undefined };
 }

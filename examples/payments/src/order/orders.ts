@@ -1,30 +1,12 @@
-/** The shop's prices, customers and orders. An order has no status of its own here, because its saga has one. */
-import { randomUUID } from 'node:crypto';
-import { Injectable, NotFoundException } from '@nestjs/common';
-import { Column, Entity, EntityManager, MoreThan, PrimaryColumn } from 'typeorm';
-import { z } from 'zod';
-import type { Charge, Order } from '../shared/order.js';
+/** Reads and writes orders outside the sagas. */
+import { isDeepStrictEqual } from 'node:util';
+import { ConflictException, Injectable, NotFoundException } from '@nestjs/common';
+import { Column, Entity, EntityManager, PrimaryColumn } from 'typeorm';
+import type { Card, Line } from '../shared/order.js';
+import type { ChosenCard } from './catalogue.js';
+import { Order } from './order.entity.js';
 
-export const PRICES_IN_CENTS = { tea: 500, piano: 90_000, sticker: 30, sample: 0 };
-export const Cart = z.object({ sku: z.enum(['tea', 'piano', 'sticker', 'sample']), quantity: z.int().min(1).max(100) });
-export type Cart = z.infer<typeof Cart>;
-
-/** The browser has this id from Stripe.js, or from the list of the customer's saved cards. */
-export const Card = z.object({ paymentMethod: z.string().regex(/^pm_\w{1,200}$/) });
-export type Card = z.infer<typeof Card>;
-
-/** Keep this below the coordinator's retention. Once that has deleted a saga, its order could be paid a second time. */
-const PAYABLE_FOR_MS = 14 * 86_400_000;
-
-@Entity('shop_order')
-export class OrderRow {
-  @PrimaryColumn('varchar') id!: string;
-  @Column('varchar') customerId!: string;
-  @Column('varchar') sku!: string;
-  @Column('int') quantity!: number;
-  @Column('int') cents!: number;
-  @Column('bigint') placedAtMs!: number;
-}
+const PAGE_SIZE = 10;
 
 /** Only a customer who has saved a card has a row. */
 @Entity()
@@ -33,33 +15,47 @@ export class Customer {
   @Column('varchar') stripeId!: string;
 }
 
-export function priced(id: string, { sku, quantity }: Cart): Order {
-  return { id, sku, quantity, cents: PRICES_IN_CENTS[sku] * quantity };
+/** With these, an operator finds every saga of an order by the id of the order or of its customer. */
+export function labelsOf({ id, customerId }: Pick<Order, 'id' | 'customerId'>) {
+  return { key: id, tags: [`customer:${customerId}`] };
 }
 
 @Injectable()
 export class Orders {
   constructor(private readonly db: EntityManager) {}
 
-  async place(cart: Cart, customerId: string): Promise<Order> {
-    const order = priced(randomUUID(), cart);
-    await this.db.insert(OrderRow, { ...order, customerId, placedAtMs: Date.now() });
+  /** Stores a cart or changes it. A repeat of the last request also succeeds after the checkout has begun. */
+  async fill(id: string, customerId: string, lines: Line[]): Promise<Order> {
+    const cart = { id, customerId, placedAtMs: Date.now(), lines, returns: [] };
+    await this.db.createQueryBuilder().insert().into(Order).values(cart).orIgnore().updateEntity(false).execute();
+    await this.db.update(Order, { id, customerId, status: 'cart' }, { lines });
+    const order = await this.find({ id, customerId });
+    if (order.status !== 'cart' && !isDeepStrictEqual(order.lines, lines)) throw new ConflictException('The checkout has begun');
     return order;
   }
 
-  /** Returns only fields that never change, because a second checkout with another payload gets `gid_conflict`. */
-  async findOwn(id: string, customerId: string): Promise<Order> {
-    const row = await this.db.findOneBy(OrderRow, { id, customerId, placedAtMs: MoreThan(Date.now() - PAYABLE_FOR_MS) });
-    if (row === null) throw new NotFoundException('You have no recent order with this id');
-    return { id: row.id, sku: row.sku, quantity: row.quantity, cents: row.cents };
+  /** It reads in a transaction, because a replica may not have the order or its latest status yet. */
+  async find(where: { id: string; customerId?: string }): Promise<Order> {
+    const order = await this.db.transaction((primary) => primary.findOneBy(Order, where));
+    if (order === null) throw new NotFoundException('There is no such order');
+    return order;
   }
 
-  newestOf(customerId: string): Promise<Order[]> {
-    return this.db.find(OrderRow, { where: { customerId }, order: { placedAtMs: 'DESC' }, take: 10 });
+  async pageOf(customerId: string, page: number): Promise<{ orders: Order[]; hasOlder: boolean }> {
+    const newestFirst = { placedAtMs: 'DESC', id: 'ASC' } as const;
+    const orders = await this.db.find(Order, { where: { customerId }, order: newestFirst, skip: page * PAGE_SIZE, take: PAGE_SIZE + 1 });
+    return { orders: orders.slice(0, PAGE_SIZE), hasOlder: orders.length > PAGE_SIZE };
   }
 
-  async chargeFor(order: Order, customerId: string, { paymentMethod }: Card): Promise<Charge> {
-    const customer = await this.db.findOneBy(Customer, { id: customerId });
-    return { order, paymentMethod, customer: customer?.stripeId };
+  /** The condition keeps a cancellation and a shipment from both succeeding. */
+  async ship(id: string): Promise<void> {
+    await this.db.update(Order, { id, status: 'paid' }, { status: 'shipped' });
+    const { status } = await this.find({ id });
+    if (status !== 'shipped') throw new ConflictException(`The order is ${status === 'cancelled' ? status : 'not paid'}`);
+  }
+
+  async cardOf(customerId: string, { paymentMethod }: ChosenCard): Promise<Card> {
+    const customer = await this.db.transaction((primary) => primary.findOneBy(Customer, { id: customerId }));
+    return { paymentMethod, customer: customer?.stripeId };
   }
 }

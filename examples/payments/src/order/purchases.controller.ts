@@ -1,12 +1,12 @@
 /** `POST /purchases` orders and pays in one request. A declined card gets the status 409. */
 import { Body, Controller, Post } from '@nestjs/common';
 import { z } from 'zod';
-import { CustomerId } from './customer-id.js';
-import { Card, Cart, Orders, priced } from './orders.js';
+import { CustomerId } from './access.js';
+import { Cart, ChosenCard, OrderId, priced } from './catalogue.js';
+import { Orders } from './orders.js';
 import { Purchases } from './purchases.js';
 
-/** The browser makes a random id for each attempt to pay, so a double click sends the same one twice. */
-const Wish = z.object({ id: z.uuid().toLowerCase(), ...Cart.shape, ...Card.shape });
+const Wish = z.object({ id: OrderId, ...Cart.shape, ...ChosenCard.shape });
 
 @Controller('purchases')
 export class PurchasesController {
@@ -17,8 +17,7 @@ export class PurchasesController {
 
   @Post()
   async buy(@Body({ schema: Wish }) wish: z.infer<typeof Wish>, @CustomerId() customerId: string) {
-    const charge = await this.orders.chargeFor(priced(wish.id, wish), customerId, wish);
-    await this.purchases.buy(customerId, charge);
+    await this.purchases.buy({ id: wish.id, customerId, lines: priced(wish) }, await this.orders.cardOf(customerId, wish));
     return { status: 'committed' };
   }
 }

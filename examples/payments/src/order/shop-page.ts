@@ -1,60 +1,45 @@
-/** A plain page on which the customer Ada orders, goes to the payment page, cancels, and sees what has become of her orders. */
-import { PRICES_IN_CENTS } from './orders.js';
+/** A plain page on which Ada fills a cart, pays and cancels. She also plays the staff, who ship orders and take goods back. */
+import { PRICES_IN_CENTS } from './catalogue.js';
+import { SHOP_SCRIPT } from './shop-script.js';
 
-const buttons = Object.entries(PRICES_IN_CENTS).map(
-  ([sku, cents]) => `<button onclick="order('${sku}')">Order ${sku} for €${(cents / 100).toFixed(2)}</button>`,
+const products = Object.entries(PRICES_IN_CENTS).map(
+  ([sku, cents]) => `<label>${sku}, €${(cents / 100).toFixed(2)}
+    <input type="number" name="${sku}" min="0" max="100" value="${{ tea: 2, cup: 1 }[sku] ?? 0}"></label>`,
 );
 
 export const SHOP_PAGE = `<!doctype html>
 <html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
 <title>The shop</title>
 <style>
-  body { font: 16px/1.5 system-ui, sans-serif; max-width: 46rem; margin: 3rem auto; padding: 0 1rem }
-  button { font: inherit; margin: 0.2rem 0.4rem 0.2rem 0 }
-  td { padding-right: 1.5rem }
+  body { font: 16px/1.5 system-ui, sans-serif; max-width: 46rem; margin: 2rem auto; padding: 0 1rem }
+  button, input, select { font: inherit }
+  button { margin: 0.2rem 0.4rem 0.2rem 0 }
+  label { display: inline-block; margin: 0 1.2rem 0.6rem 0 }
+  input { display: block; width: 5rem }
+  article { border-top: 1px solid #ccc; padding: 0.6rem 0 }
+  h3, article p { font-size: 1rem; margin: 0.1rem 0 }
+  code { overflow-wrap: anywhere }
+  [role='alert'] { color: #b00020; min-height: 1.5rem }
 </style>
 <h1>The shop</h1>
-<p>Tea is shipped. The carrier refuses a piano, Stripe refuses the amount of a sticker, and a sample needs no payment.</p>
-<p>${buttons.join('')}</p>
+<p>The piano is sold out, Stripe refuses the amount of a single sticker, and a sample needs no payment.</p>
+<form id="cart">
+  <div>${products.join('')}</div>
+  <label>Pay
+    <select id="method">
+      <option value="">on the payment page</option>
+      <option value="pm_card_visa">with a good card</option>
+      <option value="pm_card_chargeDeclined">with a card that is declined</option>
+    </select>
+  </label>
+  <button id="order">Order</button>
+</form>
 <p id="message" role="alert"></p>
 <h2>Ada's orders</h2>
-<table id="orders"></table>
-<script>
-  const WORDS = { placed: 'placed', active: 'open', committing: 'shipped', committed: 'shipped', aborting: 'ending', aborted: 'not sold' };
-
-  async function send(method, path, body) {
-    const headers = { 'x-customer': 'ada', 'content-type': 'application/json' };
-    const response = await fetch(path, { method, headers, body: JSON.stringify(body) });
-    const answer = await response.json();
-    if (!response.ok) message.textContent = answer.message;
-    return answer;
-  }
-
-  async function order(sku) {
-    const { id } = await send('POST', '/orders', { sku, quantity: 1 });
-    await pay(id);
-  }
-
-  async function pay(id) {
-    const { status, progress } = await send('POST', '/orders/' + id + '/checkout', {});
-    if (progress) location = progress.url;
-    else if (status === 'active') message.textContent = 'The payment page is not ready yet. Press Pay again.';
-  }
-
-  const cancel = (id) => send('POST', '/orders/' + id + '/cancel', {});
-
-  function rowOf({ id, sku, quantity, status, code }) {
-    const button = (action, label) => \`<button onclick="\${action}('\${id}')">\${label}</button>\`;
-    const actions = { placed: button('pay', 'Pay'), active: button('pay', 'Pay') + button('cancel', 'Cancel') };
-    return \`<tr><td>\${quantity} × \${sku}<td>\${WORDS[status]} \${code ?? ''}<td>\${actions[status] ?? ''}\`;
-  }
-
-  let shown;
-  async function refresh() {
-    setTimeout(refresh, 1000);
-    const rows = (await send('GET', '/orders')).map(rowOf).join('');
-    if (rows !== shown) orders.innerHTML = shown = rows;
-  }
-  refresh();
-</script>
+<div id="orders"></div>
+<button id="newer" hidden>Newer orders</button>
+<button id="older" hidden>Older orders</button>
+<script type="module">${SHOP_SCRIPT}</script>
 </html>`;

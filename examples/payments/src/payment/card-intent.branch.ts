@@ -1,11 +1,11 @@
 /** A card's payment, which is captured if its order commits, and released or refunded if it aborts. */
-import { Cancel, Confirm, type ExternalContext, TccBranch, Try } from 'assent/participant';
+import { Inject, Logger } from '@nestjs/common';
+import { BusinessRejection, Cancel, Confirm, type ExternalContext, TccBranch, Try } from 'assent/participant';
+import type { Payment, Payments } from 'assent/payments';
 import Stripe from 'stripe';
 import type { Charge } from '../shared/order.js';
-import { rejectIfInvalid } from './errors.js';
-import { Refund } from './refund.saga.js';
 
-type Opened = ExternalContext<{ id: string }>;
+type Opened = ExternalContext<Payment>;
 const DECLINED = ['requires_payment_method', 'requires_action', 'canceled'];
 const PAID = ['requires_capture', 'succeeded'];
 
@@ -13,41 +13,42 @@ const PAID = ['requires_capture', 'succeeded'];
 export class CardIntent {
   constructor(
     private readonly stripe: Stripe,
-    private readonly refund: Refund,
+    @Inject('payment.stripe') private readonly payments: Payments,
   ) {}
 
   /** It moves no money, so a repeat at worst leaves a payment that is never confirmed. */
   @Try()
-  async open({ order, paymentMethod, customer }: Charge, { idempotencyKey }: ExternalContext) {
-    const { id } = await this.stripe.paymentIntents
+  async open({ orderId, amount, paymentMethod, customer }: Charge, { idempotencyKey }: ExternalContext): Promise<Payment> {
+    const { id, currency } = await this.stripe.paymentIntents
       .create({
-        amount: order.cents,
+        amount,
         currency: 'eur',
         customer, // A saved card needs its owner.
         payment_method: paymentMethod,
         allowed_payment_method_types: ['card'],
         capture_method: 'manual',
-        metadata: { orderId: order.id, idempotencyKey }, // An operator finds the payment by these.
+        description: `Order ${orderId}`,
+        metadata: { idempotencyKey }, // As a header, the key would make Stripe repeat even an error for a day.
       })
       .catch(rejectIfInvalid);
-    return { id };
+    return { provider: 'payment.stripe', id, amount, currency };
   }
 
   /** This is not a handler. It is safe at any time, because Stripe refuses it after `close`. */
-  async pay(id: string) {
+  async hold(id: string) {
     const status = await this.send('confirm', id, [...PAID, ...DECLINED]);
-    return { isPaid: PAID.includes(status) };
+    return { isHeld: PAID.includes(status) };
   }
 
   @Confirm()
-  async capture(_charge: Charge, { forwardResult: { id } }: Opened) {
-    await this.send('capture', id, ['succeeded']);
+  async capture(_charge: Charge, { forwardResult: payment }: Opened) {
+    await this.send('capture', payment.id, ['succeeded']);
   }
 
   @Cancel()
-  async close(_charge: Charge, { forwardResult: { id } }: Opened) {
-    const status = await this.send('cancel', id, ['canceled', 'succeeded']);
-    if (status === 'succeeded') await this.refund.send(id);
+  async close(_charge: Charge, { forwardResult: payment }: Opened) {
+    const status = await this.send('cancel', payment.id, ['canceled', 'succeeded']);
+    if (status === 'succeeded') await this.payments.refundRest(payment);
   }
 
   /** Returns the payment's status. An error does not matter if that status is in `settled`. */
@@ -60,4 +61,11 @@ export class CardIntent {
       return status;
     }
   }
+}
+
+/** The cause can be your own settings, so Stripe's message is for you, and not for the customer. */
+function rejectIfInvalid(error: unknown): never {
+  if (!(error instanceof Stripe.errors.StripeInvalidRequestError)) throw error;
+  Logger.error(error.message, 'NOT_PAYABLE');
+  throw new BusinessRejection('NOT_PAYABLE', 'The order cannot be paid');
 }

@@ -1,4 +1,4 @@
-/** Adds the card's branch to the TCC transaction of the message's sender, and then pays. */
+/** Adds the card's branch to the TCC transaction of the message's sender, and then holds the money. */
 import { Controller } from '@nestjs/common';
 import { MessagePattern } from '@nestjs/microservices';
 import { AssentClient } from 'assent/client';
@@ -9,12 +9,13 @@ import { CardIntent } from './card-intent.branch.js';
 export class CardController {
   constructor(
     private readonly assent: AssentClient,
-    private readonly card: CardIntent,
+    private readonly intent: CardIntent,
   ) {}
 
   @MessagePattern('pay')
   async pay(charge: Charge) {
-    const { id } = await this.assent.try(CardIntent, charge);
-    return this.card.pay(id);
+    const payment = await this.assent.try(CardIntent, charge);
+    const { isHeld } = await this.intent.hold(payment.id);
+    return { isHeld, payment };
   }
 }

@@ -1,20 +1,23 @@
-/** The payment service is the only one that talks to Stripe. */
+/** The payment service is the only one that talks to Stripe. Only the card's branch needs its database. */
 import { Module } from '@nestjs/common';
+import { paymentProviders } from 'assent/payments/nest';
 import Stripe from 'stripe';
+import { StripeCheckout } from '../adapters/stripe-checkout.js';
+import { stripeClient } from '../adapters/stripe-client.js';
 import { modulesOf } from '../shared/modules.js';
 import { CardController } from './card.controller.js';
 import { CardCheckout } from './card-checkout.saga.js';
 import { CardIntent } from './card-intent.branch.js';
-import { CheckPayment, OpenPayment } from './link.steps.js';
-import { Links, PaymentLink } from './links.js';
-import { Refund } from './refund.saga.js';
-import { stripeClient } from './stripe-client.js';
-import { Support, Ticket } from './support.js';
 import { Webhook } from './webhook.controller.js';
 
 @Module({
-  imports: modulesOf('payment', [PaymentLink, Ticket]),
+  imports: modulesOf('payment', []),
   controllers: [Webhook, CardController],
-  providers: [{ provide: Stripe, useFactory: stripeClient }, Links, Refund, Support, OpenPayment, CheckPayment, CardIntent, CardCheckout],
+  providers: [
+    { provide: Stripe, useFactory: stripeClient },
+    ...paymentProviders('payment.stripe', StripeCheckout),
+    CardIntent,
+    CardCheckout,
+  ],
 })
 export class PaymentModule {}

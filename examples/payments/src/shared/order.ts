@@ -1,14 +1,13 @@
 /** The payloads that the services exchange. */
-export interface Order {
-  readonly id: string;
-  readonly sku: string;
-  readonly quantity: number;
-  readonly cents: number;
-}
+
+/** `cents` is the price of one unit. */
+export type Line = { sku: string; quantity: number; cents: number };
 
 /** `paymentMethod` and `customer` are Stripe's ids. The coordinator stores every payload, so never add a card's number or code. */
-export interface Charge {
-  readonly order: Order;
-  readonly paymentMethod: string;
-  readonly customer?: string;
+export type Card = { paymentMethod: string; customer?: string };
+
+export type Charge = Card & { orderId: string; amount: number };
+
+export function totalOf(lines: Line[]): number {
+  return lines.reduce((sum, { quantity, cents }) => sum + quantity * cents, 0);
 }

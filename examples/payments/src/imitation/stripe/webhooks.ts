@@ -1,4 +1,4 @@
-/** Records the three events to which the shop subscribes, and sends them to its endpoint. */
+/** Records the events of sessions and PaymentIntents, and sends them to the shop's endpoint. */
 import { createHmac } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { newId } from './api-error.js';
@@ -9,20 +9,20 @@ const RESENT_FOR_MS = 3 * 86_400_000;
 const FIRST_RESEND_MS = 500;
 const LAST_RESEND_MS = 8_000;
 const TIMEOUT_MS = 20_000;
-/** `events.list` goes back 30 days. */
-const LISTED_FOR_MS = 30 * 86_400_000;
 
 export interface StripeEvent {
   readonly id: string;
   readonly object: 'event';
   readonly type: string;
   readonly created: number;
-  readonly data: { readonly object: { readonly id: string; readonly client_reference_id?: string | null } };
+  readonly data: { readonly object: { readonly id: string; readonly object: string } };
 }
 
 export class Webhooks {
   readonly events: StripeEvent[] = [];
   readonly secret = newId('whsec');
+  /** The beginning of the types of events to which the endpoint subscribes. */
+  subscription = 'checkout.session.';
   /** The deliveries go to these URLs in turn, as they would behind a load balancer. */
   endpoints: string[] = [];
   /**
@@ -39,6 +39,7 @@ export class Webhooks {
 
   /** `Event.data` holds the object as it was when the event occurred. */
   emit(type: string, object: StripeEvent['data']['object']): void {
+    if (!type.startsWith(this.subscription)) return;
     const created = Math.floor(this.nowMs() / 1000);
     const event: StripeEvent = { id: newId('evt'), object: 'event', type, created, data: { object: structuredClone(object) } };
     this.events.push(event);
@@ -59,16 +60,6 @@ export class Webhooks {
     } catch {
       return 0;
     }
-  }
-
-  /** `events.list`, for one `type` or several `types`, with the newest event first, in pages of ten by default. */
-  list(query: URLSearchParams): object {
-    const since = Math.max(Number(query.get('created[gte]')), (this.nowMs() - LISTED_FOR_MS) / 1000);
-    const types = [...query].filter(([name]) => /^type(s\[\d*\])?$/.test(name)).map(([, type]) => type);
-    const matching = this.events.filter(({ type, created }) => types.includes(type) && created >= since).reverse();
-    const rest = matching.slice(matching.findIndex(({ id }) => id === query.get('starting_after')) + 1);
-    const limit = Number(query.get('limit') ?? 10);
-    return { object: 'list', data: rest.slice(0, limit), has_more: rest.length > limit };
   }
 
   stop(): void {

@@ -1,8 +1,9 @@
 /** The routes of Stripe's API that the shop uses, and their idempotency keys (https://docs.stripe.com/api/idempotent_requests). */
 import { ApiError } from './api-error.js';
+import { listIn } from './form.js';
 import type { Payments } from './payments.js';
+import type { Refunds } from './refunds.js';
 import type { Sessions } from './sessions.js';
-import type { Webhooks } from './webhooks.js';
 
 /** Stripe may forget a key after 24 hours, and then executes its request again. */
 const KEY_LIFETIME_MS = 86_400_000;
@@ -36,21 +37,21 @@ export class Api {
     private readonly nowMs: () => number,
     payments: Payments,
     sessions: Sessions,
-    webhooks: Webhooks,
+    refunds: Refunds,
   ) {
     this.routes = {
       'POST /v1/checkout/sessions': ({ form, origin }) => sessions.create(form, origin),
-      'GET /v1/checkout/sessions/:id': ({ id }) => sessions.retrieve(id),
+      'GET /v1/checkout/sessions/:id': ({ id, form }) => sessions.expanded(id, listIn(form, 'expand')),
       'POST /v1/checkout/sessions/:id/expire': ({ id }) => sessions.expire(id),
       'POST /v1/payment_intents': ({ form }) => payments.create(form),
       'GET /v1/payment_intents/:id': ({ id }) => payments.retrieve(id),
-      'POST /v1/payment_intents/:id/confirm': ({ id }) => payments.confirm(id),
+      'POST /v1/payment_intents/:id/confirm': ({ id, form }) => payments.confirm(id, form.get('payment_method')),
       'POST /v1/payment_intents/:id/capture': ({ id }) => payments.capture(id),
       'POST /v1/payment_intents/:id/cancel': ({ id }) => payments.cancel(id),
-      'POST /v1/refunds': ({ form }) => payments.refund(form.get('payment_intent') ?? ''),
+      'POST /v1/refunds': ({ form }) => refunds.create(form),
+      'GET /v1/refunds': ({ form }) => refunds.list(form),
       'POST /v1/customers': () => payments.createCustomer(),
       'POST /v1/payment_methods/:id/attach': ({ id, form }) => payments.attach(id, form.get('customer') ?? ''),
-      'GET /v1/events': ({ form }) => webhooks.list(form),
     };
   }
 
@@ -70,6 +71,11 @@ export class Api {
     const isInvalid = outcome instanceof ApiError && outcome.concernsParameter;
     if (idempotencyKey !== undefined && !isInvalid) this.keys.set(idempotencyKey, { request: text, answer, atMs: this.nowMs() });
     return answer;
+  }
+
+  /** Keeps a test from waiting a day for that. */
+  forgetKeys(): void {
+    this.keys.clear();
   }
 
   private execute(request: ApiRequest): object {

@@ -1,4 +1,5 @@
 /** The payment page, on which a person pays or has the card declined. */
+import { toDecimal } from 'assent/payments';
 import type { Session } from './sessions.js';
 
 const escaped = (text: string) => text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
@@ -11,9 +12,11 @@ const FORM = `<form method="post">
 /** `checkout.sessions.expire`: a customer who loads an expired session sees a message that says so. */
 const BY_STATUS = { open: FORM, complete: '<p>This order has been paid.</p>', expired: '<p>This link has expired.</p>' };
 
-export function pageOf({ description, amount_total, status, success_url }: Session, notice = ''): string {
+export function pageOf({ description, amount_total, currency, status, success_url }: Session, notice = ''): string {
   return `<!doctype html>
 <html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
 <title>Pay for your order</title>
 <style>
   body { font: 16px/1.5 system-ui, sans-serif; max-width: 26rem; margin: 3rem auto; padding: 0 1rem }
@@ -21,7 +24,7 @@ export function pageOf({ description, amount_total, status, success_url }: Sessi
   [role='alert'] { color: #b00020 }
 </style>
 <p>This is an imitation of a payment page. No money moves.</p>
-<h1>€${(amount_total / 100).toFixed(2)}</h1>
+<h1>${toDecimal(amount_total, currency)} ${currency.toUpperCase()}</h1>
 <p>${escaped(description)}</p>
 <p role="alert">${notice}</p>
 ${BY_STATUS[status]}

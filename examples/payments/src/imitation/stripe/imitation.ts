@@ -4,8 +4,10 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { Api, type ApiRequest, type ServerError } from './api.js';
+import { ApiError } from './api-error.js';
 import { pageOf } from './page.js';
 import { Payments, type TestCard } from './payments.js';
+import { Refunds } from './refunds.js';
 import { type Attempt, Sessions } from './sessions.js';
 import { Webhooks } from './webhooks.js';
 
@@ -14,24 +16,33 @@ import { Webhooks } from './webhooks.js';
  *
  * | mishap | takes effect | the client gets |
  * |---|---|---|
- * | `down` | no | 503 |
+ * | `down`, `rate_limited`, `key_revoked` | no | 503, 429, 401 |
  * | `error`, `error_after_effect` | no, yes | 500, which is stored under the idempotency key |
  * | `hang`, `hang_after_effect` | no, yes | no response |
- * | `response_lost` | yes | a gateway's 504 |
+ * | `response_lost`, `late` | yes, after 20 minutes | a gateway's 504 |
  */
-export type Mishap = 'down' | ServerError | 'hang' | 'hang_after_effect' | 'response_lost';
+export type Mishap = keyof typeof REFUSALS | ServerError | 'hang' | 'hang_after_effect' | 'response_lost' | 'late';
 
-/** One payment. `reference` is its link's `client_reference_id`, or else its `metadata.orderId`. */
+/** One payment in the imitation's books. */
 export interface Entry {
   readonly id: string;
-  readonly reference: string;
-  readonly cents: number;
-  readonly money: 'none' | 'held' | 'released' | 'taken' | 'refunded';
-  /** The number of its refunds that have succeeded. */
-  readonly refunds: number;
+  readonly description: string;
+  readonly amount: number;
+  readonly money: 'none' | 'held' | 'released' | 'taken';
+  /** The amounts of its refunds that have not failed. */
+  readonly refunds: readonly number[];
+  /** What the shop has taken and not refunded. */
+  readonly kept: number;
 }
 
+const REFUSALS = {
+  down: new ApiError(503, 'The service is unavailable.', { type: 'api_error' }),
+  rate_limited: new ApiError(429, 'Too many requests.', { type: 'invalid_request_error', code: 'rate_limit' }),
+  key_revoked: new ApiError(401, 'Invalid API Key provided.', { type: 'invalid_request_error' }),
+};
+const LATE_BY_MS = 20 * 60_000;
 const ID = /(?<=\/)(?:cs|pi|pm)_\w+/;
+const JSON_TYPE = { 'content-type': 'application/json' };
 const HTML = { 'content-type': 'text/html; charset=utf-8' };
 
 export class StripeImitation {
@@ -42,7 +53,9 @@ export class StripeImitation {
   readonly webhooks = new Webhooks(() => this.nowMs());
   readonly payments = new Payments(() => this.nowMs(), this.webhooks);
   readonly sessions = new Sessions(() => this.nowMs(), this.payments, this.webhooks);
-  private readonly api = new Api(() => this.nowMs(), this.payments, this.sessions, this.webhooks);
+  readonly refunds = new Refunds(() => this.nowMs(), this.payments);
+  readonly api = new Api(() => this.nowMs(), this.payments, this.sessions, this.refunds);
+  private readonly late: { readonly atMs: number; readonly request: ApiRequest }[] = [];
   private readonly server = createServer((request, response) => void this.serve(request, response).catch(() => response.destroy()));
   private origin = '';
 
@@ -60,9 +73,9 @@ export class StripeImitation {
     await closed;
   }
 
-  /** Does what a customer does on the page at `url`. */
-  pay(url: string, attempt: Attempt = {}): 'complete' | 'declined' | 'closed' {
-    return this.sessions.pay(ID.exec(url)?.[0] ?? '', attempt);
+  /** Does what a customer does on the page with this URL or session id. */
+  pay(page: string, attempt: Attempt = {}): 'complete' | 'declined' | 'closed' {
+    return this.sessions.pay(/cs_\w+/.exec(page)?.[0] ?? '', attempt);
   }
 
   /** Creates a customer who has saved this card. */
@@ -72,14 +85,29 @@ export class StripeImitation {
   }
 
   books(): Entry[] {
-    const references = new Map([...this.sessions.all.values()].map((link) => [link.payment_intent, link.client_reference_id]));
+    this.catchUp();
     return [...this.payments.intents.keys()].map((id) => {
-      const { amount, status, metadata, wasAuthorized } = this.payments.retrieve(id);
-      const refunds = this.payments.refundsOf(id).length;
-      const byStatus: Record<string, Entry['money']> = { requires_capture: 'held', succeeded: refunds > 0 ? 'refunded' : 'taken' };
+      const { amount, status, description, wasAuthorized } = this.payments.retrieve(id);
+      const refunds = this.refunds.paidOf(id);
+      const byStatus: Record<string, Entry['money']> = { requires_capture: 'held', succeeded: 'taken' };
       const money = byStatus[status] ?? (wasAuthorized ? 'released' : 'none');
-      return { id, reference: references.get(id) ?? metadata.orderId ?? '', cents: amount, money, refunds };
+      const kept = money === 'taken' ? refunds.reduce((rest, refunded) => rest - refunded, amount) : 0;
+      return { id, description: description ?? '', amount, money, refunds, kept };
     });
+  }
+
+  /** Forgets all objects and mishaps. */
+  reset(): void {
+    this.mishapOf = () => undefined;
+    this.payments.intents.clear();
+    this.sessions.all.clear();
+    this.api.forgetKeys();
+    this.refunds.all.length = this.refunds.listLagMs = this.webhooks.events.length = this.late.length = 0;
+  }
+
+  /** Carries out the late requests whose time has come. */
+  private catchUp(): void {
+    while (this.late[0] !== undefined && this.late[0].atMs <= this.nowMs()) this.api.answer(this.late.shift()!.request);
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -96,13 +124,20 @@ export class StripeImitation {
 
   private async serveApi(request: ApiRequest, response: ServerResponse): Promise<void> {
     const mishap = await this.mishapOf(request);
-    if (mishap === 'hang') return;
-    if (mishap === 'down') return void response.writeHead(503).end('The service is unavailable.');
-    const { status, json } = this.api.answer(request, mishap === 'error' || mishap === 'error_after_effect' ? mishap : undefined);
-    if (mishap === 'hang_after_effect') return;
+    const send = (status: number, json: string) => void response.writeHead(status, JSON_TYPE).end(json);
     // The client would repeat a request whose connection is reset, whatever its settings, and the shop would not see the failure.
-    if (mishap === 'response_lost') response.writeHead(504).end('A gateway has timed out.');
-    else response.writeHead(status, { 'content-type': 'application/json' }).end(json);
+    const timeOut = () => void response.writeHead(504).end('A gateway has timed out.');
+    this.catchUp();
+    if (mishap === 'hang') return;
+    if (mishap === 'down' || mishap === 'rate_limited' || mishap === 'key_revoked')
+      return send(REFUSALS[mishap].status, JSON.stringify(REFUSALS[mishap].body));
+    if (mishap === 'late') {
+      this.late.push({ atMs: this.nowMs() + LATE_BY_MS, request });
+      return timeOut();
+    }
+    const { status, json } = this.api.answer(request, mishap === 'error' || mishap === 'error_after_effect' ? mishap : undefined);
+    if (mishap === 'response_lost') timeOut();
+    else if (mishap !== 'hang_after_effect') send(status, json);
   }
 
   private submit(id: string, form: URLSearchParams, response: ServerResponse): void {

@@ -29,6 +29,6 @@ export function found<T>(objects: ReadonlyMap<string, T>, id: string): T {
   return object;
 }
 
-export function newId(prefix: string): string {
-  return `${prefix}_${randomBytes(12).toString('hex')}`;
+export function newId(prefix: string, digits = 24): string {
+  return `${prefix}_${randomBytes(digits / 2).toString('hex')}`;
 }

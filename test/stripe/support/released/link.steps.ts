@@ -2,11 +2,11 @@
 import { Logger } from '@nestjs/common';
 import { Action, Compensate, type ExternalContext, SagaStep } from 'assent/participant';
 import Stripe from 'stripe';
-import type { Order } from '../shared/order.js';
-import { setting } from '../shared/settings.js';
+import { setting } from '../../../../examples/payments/src/shared/settings.js';
 import { rejectIfInvalid } from './errors.js';
 import { Links } from './links.js';
 
+type Order = { sku: string; quantity: number; cents: number };
 type Link = { id: string; url: string | null };
 
 @SagaStep('payment.open', { external: true, idempotent: true })

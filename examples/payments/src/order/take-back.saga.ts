@@ -1,0 +1,56 @@
+/** Cancels an order, or takes a part of it back. */
+import { Injectable } from '@nestjs/common';
+import { Action, type BranchContext, BusinessRejection, Outbox, Saga, type SagaContext, SagaStep } from 'assent/participant';
+import { refund } from 'assent/payments';
+import type { EntityManager } from 'typeorm';
+import { totalOf } from '../shared/order.js';
+import type { Return } from './catalogue.js';
+import { keptLines, lockOrder, Order } from './order.entity.js';
+
+/** Without `part`, it cancels the order. */
+export type TakeBackRequest = { id: string; part?: Return };
+
+/** Books the request in the order's row, and returns the goods that come back. A repeated request returns none. */
+@SagaStep('order.book', { pivot: true })
+export class Book {
+  constructor(private readonly outbox: Outbox) {}
+
+  @Action()
+  async book({ id, part }: TakeBackRequest, { manager }: BranchContext) {
+    const order = await lockOrder(manager, id);
+    const lines = part ? await this.addReturn(manager, order, part) : await this.cancel(manager, order);
+    return { lines, payment: order.payment };
+  }
+
+  private async cancel(manager: EntityManager, order: Order) {
+    const { id, status } = order;
+    if (status === 'cancelled') return [];
+    if (status === 'shipped') throw new BusinessRejection('SHIPPED', 'The order has been shipped');
+    await manager.update(Order, { id }, { status: 'cancelled' });
+    await this.outbox.publish(manager, 'order.cancelled', { id }, { key: id });
+    return status === 'paid' ? keptLines(order) : []; // A checkout that is still running undoes its own steps.
+  }
+
+  private async addReturn(manager: EntityManager, order: Order, part: Return) {
+    const { id, status, returns } = order;
+    const earlier = returns.find((one) => one.id === part.id);
+    if (earlier?.sku === part.sku && earlier.quantity === part.quantity) return [];
+    if (earlier) throw new BusinessRejection('RETURN_EXISTS', 'Another return has this id');
+    const line = keptLines(order).find(({ sku, quantity }) => sku === part.sku && quantity >= part.quantity);
+    if (!line || (status !== 'paid' && status !== 'shipped')) throw new BusinessRejection('NOT_RETURNABLE', 'The order has no such goods');
+    const returned = { ...line, ...part };
+    await manager.update(Order, { id }, { returns: [...returns, returned] });
+    return [returned];
+  }
+}
+
+@Injectable()
+export class TakeBack {
+  @Saga('order.takeBack')
+  async run(request: TakeBackRequest, saga: SagaContext) {
+    const { lines, payment } = await saga.step(Book, request, { pivot: true });
+    if (lines.length === 0 || payment === null) return;
+    await saga.step('inventory.restock', { lines });
+    await refund(saga, payment, totalOf(lines), { afterPivot: true });
+  }
+}
