@@ -6,6 +6,8 @@ export interface Answer {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
+type Method = 'GET' | 'POST' | 'PUT';
+
 const decidedWithinMs = 600_000;
 const betweenRepeatsMs = 200;
 const answerWithinMs = 10_000;
@@ -31,10 +33,17 @@ export class RepeatingClient {
   }
 
   /** Returns the answer that decides the request: 200, 201 or 409. Throws after ten minutes, after `close`, or for any other answer. */
-  async post(url: string, key: string, body: object = {}): Promise<Answer> {
+  post(url: string, key: string, body: object = {}): Promise<Answer> {
+    return this.send('POST', url, key, body);
+  }
+
+  /** Like `post`, with any method. */
+  async send(method: Method, url: string, key: string, body?: object): Promise<Answer> {
     const deadline = performance.now() + decidedWithinMs;
     for (;;) {
-      const answer = await this.ask(url, key, body).catch((error: unknown): Answer => ({ status: 503, body: { detail: String(error) } }));
+      const answer = await this.ask(method, url, key, body).catch(
+        (error: unknown): Answer => ({ status: 503, body: { detail: String(error) } }),
+      );
       const { status } = answer;
       if (status === 200 || status === 201) return answer;
       if (status === 409 && !temporary.has(answer.body.code)) {
@@ -54,9 +63,9 @@ export class RepeatingClient {
     return this.agent.destroy();
   }
 
-  private async ask(url: string, key: string, body: object): Promise<Answer> {
+  private async ask(method: Method, url: string, key: string, body: object | undefined): Promise<Answer> {
     const headers = { ...this.headers, 'content-type': 'application/json', 'idempotency-key': key };
-    const answer = await request(url, { method: 'POST', headers, body: JSON.stringify(body), dispatcher: this.agent });
+    const answer = await request(url, { method, headers, body: JSON.stringify(body), dispatcher: this.agent });
     return { status: answer.statusCode, body: (await answer.body.json()) as Answer['body'] };
   }
 }

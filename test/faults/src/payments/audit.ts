@@ -1,14 +1,20 @@
-/** Compares the goods of each order with its money, as the shop's tables and the provider's books show them. */
+/** Compares the goods that each customer has kept with the money that the shop has kept, as its tables and the provider's books show them. */
+
+/** The units of each product. */
+export type Goods = Readonly<Record<string, number>>;
 
 export interface Payment {
   /** `open` can still be paid, `held` is authorized but not captured, and `closed` has taken no money and never will. */
   readonly state: 'open' | 'held' | 'captured' | 'closed';
-  /** The refunds that have not failed. */
+  /** The cents that the shop has taken and not refunded. */
+  readonly kept: number;
+  /** The number of its refunds that have not failed. */
   readonly refunds: number;
 }
 
 export interface Transaction {
   readonly gid: string;
+  readonly name: string;
   readonly status: string;
   readonly needsOperator: boolean;
 }
@@ -16,61 +22,80 @@ export interface Transaction {
 /** Everything that is known of an order once the faults have ended. */
 export interface OrderBook {
   readonly id: string;
-  /** The status of its transaction, or `null` if it has none. */
+  /** The status of its checkout, or `null` if it has none. */
   readonly status: string | null;
-  /** How often its goods were handed over. */
-  readonly shipments: number;
+  /** The status in its row, or `null` if it has none. */
+  readonly row: string | null;
+  /** The cart without the returns that the shop has confirmed. It comes from the customer, and not from the row. */
+  readonly goods: Goods;
   /** Without the links that a repeated opening has left behind, which no customer has seen or paid. */
   readonly payments: readonly Payment[];
   /** Set if its card is declined, or its customer was told that it is cancelled. */
-  readonly mustNotShip: boolean;
+  readonly mustNotBeSold: boolean;
 }
 
 export interface Books {
   readonly orders: readonly OrderBook[];
-  /** All of them, including the sagas that refund. */
+  /** All of them, including the sagas of the payments module. */
   readonly transactions: readonly Transaction[];
-  /** How many units have left the stock. Each order is for one. */
-  readonly unitsTaken: number;
+  /** What has left the stock. */
+  readonly taken: Goods;
 }
 
 /** A payment page refunds the payment of an aborted order, whereas the card of such an order must never be charged. */
 export type Program = 'page' | 'card';
 
-export const isFinal = ({ status }: Transaction) => status === 'committed' || status === 'aborted';
+export const PRICES: Goods = { tea: 500, cup: 1_200 };
 
-export function endOf({ shipments, payments }: OrderBook): 'sold' | 'refunded' | 'released' {
-  if (shipments > 0) return 'sold';
-  return payments.some(({ refunds }) => refunds > 0) ? 'refunded' : 'released';
+const isFollower = ({ name }: Transaction) => name.endsWith('-follow');
+const isSold = ({ row }: OrderBook) => row === 'paid' || row === 'shipped';
+const sumOf = (numbers: readonly number[]) => numbers.reduce((sum, number) => sum + number, 0);
+const keptUnits = (order: OrderBook, sku: string) => (isSold(order) ? (order.goods[sku] ?? 0) : 0);
+
+/** The follower of a refund sleeps for a month. */
+export function isAtRest(transaction: Transaction): boolean {
+  return ['committed', 'aborted', ...(isFollower(transaction) ? ['committing'] : [])].includes(transaction.status);
 }
 
-export function violationsOf({ orders, transactions, unitsTaken }: Books, program: Program): string[] {
-  const shipped = orders.reduce((sum, { shipments }) => sum + shipments, 0);
+export function endOf(order: OrderBook): 'sold' | 'partly returned' | 'cancelled after the sale' | 'refunded' | 'released' {
+  const isRefunded = order.payments.some(({ refunds }) => refunds > 0);
+  if (isSold(order)) return isRefunded ? 'partly returned' : 'sold';
+  if (order.status === 'committed') return 'cancelled after the sale';
+  return isRefunded ? 'refunded' : 'released';
+}
+
+export function violationsOf({ orders, transactions, taken }: Books, program: Program): string[] {
+  const refunds = sumOf(orders.flatMap(({ payments }) => payments.map((payment) => payment.refunds)));
+  const followers = transactions.filter(isFollower).length;
   return [
     ...transactions.flatMap(faultsOfTransaction),
-    ...(unitsTaken === shipped ? [] : [`${unitsTaken} units have left the stock, but ${shipped} were shipped`]),
-    ...orders.flatMap((order) => faultsOfOrder(order, program).map((fault) => `${order.id} is ${order.status}, but ${fault}`)),
+    ...(followers === refunds ? [] : [`${refunds} refunds have ${followers} followers`]),
+    ...Object.keys(PRICES).flatMap((sku) => {
+      const kept = sumOf(orders.map((order) => keptUnits(order, sku)));
+      return kept === taken[sku] ? [] : `${taken[sku]} units of ${sku} have left the stock, but the customers have kept ${kept}`;
+    }),
+    ...orders.flatMap((order) => faultsOfOrder(order, program).map((fault) => `${order.id} is ${order.row}, but ${fault}`)),
   ];
 }
 
 function faultsOfTransaction(transaction: Transaction): string[] {
   const { gid, status, needsOperator } = transaction;
   if (needsOperator) return [`${gid} is ${status}, and needs an operator`];
-  return isFinal(transaction) ? [] : [`${gid} is still ${status}`];
+  return isAtRest(transaction) ? [] : [`${gid} is still ${status}`];
 }
 
-function faultsOfOrder({ status, shipments, payments, mustNotShip }: OrderBook, program: Program): string[] {
-  const captured = payments.filter(({ state }) => state === 'captured');
-  const kept = captured.filter(({ refunds }) => refunds === 0).length;
-  const hasGoods = shipments > 0;
+function faultsOfOrder(order: OrderBook, program: Program): string[] {
+  const { status, row, payments, mustNotBeSold } = order;
+  const price = sumOf(Object.entries(PRICES).map(([sku, cents]) => cents * keptUnits(order, sku)));
+  const kept = sumOf(payments.map((payment) => payment.kept));
   const faults = [
-    status === null && 'it has no transaction',
-    shipments !== (status === 'committed' ? 1 : 0) && `it has ${shipments} shipments`,
-    hasGoods && mustNotShip && 'it was declined or cancelled',
-    hasGoods && kept === 0 && 'it has its goods without a payment',
-    kept > shipments && 'a payment has neither its goods nor a refund',
-    payments.some(({ refunds }) => refunds > 1) && 'a payment was refunded more than once',
-    program === 'card' && captured.length > kept && 'its card was charged and refunded',
+    status === null && 'it has no checkout',
+    row === 'pending' && 'nothing will decide it',
+    isSold(order) && status !== 'committed' && `its checkout is ${status}`,
+    isSold(order) && mustNotBeSold && 'it was declined or cancelled',
+    !isSold(order) && status === 'committed' && !mustNotBeSold && 'its checkout has committed',
+    kept !== price && `the shop has kept ${kept} cents for goods that cost ${price}`,
+    program === 'card' && payments.some(({ refunds }) => refunds > 0) && 'its card was charged and refunded',
     payments.some(({ state }) => state === 'held') && 'its card still has a hold',
     payments.some(({ state }) => state === 'open') && 'it can still be paid',
   ];

@@ -1,12 +1,12 @@
-/** Reads what the coordinator, the inventory and the provider know of each order, and turns the audit into a scenario's result. */
-import type { Entry } from '../../../../examples/payments/src/imitation/imitation.js';
+/** Reads what the coordinator, the services and the provider know of each order, and turns the audit into a scenario's result. */
+import type { Entry } from '../../../../examples/payments/src/imitation/stripe/imitation.js';
 import { comesTrue } from '../../../support/until.js';
 import type { Audit } from '../audit/index.js';
-import { type Books, isFinal, type OrderBook, type Payment, type Program, type Transaction, violationsOf } from './audit.js';
+import { type Books, isAtRest, type OrderBook, type Payment, type Program, type Transaction, violationsOf } from './audit.js';
 import { type PaymentsShop, UNITS } from './stack.js';
 
 /** What a customer knows of an order. */
-export interface Receipt extends Pick<OrderBook, 'id' | 'mustNotShip'> {
+export interface Receipt extends Pick<OrderBook, 'id' | 'goods' | 'mustNotBeSold'> {
   readonly gid: string;
   /** The id of the link that the customer was given. */
   readonly link?: string | undefined;
@@ -15,15 +15,15 @@ export interface Receipt extends Pick<OrderBook, 'id' | 'mustNotShip'> {
 /** The policy `patient` waits up to six minutes between two attempts. */
 const SETTLES_WITHIN_MS = 420_000;
 const MAX_VIOLATIONS = 10;
-const STATES = { none: 'closed', released: 'closed', held: 'held', taken: 'captured', refunded: 'captured' } as const;
+const STATES = { none: 'closed', released: 'closed', held: 'held', taken: 'captured' } as const;
 
 async function transactionsOf(shop: PaymentsShop): Promise<Transaction[]> {
-  const rows = await shop.query('coordinator', 'SELECT gid, status, mixed FROM global_transaction');
+  const rows = await shop.query('coordinator', 'SELECT gid, name, status, mixed FROM global_transaction');
   const waiting = await shop.query('coordinator', `SELECT gid FROM attention WHERE kind = 'parked'`);
   const parked = new Set(waiting.map(({ gid }) => String(gid)));
   return rows.map((row) => {
     const gid = String(row.gid);
-    return { gid, status: String(row.status), needsOperator: Number(row.mixed) === 1 || parked.has(gid) };
+    return { gid, name: String(row.name), status: String(row.status), needsOperator: Number(row.mixed) === 1 || parked.has(gid) };
   });
 }
 
@@ -31,29 +31,30 @@ async function transactionsOf(shop: PaymentsShop): Promise<Transaction[]> {
 async function hasSettled(shop: PaymentsShop): Promise<boolean> {
   if (shop.stripe.webhooks.undelivered > 0) return false;
   const transactions = await transactionsOf(shop);
-  return transactions.every((one) => isFinal(one) || one.needsOperator);
+  return transactions.every((one) => isAtRest(one) || one.needsOperator);
 }
 
-function paymentsOf({ stripe }: PaymentsShop, entries: readonly Entry[], { id, gid, link }: Receipt): Payment[] {
-  const own = entries.filter(({ reference }) => reference === id || reference === gid);
-  const payments: Payment[] = own.map(({ money, refunds }) => ({ state: STATES[money], refunds }));
+function paymentsOf({ stripe }: PaymentsShop, entries: readonly Entry[], { id, link }: Receipt): Payment[] {
+  const own = entries.filter(({ description }) => description.endsWith(id));
+  const payments: Payment[] = own.map(({ money, kept, refunds }) => ({ state: STATES[money], kept, refunds: refunds.length }));
   const isPayable = link !== undefined && stripe.sessions.retrieve(link).status === 'open';
-  return isPayable ? [...payments, { state: 'open', refunds: 0 }] : payments;
+  return isPayable ? [...payments, { state: 'open', kept: 0, refunds: 0 }] : payments;
 }
 
 async function booksOf(shop: PaymentsShop, receipts: readonly Receipt[]): Promise<Books> {
   const transactions = await transactionsOf(shop);
-  const shipments = await shop.query('inventory', 'SELECT orderId FROM shipment');
-  const [stock] = await shop.query('inventory', `SELECT SUM(${UNITS} - available) AS taken FROM stock`);
+  const rows = new Map((await shop.query('order', 'SELECT id, status FROM orders')).map(({ id, status }) => [id, String(status)]));
+  const stock = await shop.query('inventory', 'SELECT sku, available FROM stock');
   const entries = shop.stripe.books();
   const orders = receipts.map((receipt) => ({
     id: receipt.id,
-    mustNotShip: receipt.mustNotShip,
+    goods: receipt.goods,
+    mustNotBeSold: receipt.mustNotBeSold,
     status: transactions.find(({ gid }) => gid === receipt.gid)?.status ?? null,
-    shipments: shipments.filter(({ orderId }) => orderId === receipt.id).length,
+    row: rows.get(receipt.id) ?? null,
     payments: paymentsOf(shop, entries, receipt),
   }));
-  return { orders, transactions, unitsTaken: Number(stock?.taken) };
+  return { orders, transactions, taken: Object.fromEntries(stock.map(({ sku, available }) => [String(sku), UNITS - Number(available)])) };
 }
 
 /** Waits until the shop has settled, and audits it. `orders` has the book of each receipt, in the same order. */

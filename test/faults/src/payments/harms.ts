@@ -1,22 +1,22 @@
 /**
- * The faults of the processes and of the provider. Each strikes inside a handler of the payment service, when Stripe has carried out its
- * request and the handler does not know that yet.
+ * The faults of the processes and of the provider. Each strikes inside a saga of the payments module, when Stripe has carried out its
+ * request and the saga does not know that yet.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { comesTrue } from '../../../support/until.js';
 import type { ServiceProcess } from '../stack/index.js';
-import type { PageCustomers } from './page-customers.js';
+import { EXPIRE, type PageCustomers } from './page-customers.js';
 import { type PaymentsShop, WAIT_MS } from './stack.js';
 import type { Hooks, StripeRequest } from './stripe-front.js';
 
-type Handler = 'open' | 'check' | 'close' | 'refund';
+type Saga = 'open' | 'wait' | 'watch' | 'refund';
 
 export interface Harm {
   readonly kind: string;
-  readonly during: Handler;
-  /** The instance of the payment service that must run the handler. */
+  readonly during: Saga;
+  /** The instance of the payment service that must run the saga. */
   readonly instance?: number;
-  /** The handler gets Stripe's response only after this has returned. */
+  /** The saga gets Stripe's response only after this has returned. */
   strike(request: StripeRequest): Promise<void> | void;
   heal(): Promise<void>;
 }
@@ -27,15 +27,15 @@ const PROVIDER_AWAY_MS = 3 * WAIT_MS;
 const PROVIDER_HANGS_MS = 25_000;
 const STRIKES_WITHIN_MS = 60_000;
 
-/** Only `check` sends an idempotency key of its own, whereas the client may invent one for the other handlers. */
-function handlerOf({ route, idempotencyKey }: StripeRequest): Handler | null {
+/** The wait sends the first request to expire a link, unless the order was cancelled. The watcher sends the others. */
+function sagaOf({ route, id }: StripeRequest, customers: PageCustomers): Saga | null {
   if (route === '/v1/checkout/sessions') return 'open';
   if (route === '/v1/refunds') return 'refund';
-  if (route !== '/v1/checkout/sessions/:id/expire') return null;
-  return idempotencyKey === undefined || idempotencyKey.startsWith('stripe-node-retry') ? 'close' : 'check';
+  if (route !== EXPIRE) return null;
+  return customers.hasTimedOut(id) ? 'wait' : 'watch';
 }
 
-function killOf(name: string, victim: ServiceProcess, during: Handler): Harm {
+function killOf(name: string, victim: ServiceProcess, during: Saga): Harm {
   let earlierEnd: string | null = null;
   return {
     kind: `${name} killed`,
@@ -51,11 +51,11 @@ function killOf(name: string, victim: ServiceProcess, during: Handler): Harm {
   };
 }
 
-function instanceKillOf({ payments }: PaymentsShop, instance: number, during: Handler): Harm {
+function instanceKillOf({ payments }: PaymentsShop, instance: number, during: Saga): Harm {
   return { ...killOf('payment service', payments[instance]!, during), instance };
 }
 
-/** The abort then meets a check whose outcome is unknown. */
+/** The abort then meets a look whose outcome is unknown. */
 function withCancellation(kill: Harm, customers: PageCustomers): Harm {
   const strike = async (request: StripeRequest) => {
     await customers.cancel(request.id);
@@ -68,28 +68,28 @@ export function harmsOf(shop: PaymentsShop, customers: PageCustomers): readonly 
   const { front, database } = shop;
   const after = (ms: number, comeBack: () => Promise<void> | void) => () => sleep(ms).then(comeBack);
   return [
-    killOf('order service', shop.order, 'open'),
+    killOf('order service', shop.order, 'refund'),
     instanceKillOf(shop, 0, 'open'),
     killOf('coordinator', shop.coordinator, 'refund'),
-    instanceKillOf(shop, 1, 'check'),
+    instanceKillOf(shop, 1, 'wait'),
     { kind: 'provider away', during: 'open', strike: () => front.close(), heal: after(PROVIDER_AWAY_MS, () => front.open()) },
-    withCancellation(instanceKillOf(shop, 0, 'check'), customers),
+    withCancellation(instanceKillOf(shop, 0, 'wait'), customers),
     killOf('inventory service', shop.inventory, 'open'),
-    instanceKillOf(shop, 1, 'close'),
+    instanceKillOf(shop, 1, 'watch'),
     { kind: 'database killed', during: 'open', strike: () => database.killHard(), heal: after(DATABASE_AWAY_MS, () => database.restart()) },
     instanceKillOf(shop, 0, 'refund'),
     { kind: 'provider hangs', during: 'open', strike: () => front.hang(), heal: after(PROVIDER_HANGS_MS, () => front.recover()) },
   ];
 }
 
-/** Waits until the harm's handler runs, strikes, and heals. Returns false if that handler never ran. */
-export async function inflict(shop: PaymentsShop, harm: Harm): Promise<boolean> {
+/** Waits until the harm's saga runs, strikes, and heals. Returns false if that saga never ran. */
+export async function inflict(shop: PaymentsShop, customers: PageCustomers, harm: Harm): Promise<boolean> {
   const { hooks } = shop.front;
   const strikes: Promise<void>[] = [];
   const trap: Hooks = {
     async afterEffect(request) {
       const isOfVictim = request.instance === (harm.instance ?? request.instance);
-      if (!isOfVictim || handlerOf(request) !== harm.during) return;
+      if (!isOfVictim || sagaOf(request, customers) !== harm.during) return;
       hooks.delete(trap);
       strikes.push(Promise.resolve(harm.strike(request)));
       await strikes[0];

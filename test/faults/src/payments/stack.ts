@@ -3,12 +3,14 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { StripeImitation } from '../../../../examples/payments/src/imitation/imitation.js';
+import { StripeImitation } from '../../../../examples/payments/src/imitation/stripe/imitation.js';
 import { coordinatorVariables, type Variables } from '../../../support/app-process.js';
 import { freePort } from '../../../support/ports.js';
 import { queryOnce, type Row } from '../../../support/sql-connection.js';
 import { campaignShop } from '../campaign/index.js';
 import { Balancer, Mariadb, ServiceProcess, TcpProcess } from '../stack/index.js';
+import { PRICES } from './audit.js';
+import { LaggingPostgres } from './lagging-postgres.js';
 import { StripeFront } from './stripe-front.js';
 
 /** How long a checkout waits for its payment. */
@@ -33,18 +35,21 @@ export class PaymentsShop {
   coordinator: ServiceProcess;
   order: ServiceProcess;
   inventory: ServiceProcess;
+  private replicaUrl: string | undefined;
   private readonly branchPorts: number[] = [];
   private readonly home = mkdtempSync(join(tmpdir(), 'assent-payments-'));
 
   private constructor(
-    readonly database: Mariadb,
+    readonly database: Mariadb | LaggingPostgres,
     private readonly balancer: Balancer,
   ) {
     process.once('exit', () => rmSync(this.home, { recursive: true, force: true }));
   }
 
-  static async run<T>(work: (shop: PaymentsShop) => Promise<T>): Promise<T> {
-    const shop = new PaymentsShop(await Mariadb.start(), await Balancer.open(0));
+  /** The coordinator and the services use `database`, by default the chosen MariaDB or MySQL. It ends with the shop. */
+  static async run<T>(work: (shop: PaymentsShop) => Promise<T>, database?: LaggingPostgres): Promise<T> {
+    const shop = new PaymentsShop(database ?? (await Mariadb.start()), await Balancer.open(0));
+    await shop.createDatabases();
     await shop.assemble();
     try {
       await shop.start();
@@ -59,13 +64,19 @@ export class PaymentsShop {
   }
 
   query(owner: Service | 'coordinator', sql: string, values?: readonly unknown[]): Promise<Row[]> {
-    return queryOnce(this.databaseOf(owner), sql, values);
+    const isInPublicSchema = owner !== 'coordinator' && this.database instanceof LaggingPostgres;
+    return queryOnce(`${this.databaseOf(owner)}${isInPublicSchema ? '?schema=public' : ''}`, sql, values);
   }
 
   /** Sends the coordinator's calls only to this instance of the payment service, or again to both. */
   routeTo(instance: number | 'both'): void {
     this.balancer.spreadOver(instance === 'both' ? this.branchPorts : [this.branchPorts[instance]!]);
     this.balancer.cutAll();
+  }
+
+  private async createDatabases(): Promise<void> {
+    for (const owner of ['coordinator', ...SERVICES]) await queryOnce(this.database.url, `CREATE DATABASE shop_${owner}`);
+    if (this.database instanceof LaggingPostgres) this.replicaUrl = await this.database.addReplica();
   }
 
   private async assemble(): Promise<void> {
@@ -86,12 +97,11 @@ export class PaymentsShop {
   }
 
   private async start(): Promise<void> {
-    for (const owner of ['coordinator', ...SERVICES]) await queryOnce(this.database.url, `CREATE DATABASE shop_${owner}`);
     await Promise.all([this.front.open(), this.coordinator.start()]);
     // The first instance creates the tables.
     await Promise.all([this.order.start(), this.inventory.start(), this.payments[0]!.start()]);
     await this.payments[1]!.start();
-    await this.query('inventory', `INSERT INTO stock (sku, available) VALUES ('tea', ${UNITS}), ('piano', ${UNITS})`);
+    for (const sku of Object.keys(PRICES)) await this.query('inventory', 'INSERT INTO stock (sku, available) VALUES (?, ?)', [sku, UNITS]);
   }
 
   private async stop(): Promise<void> {
@@ -111,7 +121,8 @@ export class PaymentsShop {
   }
 
   private serviceOf(app: Service, variables: Variables & { readonly PORT: string }): ServiceProcess {
-    const env = { ...variables, SIGNING_KEY, ASSENT_URL: this.coordinator.baseUrl, DATABASE: this.databaseOf(app) };
+    const replica = this.replicaUrl !== undefined && { REPLICA: new URL(`/shop_${app}`, this.replicaUrl).href };
+    const env = { ...variables, ...replica, SIGNING_KEY, ASSENT_URL: this.coordinator.baseUrl, DATABASE: this.databaseOf(app) };
     const addresses = { entry: `examples/payments/src/${app}/main.js`, baseUrl: urlOf(variables.PORT), readyPath: '' };
     return new TcpProcess({ app, label: `${app}-${variables.PORT}`, home: this.home, env, ...addresses });
   }

@@ -11,7 +11,6 @@ export interface StripeRequest {
   readonly route: string;
   readonly id: string | undefined;
   readonly form: URLSearchParams;
-  readonly idempotencyKey: string | undefined;
 }
 
 /** The request waits for each hook. If the provider goes away meanwhile, the request gets no further. */
@@ -76,8 +75,7 @@ export class StripeFront {
     const { host, connection, ...headers } = incoming.headers;
     const { outages } = this;
     const body = await text(incoming);
-    const idempotencyKey = headers['idempotency-key']?.toString();
-    const seen = { instance, route: path.replace(ID, ':id'), id: ID.exec(path)?.[0], form: new URLSearchParams(body), idempotencyKey };
+    const seen = { instance, route: path.replace(ID, ':id'), id: ID.exec(path)?.[0], form: new URLSearchParams(body) };
     for (const hooks of this.hooks) await hooks.beforeEffect?.(seen);
     if (this.outages !== outages) return;
     const answer = await request(`${this.stripeUrl}${path}`, { method, headers, body });

@@ -40,28 +40,29 @@ const BETWEEN_ORDERS_MS = 50;
 /** Ten of the hundred. The first twenty orders must get as far as their capture. */
 const isDeclined = (index: number) => index >= 20 && index % 8 === 4;
 
-async function post({ order }: PaymentsShop, path: string, customer: string, json: object): Promise<unknown> {
+const LINES = [{ sku: 'tea', quantity: 1 }];
+
+async function ask({ order }: PaymentsShop, route: `${'POST' | 'PUT'} /${string}`, customer: string, json: object): Promise<void> {
+  const [method, path] = route.split(' ');
   const headers = { 'content-type': 'application/json', 'x-customer': customer };
-  const { body } = await request(`${order.baseUrl}${path}`, { method: 'POST', headers, body: JSON.stringify(json) });
-  return body.json();
+  const { body } = await request(`${order.baseUrl}${path}`, { method, headers, body: JSON.stringify(json) });
+  await body.dump();
 }
 
 async function buyerOf(shop: PaymentsShop, pattern: Pattern, index: number): Promise<Buyer> {
-  const customer = `customer-${index}`;
+  const [id, customer] = [randomUUID(), `customer-${index}`];
   const card = shop.stripe.saveCard(isDeclined(index) ? 'pm_card_chargeDeclined' : 'pm_card_visa');
   await shop.query('order', 'INSERT INTO customer (id, stripeId) VALUES (?, ?)', [customer, card.customer]);
-  const placed = pattern === 'saga' ? await post(shop, '/orders', customer, { sku: 'tea', quantity: 1 }) : { id: randomUUID() };
-  const { id } = placed as { id: string };
-  const gid = pattern === 'saga' ? `checkout-${id}` : gidsOfKey(`purchase-${customer}-${id}`)(1);
+  if (pattern === 'saga') await ask(shop, `PUT /orders/${id}`, customer, { lines: LINES });
+  const gid = pattern === 'saga' ? `charge-${id}` : gidsOfKey(id)(1);
   const stage = STAGES[Math.floor(index / ORDERS_PER_STAGE)];
-  return { id, gid, customer, paymentMethod: card.paymentMethod, stage, mustNotShip: isDeclined(index) };
+  return { id, gid, customer, paymentMethod: card.paymentMethod, stage, goods: { tea: 1 }, mustNotBeSold: isDeclined(index) };
 }
 
 /** Sends the order once. The audit finds an order that has not arrived. */
 async function buy(shop: PaymentsShop, pattern: Pattern, { id, customer, paymentMethod }: Buyer): Promise<void> {
-  const path = pattern === 'saga' ? `/orders/${id}/charge` : '/purchases';
-  const wish = pattern === 'saga' ? { paymentMethod } : { id, sku: 'tea', quantity: 1, paymentMethod };
-  await post(shop, path, customer, wish).catch(() => undefined);
+  const path = pattern === 'saga' ? `orders/${id}/charge` : 'purchases';
+  await ask(shop, `POST /${path}`, customer, { id, lines: LINES, paymentMethod }).catch(() => undefined);
 }
 
 /** Sends the orders, stops each at its stage, and then takes the provider away. Returns the orders that have reached their stage. */
@@ -71,8 +72,8 @@ async function beginOutage(shop: PaymentsShop, buyers: readonly Buyer[], send: (
   const hasBegun = once(outage, 'begun');
   const stopped = new Set<Buyer>();
   async function stop(moment: Stage['moment'], { route, id, form }: StripeRequest): Promise<void> {
-    const orderId = id === undefined ? form.get('metadata[orderId]') : stripe.payments.retrieve(id).metadata.orderId;
-    const buyer = buyers.find((one) => one.id === orderId);
+    const description = id === undefined ? form.get('description') : stripe.payments.retrieve(id).description;
+    const buyer = buyers.find((one) => description?.endsWith(one.id));
     if (buyer === undefined) return;
     if (buyer.stage?.route === route && buyer.stage.moment === moment) stopped.add(buyer);
     // Its later requests wait too, or the order would go on once the first has timed out.

@@ -39,7 +39,7 @@ import { outageScenario } from './outage.js';
 import { ownWritesScenarios } from './own-writes.js';
 import { participantKilled, participantPaused } from './participant-hurt.js';
 import { databasePartition, participantPartition } from './partitions.js';
-import { paymentPage } from './payment-page.js';
+import { paymentPageScenarios } from './payment-page.js';
 import { previousBuild } from './previous-build.js';
 import { primaryKilled } from './primary-killed.js';
 import { prismaRestarts } from './prisma-restarts.js';
@@ -82,7 +82,7 @@ export const scenarios: readonly Scenario[] = [
   repeatedOrders,
   ...externalPaymentScenarios,
   undecidedPayments,
-  paymentPage,
+  ...paymentPageScenarios,
   ...cardOutageScenarios,
   ...ownWritesScenarios,
   mongodb,

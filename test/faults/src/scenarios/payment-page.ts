@@ -2,14 +2,26 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../support/until.js';
 import { type Findings, unmeasured } from '../findings.js';
-import { auditOf, endOf, type Harm, habits, harmsOf, inflict, type OrderBook, PageCustomers, PaymentsShop } from '../payments/index.js';
-import { type Scenario, whyNoPayments } from './scenario.js';
+import {
+  auditOf,
+  endOf,
+  type Harm,
+  habits,
+  harmsOf,
+  inflict,
+  LaggingPostgres,
+  type OrderBook,
+  PageCustomers,
+  PaymentsShop,
+  REPLICA_LAG_MS,
+} from '../payments/index.js';
+import { type Scenario, whyMissing, whyNoPayments } from './scenario.js';
 
 const ORDERS = 1_000;
 const BETWEEN_ORDERS_MS = 100;
 /** Without this limit, a slow machine falls so far behind that most links expire before their customers get them. */
 const LONGEST_QUEUE = 15;
-/** The half of a wave that follows the start of its fault needs a customer of each habit, or the fault's handler may never run. */
+/** The half of a wave that follows the start of its fault needs a customer of each habit, or the fault's saga may never run. */
 const SMALLEST_WAVE = 2 * habits.length;
 /** Of the customers who pay in time and want their goods, this share must get them. */
 const MIN_SOLD_SHARE = 0.6;
@@ -31,7 +43,7 @@ async function sendWaves(shop: PaymentsShop, customers: PageCustomers, harms: re
   };
   for (const [wave, harm] of harms.entries()) {
     await admitUpTo(wave + 0.5);
-    const [hasStruck] = await Promise.all([inflict(shop, harm), admitUpTo(wave + 1)]);
+    const [hasStruck] = await Promise.all([inflict(shop, customers, harm), admitUpTo(wave + 1)]);
     if (hasStruck) counts[harm.kind] = (counts[harm.kind] ?? 0) + 1;
     else missed.push(`${harm.kind} during ${harm.during}`);
   }
@@ -41,7 +53,7 @@ async function sendWaves(shop: PaymentsShop, customers: PageCustomers, harms: re
 }
 
 function countEnds(orders: readonly OrderBook[]) {
-  const ends = { sold: 0, refunded: 0, released: 0 };
+  const ends = { sold: 0, 'partly returned': 0, 'cancelled after the sale': 0, refunded: 0, released: 0 };
   for (const order of orders) ends[endOf(order)] += 1;
   return ends;
 }
@@ -73,14 +85,23 @@ async function runIn(shop: PaymentsShop, scale: number): Promise<Findings> {
       seconds,
       harms: { ...counts, ...customers.webhooks },
       repeats: customers.client.repeats,
-      refusals: { refunded: ends.refunded, released: ends.released, parked: audit.parked },
+      refusals: { ...ends, parked: audit.parked },
     },
   };
 }
 
-export const paymentPage: Scenario = {
-  name: 'payment-page',
-  title: 'Customers pay on a page in time, late or never, while webhooks get lost, processes are killed, and the provider fails',
-  unable: whyNoPayments,
-  run: (scale) => PaymentsShop.run((shop) => runIn(shop, scale)),
-};
+export const paymentPageScenarios: readonly Scenario[] = [
+  {
+    name: 'payment-page',
+    title:
+      'Customers pay on a page in time, late or never, cancel and return, while webhooks get lost, processes die and the provider fails',
+    unable: whyNoPayments,
+    run: (scale) => PaymentsShop.run((shop) => runIn(shop, scale)),
+  },
+  {
+    name: 'payment-page-replica',
+    title: `The same on PostgreSQL, with a read replica that lags by ${REPLICA_LAG_MS} ms`,
+    unable: () => whyMissing('stripe', 'postgres'),
+    run: async (scale) => PaymentsShop.run((shop) => runIn(shop, scale), await LaggingPostgres.start()),
+  },
+];
