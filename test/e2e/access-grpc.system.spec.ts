@@ -3,8 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { lastValueFrom } from 'rxjs';
 import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { servicesOnNest } from '../propagation/support/versions.js';
+import { captureWarnings } from '../support/warnings.js';
 import { startCoordinator, type TestCoordinator, testFolder } from './support/coordinators.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
+
+captureWarnings('has no database that Assent can see');
 
 const [order, billing] = [makeApiKey(), makeApiKey()];
 const folder = testFolder();
@@ -36,7 +39,7 @@ it('a gRPC call joins with the token, also when its order is repeated with a key
       calls: address,
       assent: { baseUrl: assent.url, key: order, propagation: { hosts: [address.host] } },
     });
-    const options = { idempotencyKey: randomUUID(), wait: 'final', timeoutMs: 60_000 } as const;
+    const options = { idempotencyKey: randomUUID(), onRepeat: 'run', wait: 'final', timeoutMs: 60_000 } as const;
     const place = (success: boolean) => {
       const charge = kit.job((client) => client.try('inventory.reserve', {}).then(() => ({ success })));
       return shop.assent.globalTransaction('checkout', async () => void (await lastValueFrom(shop.grpc.run(charge))), options);

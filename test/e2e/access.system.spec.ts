@@ -5,9 +5,12 @@ import { makeApiKey } from '../../apps/coordinator/src/rest/access/index.js';
 import { decorated, job, Services } from '../propagation/support/services.js';
 import { coordinatorServer, describeOn, inMatrix } from '../support/databases.js';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { type Answer, send, type TestCoordinator } from './support/coordinators.js';
 import { coordinatorSqlite, Ground, groundOn } from './support/databases.js';
 import { ScriptedParticipant } from './support/scripted-participant.js';
+
+captureWarnings('has no database that Assent can see');
 
 const admin = makeApiKey();
 const order = makeApiKey();

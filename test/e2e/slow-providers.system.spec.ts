@@ -25,7 +25,12 @@ describeOn(postgres, 'a payment service', (server) => {
     folder = testFolder();
     const port = await freePort();
     coordinator = await startCoordinator(folder, { ASSENT_PARTICIPANTS: `pay=http://127.0.0.1:${port}` });
-    const options = { name: 'pay', keys: coordinator.key('pay'), coordinator: { urls: [coordinator.url] } };
+    const options = {
+      name: 'pay',
+      isolationLevel: 'SERIALIZABLE' as const,
+      keys: coordinator.key('pay'),
+      coordinator: { urls: [coordinator.url] },
+    };
     const timeouts = { forwardTimeoutMs: 10_000, endTimeoutMs: 10_000 };
     await coordinator.post('/v1/policies', { name: 'unhurried', reason: 'a slow machine must not open the breaker', ...timeouts });
     service = { ...(await startPaymentService({ provider, database: database.options, options, port })), policy: 'unhurried' };
