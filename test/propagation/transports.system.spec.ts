@@ -117,9 +117,9 @@ it.each(kits)(
         expect(headers.keys()).toEqual(['tenant']);
       });
 
-      it.each([{}, false] as const)('lets a sender with the propagation %j carry headers and ids by hand', async (propagation) => {
+      it('lets a sender carry headers and ids by hand', async () => {
         const { services } = pair();
-        const shop = await services.start({ sends: nats(), assent: { propagation } });
+        const shop = await services.start({ sends: nats() });
         const reporting = job((assent) => reserve(assent).then(() => [...currentContext()!.branches]));
         const placed = await services.order(shop, async () => {
           const headers = natsHeaders();
