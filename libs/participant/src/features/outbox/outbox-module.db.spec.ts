@@ -13,6 +13,7 @@ import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import type { OutcomeContext } from '../../databases/typeorm/contexts.js';
 import { LocalTransactions, Outbox, OutboxMetrics, OutboxModule, outboxMigrations, ParticipantModule } from '../../index.js';
+import { DeadLetterService } from '../outcomes/index.js';
 import type { ServiceEvent } from './message.js';
 
 @Injectable()
@@ -119,6 +120,10 @@ describeOnNats('the outbox of an application', () => {
       expect(await call('POST', '/resend', { since })).toMatchObject({ status: 422, body: { code: 'request_invalid' } });
     const discarded = await call('POST', '/order.placed/large/discard', { reason: 'sent by mail' });
     expect(discarded).toMatchObject({ status: 200, body: { state: 'discarded', problem: 'sent by mail' } });
+    // The consumer cannot tell a discarded event from a lost one.
+    const [deadLetters, next] = [app.get(DeadLetterService), { consumer: 'warehouse', id: 'order:order.placed:next' }];
+    await until('the next one is held', async () => (await deadLetters.find(next)) !== null);
+    await deadLetters.skip(next, 'sent by mail');
     await until('the next one arrives', async () => (await effects()).length === 1);
   });
 

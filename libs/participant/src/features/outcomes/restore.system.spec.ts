@@ -60,7 +60,10 @@ describeOnNats('after a restore', () => {
     const log = (text: unknown) => void logged.push(String(text));
     module.useLogger({ log: () => undefined, error: log, warn: log });
     const app = module.createNestApplication<NestFastifyApplication>(new FastifyAdapter());
-    await app.listen(0, '127.0.0.1');
+    await app.listen(0, '127.0.0.1').catch(async (refusal: unknown) => {
+      await app.close();
+      throw refusal;
+    });
     return app;
   }
 
@@ -88,15 +91,14 @@ describeOnNats('after a restore', () => {
   const isIdle = async () => (await figures.get(OutcomeLags).now()).every(({ lagMs }) => lagMs === 0);
   const said = (text: string) => () => logged.some((line) => line.includes(text));
 
-  it('a consumer notices at the start that another service uses its name in the same database', async () => {
+  it('a consumer does not start if another service uses its name in the same database', async () => {
     figures = await start();
     await figures.get(DataSource).query("UPDATE outcome_newest SET source = 'billing' WHERE gid = ' service'");
     await figures.close();
     // Earlier suites of this process may have declared contracts of "shop", which are missed here.
     const ofConsumer = () => logged.filter((line) => line.startsWith('figures: '));
     expect(ofConsumer()).toEqual([]);
-    figures = await start();
-    expect(ofConsumer()).toEqual([expect.stringMatching(/^figures: the service billing uses this consumer name in the same database/)]);
+    await expect(start()).rejects.toThrow(/^figures: the service billing uses this consumer name in the same database/);
   });
 
   it('a consumer notices that its database is older than what it has acknowledged, and gets the events again', async () => {
