@@ -81,18 +81,15 @@ describeOn(mainServers, 'a locked row', (dbms) => {
 
   it("is outwaited by the application's work that runs once", async () => {
     let hasBegun = false;
-    const take = (retry?: false) =>
-      shop.transactions.run(
-        async (manager) => {
-          const made = shop.movements.make(
-            { manager, gid: newGid(), branch: 'b', op: 'action', contract: 'shop.deduct' },
-            move(1, available('cup'), null),
-          );
-          hasBegun = retry === false;
-          await made;
-        },
-        { retry },
-      );
+    const take = (options: { readonly retry?: true }) =>
+      shop.transactions.run(async (manager) => {
+        const made = shop.movements.make(
+          { manager, gid: newGid(), branch: 'b', op: 'action', contract: 'shop.deduct' },
+          move(1, available('cup'), null),
+        );
+        hasBegun = options.retry === undefined;
+        await made;
+      }, options);
     let taken: Promise<void> | undefined;
     await whileLocked('cup', async () => {
       const { changes } = shop.movements.callOf(
@@ -101,8 +98,8 @@ describeOn(mainServers, 'a locked row', (dbms) => {
       );
       await shop.order('try', newGid(), ['cup', 1]);
       await until('the lock is known to last', () => shop.movements.locked.blocks(changes));
-      await expect(take()).rejects.toThrow('another program keeps a row locked');
-      taken = take(false);
+      await expect(take({ retry: true })).rejects.toThrow('another program keeps a row locked');
+      taken = take({});
       await until('the work has begun', () => hasBegun);
     });
     await expect(taken).resolves.toBeUndefined();
