@@ -53,7 +53,8 @@ async function startShop() {
 }
 
 async function behindProxies(directives: string) {
-  let { seen, port } = await startShop();
+  const { seen, port: portOfShop } = await startShop();
+  let port = portOfShop;
   for (const own of [ALWAYS_QUICK, '']) {
     const nginx = await startNginx(port, directives + own);
     cleanups.push(() => nginx.stop());

@@ -9,7 +9,7 @@ export async function expectCheckout(command: string, { cwd = '.', starts = 1 } 
   const output = await runCommand('bash', ['-c', `${command} --once 2>&1`], { cwd, env });
   expect(output).toContain('Ada orders 2 x tea: 201 {"status":"placed","cents":1000}');
   expect(output).toContain('Ada sends the same order again: 201 {"status":"placed","cents":1000}');
-  expect(output).toContain('Eve orders 2 x tea: 409 {"statusCode":409,"message":"eve cannot pay 1000 cents"}');
+  expect(output).toContain('Eve orders 2 x tea: 409 {"statusCode":409,"code":"INSUFFICIENT_FUNDS","message":"eve cannot pay 1000 cents"}');
   expect(rowsIn(output)).toEqual([
     ...Array.from({ length: starts }, () => expect.stringMatching(/ ada tea 2 1000$/)),
     'coffee 1 0',
