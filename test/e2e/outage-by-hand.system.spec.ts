@@ -23,6 +23,11 @@ interface ItemPage {
   readonly next: number | null;
 }
 
+interface Shown {
+  readonly breaker: { readonly state: string };
+  readonly waiting: readonly { readonly count: number }[];
+}
+
 describeOn(coordinatorServer, `a participant that is down while ${ORDERS} orders wait`, () => {
   let ground: Ground;
   let bank: ScriptedParticipant;
@@ -43,10 +48,11 @@ describeOn(coordinatorServer, `a participant that is down while ${ORDERS} orders
     const branches = [{ contract: 'payment.charge' }];
     const order = (gid: string) => assent.post('/v1/transactions', { gid, name: 'order', pattern: 'saga', policy: 'patient', branches });
     for (let from = 0; from < early.length; from += 50) await Promise.all(early.slice(from, from + 50).map(order));
-    const payment = async () => (await assent.get('/v1/participants/payment')).body as unknown as { breaker: { state: string } };
+    const payment = async () => (await assent.get('/v1/participants/payment')).body as unknown as Shown;
     await until('the breaker is open', async () => (await payment()).breaker.state === 'open', { withinMs: 90_000 });
     await order(late);
     await until('all of them wait', async () => (await find('attention=any&limit=1')).counts.matching === ORDERS, { withinMs: 90_000 });
+    await until('the participant has counted them', async () => (await payment()).waiting[0]?.count === ORDERS);
   });
   afterAll(async () => {
     await assent.stop();
