@@ -53,7 +53,7 @@ describe('The command assent', () => {
     const gid = await parked();
     const shown = (await run('ada', 'show', gid)).lines.join('\n');
     expect(shown).toContain(`assent retry ${gid} --reason ...`);
-    expect(shown).toContain(`assent resolve ${gid} --branch ... --outcome ... --reason ...`);
+    expect(shown).toContain(`assent resolve ${gid} --branch shop.deduct --op action --outcome ... --reason ...`);
     // As `jq` prints it without `-r`, in a file from Windows.
     expect((await run('ada', 'show', `"${gid}"\r`)).lines.join('\n')).toBe(shown);
     expect(shown).toMatch(/^shop\.deduct +action unknown/m);

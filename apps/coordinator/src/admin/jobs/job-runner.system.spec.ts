@@ -188,8 +188,8 @@ describeOn([sqlite, inMatrix(storeServers)], 'a job', (dbms) => {
   describe('whose transactions other nodes drive', () => {
     const requested = {
       perform: async () => ({ status: 202, body: { outcome: 'recorded' } }),
-      recordedResult: async (id: string) => {
-        if (id === 'd-6') throw new ApiError('already_final', 'It has ended.');
+      recordedResult: async (_id: string, { gid }: { readonly gid: string }) => {
+        if (gid === 'g-6') throw new ApiError('already_final', 'It has ended.');
         return { status: 200, body: { outcome: 'done' } };
       },
     };
@@ -207,7 +207,7 @@ describeOn([sqlite, inMatrix(storeServers)], 'a job', (dbms) => {
       await finished();
       await runner.onModuleDestroy();
       expect(await jobs.counts('j')).toEqual({ done: 6, failed: 1 });
-      expect(await jobs.items('j', 'failed', 0, 9)).toMatchObject([{ actionId: 'd-6', code: 'already_final' }]);
+      expect(await jobs.items('j', 'failed', 0, 9)).toMatchObject([{ gid: 'g-6', code: 'already_final' }]);
     });
 
     it('waits for the others again after it has waited for the first five in vain', async () => {
