@@ -13,7 +13,7 @@ const libraries = [
     description: 'Lets a NestJS service take part in transactions of Assent',
   },
   { name: '@assent/client', entries: ['.', './nest'], description: 'Begins and awaits transactions of Assent' },
-  { name: '@assent/testing', entries: ['.', './sim'], description: 'Tests participants and initiators of Assent transactions' },
+  { name: '@assent/testing', entries: ['.'], description: 'Tests participants and initiators of Assent transactions' },
 ];
 
 export function packLibraries() {

@@ -1,7 +1,7 @@
 /** Random calls of many branches to two instances of a service: repeated, reordered and concurrent. Then each branch is ended, and its effects must be right. */
 import { type OpenDatabase, openOn, openSqlite } from '../../libs/participant/test/support/data-sources.js';
 import { newGid, type RunningService, runService } from '../../libs/participant/test/support/running-service.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from '../sim/simulator/kernel/index.js';
 import { itAgainInMatrix, itInMatrix, mariadb, postgres, runsAllDatabases } from '../support/databases.js';
 import { type PostgresServer, postgresIsInstalled, startPostgres } from '../support/postgres.js';
 

@@ -1,6 +1,6 @@
 /** What the function of a saga sees in the model, and the guarantees about the order of its steps. */
 import { historyOf, type Invoke, openOf, type Transaction } from '@assent/protocol';
-import type { BranchObservation } from '../../libs/simulator/src/invariants.js';
+import type { BranchObservation } from '../sim/simulator/invariants.js';
 import type { Seen } from './world.js';
 
 interface History {

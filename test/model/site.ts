@@ -3,7 +3,7 @@
  * barrier decides which of them take effect.
  */
 import type { Outcome } from '@assent/protocol';
-import type { BranchObservation } from '../../libs/simulator/src/invariants.js';
+import type { BranchObservation } from '../sim/simulator/invariants.js';
 
 export interface Site {
   /** Phase 1. `blocked`: an empty rollback came first. `stopped`: a rollback interrupted pending work. */

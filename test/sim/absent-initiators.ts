@@ -7,7 +7,7 @@ import { commitBranch } from '@assent/protocol';
 import { commitPivot, triedOrder } from '../../libs/engine/test/commit-pivot.js';
 import { byHand } from '../../libs/engine/test/sagas.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from './simulator/kernel/index.js';
 
 const ORDERS = 30;
 const SILENCES = ['refuses_connection', 'lost', 'fails', 'pends'] as const;

@@ -1,5 +1,5 @@
 /** Selects the store of a seed: the SQLite adapter in memory for every tenth seed, otherwise maps. */
-import { type OpenBackend, openMemory, prepareSqlite } from '../../libs/simulator/src/index.js';
+import { type OpenBackend, openMemory, prepareSqlite } from './simulator/index.js';
 
 const EVERY_SO_MANY = 10;
 

@@ -25,7 +25,6 @@ const folders = [
     'participant',
     'client',
     'transport',
-    'simulator',
   ].map((name) => `libs/${name}/src`),
   ...['memory', 'fake', 'kit', 'node', 'play'].map((name) => `libs/testing/src/${name}`),
 ];

@@ -6,7 +6,7 @@ import { Places } from '../../libs/engine/test/places.js';
 import { codeSaga, saga, withoutPolicy } from '../../libs/engine/test/requests.js';
 import { responds, step } from '../../libs/engine/test/sagas.js';
 import { aTroubledWorld, many } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from './simulator/kernel/index.js';
 
 /** Admission treats these sagas as due after this time. */
 const DUE_MS = 30_000;

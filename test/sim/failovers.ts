@@ -4,7 +4,7 @@ import { codeSaga, saga, tcc, under, withDeadline } from '../../libs/engine/test
 import { type History, names, refuses, returns, step } from '../../libs/engine/test/sagas.js';
 import type { Reply } from '../../libs/engine/test/scripted-branches.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from './simulator/kernel/index.js';
 import { abortedCallers, abortedWaiters } from './stall-waiters.js';
 
 const CUT_MS = 2_000;

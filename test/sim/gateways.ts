@@ -4,7 +4,7 @@
  */
 import { branch, saga, under } from '../../libs/engine/test/requests.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from './simulator/kernel/index.js';
 
 const RESUMES_WITHIN_MS = 5_000;
 const RETRY_MS = 8_000;

@@ -5,8 +5,8 @@
 import type { Engine } from '@assent/engine';
 import { branch, initiatorTcc, saga } from '../../libs/engine/test/requests.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
 import { COMMIT_MS, isForward, oneRow, type Service, serveBy } from './busy-participant.js';
+import { SimRandom } from './simulator/kernel/index.js';
 
 const HEALTHY_ORDERS = 20;
 const SAGA_EVERY_MS = 2;

@@ -12,7 +12,7 @@ import {
   stalled,
   type Violation,
   wrongDelivery,
-} from '../../libs/simulator/src/invariants.js';
+} from './simulator/invariants.js';
 
 const plain = { payload: '{}', compensate: 'default', run: 'coordinator', endpoint: { contract: 'shop.op' } } as const;
 const definition: Definition = {

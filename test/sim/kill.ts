@@ -1,6 +1,5 @@
 /** Searches for the first seed that violates an invariant, to test whether the simulator detects a mutant. */
 
-import { type Finding, runSeed } from '../../libs/simulator/src/index.js';
 import { runAbsentInitiatorWorld } from './absent-initiators.js';
 import { Backends } from './backends.js';
 import { runBindingWorld } from './binding/world.js';
@@ -12,6 +11,7 @@ import { runHangingWorlds } from './hanging-calls.js';
 import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
 import { runPolledWorld } from './polled-orders.js';
+import { type Finding, runSeed } from './simulator/index.js';
 import { trafficOf, withSpecialSeeds } from './traffic.js';
 
 export interface Kill {

@@ -1,6 +1,5 @@
 /** `npm run sim`: simulates a whole installation with faults, once per seed. Exits with 0 if no invariant was violated. */
 
-import { faultClasses, type Report, runSeed, type WorldOptions } from '../../libs/simulator/src/index.js';
 import { Backends } from './backends.js';
 import { type Figures, provenance, writeFigures } from './figures.js';
 import { checkHandlers } from './handlers.js';
@@ -10,6 +9,7 @@ import { help, type Options, readOptions } from './options.js';
 import { checkPrograms } from './sagas/campaign.js';
 import { checkInvariants } from './sagas/invariants/campaign.js';
 import { commandFor, shrink } from './shrink.js';
+import { faultClasses, type Report, runSeed, type WorldOptions } from './simulator/index.js';
 import { Totals } from './totals.js';
 import { trafficOf, withSpecialSeeds } from './traffic.js';
 

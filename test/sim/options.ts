@@ -1,6 +1,6 @@
 /** The command line of `npm run sim`. */
 import { parseArgs } from 'node:util';
-import { faultNames } from '../../libs/simulator/src/index.js';
+import { faultNames } from './simulator/index.js';
 import { LOCAL_COMMIT_SEEDS, TRY_SEEDS } from './traffic.js';
 
 export const help = `Usage: npm run sim -- [options]

@@ -6,8 +6,8 @@ import { type Engine, EngineError } from '@assent/engine';
 import { branch, initiatorTcc } from '../../libs/engine/test/requests.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
 import { World } from '../../libs/engine/test/world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
-import { MemoryDatabase, MemoryTransactionStore } from '../../libs/simulator/src/stores/index.js';
+import { SimRandom } from './simulator/kernel/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from './simulator/stores/index.js';
 
 const ORDERS = many(60, 'order');
 const ORDER_EVERY_MS = 100;

@@ -2,7 +2,7 @@
  * Reduces a failing seed: first without whole fault classes, then with fewer transactions, then with less time for faults. A smaller world
  * counts if it violates the same invariant, because another bug would explain nothing.
  */
-import { type Report, runSeed, type WorldOptions } from '../../libs/simulator/src/index.js';
+import { type Report, runSeed, type WorldOptions } from './simulator/index.js';
 
 export interface Shrunk {
   readonly options: WorldOptions;

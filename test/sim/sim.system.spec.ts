@@ -1,14 +1,5 @@
 /** A small campaign for the test suite; `npm run sim` runs a large one. */
 
-import {
-  faultNames,
-  marks,
-  type OpenBackend,
-  openMemory,
-  type Report,
-  runSeed,
-  type WorldOptions,
-} from '../../libs/simulator/src/index.js';
 import { itInMatrix } from '../support/databases.js';
 import { defaultSqliteDriver } from '../support/sqlite-drivers.js';
 import { Backends } from './backends.js';
@@ -16,6 +7,7 @@ import { judgeSeal } from './judge-seal.js';
 import { knownSeeds } from './known-seeds.js';
 import { readOptions } from './options.js';
 import { commandFor, shrink } from './shrink.js';
+import { faultNames, marks, type OpenBackend, openMemory, type Report, runSeed, type WorldOptions } from './simulator/index.js';
 import { Totals } from './totals.js';
 import { LOCAL_COMMIT_SEEDS, TRY_SEEDS, trafficOf } from './traffic.js';
 

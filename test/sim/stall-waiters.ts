@@ -6,7 +6,7 @@ import { branch, codeSaga, initiatorTcc, saga, under, withDeadline } from '../..
 import { type History, names, refuses, returns, step } from '../../libs/engine/test/sagas.js';
 import type { Reply } from '../../libs/engine/test/scripted-branches.js';
 import { many } from '../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from './simulator/kernel/index.js';
 
 const CUT_MS = 2_000;
 const PAYMENT_MS = 2_700;

@@ -1,5 +1,5 @@
 /** The totals of a campaign. */
-import { faultNames, marks, type Report } from '../../libs/simulator/src/index.js';
+import { faultNames, marks, type Report } from './simulator/index.js';
 
 export class Totals {
   seeds = 0;

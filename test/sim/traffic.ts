@@ -1,5 +1,5 @@
 /** Selects the transactions of a seed. The remainders of the rarer kinds are those that no known seed has, so that each keeps its world. */
-import type { WorldOptions } from '../../libs/simulator/src/index.js';
+import type { WorldOptions } from './simulator/index.js';
 
 /** The seeds above this one are worlds with tries. */
 export const TRY_SEEDS = 1_000_000_000;

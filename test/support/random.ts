@@ -1,6 +1,6 @@
 /** Random numbers that depend only on a seed, so that a failed run can be repeated. Recorded seeds rely on the exact sequence. */
 
-/** Returns a replacement for `Math.random`: Mulberry32 (Tommy Ettinger, public domain). The published simulator has its own copy. */
+/** Returns a replacement for `Math.random`: Mulberry32 (Tommy Ettinger, public domain). */
 export function seededRandom(seed: number): () => number {
   let state = seed | 0;
   return () => {

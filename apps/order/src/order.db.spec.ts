@@ -1,5 +1,6 @@
-import { aProblem, aTransaction, createSqliteDatabase, type Scripted, type TemporaryDatabase } from 'assent/testing';
+import { createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { aProblem, aTransaction, type Scripted } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { runningOrders } from '../test/support/running-orders.js';

@@ -1,5 +1,6 @@
 /** The order service with more orders than it admits. */
-import { aProblem, aTransaction, createSqliteDatabase, type ScriptedCoordinator } from 'assent/testing';
+import { createSqliteDatabase } from 'assent/testing';
+import { aProblem, aTransaction, type ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { itInMatrix } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { RunningOrders } from '../test/support/running-orders.js';

@@ -1,8 +1,9 @@
 /** The steps of an order, called as a coordinator calls them: the order's row decides each race. */
 import { createService } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { aTransaction, BranchCaller, createSqliteDatabase, ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
+import { BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { orderWith } from './order.module.js';
 
 const key = `whsec_${Buffer.from('a key of thirty-two random bytes').toString('base64')}`;

@@ -1,7 +1,8 @@
 /** The steps of an order as the coordinator calls them, in a database that has lost the order. */
 import { databaseOptions, LockedRows } from '@assent/service';
-import { aTransaction, BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
+import { BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { aTransaction } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import { orderKey, runningOrders } from '../test/support/running-orders.js';

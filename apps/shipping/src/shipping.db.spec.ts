@@ -1,7 +1,8 @@
 import { createService, databaseOptions, LockedRows } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { aTransaction, BranchCaller, createSqliteDatabase, ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
+import { BranchCaller, createSqliteDatabase, type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { describeOn, inMatrix, mariadb, mysqlServer } from '../../../test/support/databases.js';
 import { until } from '../../../test/support/until.js';
 import type { ShipmentView } from './shipments.js';

@@ -1,5 +1,5 @@
 import type { Contract } from '@assent/context';
-import { aBranch, aProblem, aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { aBranch, aProblem, aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { JumpingClock } from '../test/jumping-clock.js';
 import { AssentClient } from './assent-client.js';

@@ -1,4 +1,5 @@
-import { aTransaction, ScriptedCoordinator, TestCoordinator } from '@assent/testing';
+import { TestCoordinator } from '@assent/testing';
+import { aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { resolveClientOptions } from './client-options.js';
 import { defaultRetryBounds } from './http/retrier.js';

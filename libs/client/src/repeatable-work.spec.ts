@@ -1,6 +1,6 @@
 /** What the client does inside a local transaction, which may run again after a deadlock. */
 import { RepeatableWorkError, runRepeatable } from '@assent/context';
-import { aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { AssentClient } from './assent-client.js';
 import { assentFetch } from './global/assent-fetch.js';

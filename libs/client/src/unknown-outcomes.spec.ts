@@ -1,5 +1,5 @@
 /** A refusal tells the caller that nothing has happened, so it must not follow an attempt that may have taken effect. */
-import { aProblem, aTransaction, type Scripted, ScriptedCoordinator } from '@assent/testing';
+import { aProblem, aTransaction, type Scripted, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { JumpingClock } from '../test/jumping-clock.js';
 import { AssentClient } from './index.js';
 

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { type BatchLine, SHARED_PATH, type SharedCommand } from '@assent/protocol';
-import { aBranch, aTransaction } from '@assent/testing';
+import { aBranch, aTransaction } from '../../../test/support/coordinator/scripted-coordinator.js';
 
 interface Body {
   readonly gid?: string;

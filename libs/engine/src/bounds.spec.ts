@@ -1,6 +1,6 @@
 /** Waiters and backpressure: every queue is limited, and excess requests are refused (docs/internals/design.md#guarantees, B). */
 import { EventEmitter } from 'node:events';
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { initiatorTcc, saga, tcc, under, withPayload } from '../test/requests.js';
 import { World } from '../test/world.js';
 

@@ -3,9 +3,9 @@
  * every accepted transaction becomes final, and its effects match its status (invariants A, E, L, V).
  */
 
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { itAgainInMatrix, runsAllDatabases } from '../../../test/support/databases.js';
 import type { SeededRandom } from '../../../test/support/random.js';
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';
 import type { Answer } from '../test/scripted-branches.js';
 import { type Node, World } from '../test/world.js';

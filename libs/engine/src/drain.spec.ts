@@ -1,5 +1,5 @@
 /** Draining a node without losing, repeating or orphaning a transaction. */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { initiatorTcc, saga } from '../test/requests.js';
 import { World } from '../test/world.js';
 

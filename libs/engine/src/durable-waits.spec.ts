@@ -2,7 +2,7 @@
  * How often a successful transaction waits for the database. Its version counts durable images,
  * which are these waits.
  */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';
 import { World } from '../test/world.js';
 import type { BeginRequest } from './api.js';

@@ -1,5 +1,10 @@
 /** Requests that are in progress when an incarnation ends get an answer, whatever they were reading. */
-import { MemoryDatabase, MemoryParticipantControlStore, MemoryTransactionStore, type Pace } from '../../simulator/src/stores/index.js';
+import {
+  MemoryDatabase,
+  MemoryParticipantControlStore,
+  MemoryTransactionStore,
+  type Pace,
+} from '../../../test/sim/simulator/stores/index.js';
 import { initiatorTcc, saga } from '../test/requests.js';
 import { World } from '../test/world.js';
 

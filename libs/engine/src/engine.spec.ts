@@ -1,5 +1,5 @@
 /** The whole path of a transaction through one node. */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { Gate } from '../test/gate.js';
 import { branch, saga, tcc, under } from '../test/requests.js';
 import { World } from '../test/world.js';

@@ -1,6 +1,6 @@
 /** One event for each durable version that changed the status or what is parked. */
 import type { TransactionEvent } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { initiatorTcc, saga, tcc, under } from '../test/requests.js';
 import { World } from '../test/world.js';
 

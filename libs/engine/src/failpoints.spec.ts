@@ -1,6 +1,6 @@
 /** The state at each failpoint, as described in `libs/protocol/src/failpoints.ts`. */
 import type { FailpointName } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { NotingFailpoints } from '../test/noting-failpoints.js';
 import { saga, tcc } from '../test/requests.js';
 import { World } from '../test/world.js';

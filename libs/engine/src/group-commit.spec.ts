@@ -1,5 +1,5 @@
 /** The writer: group commit, faulty rows, outages and lost commits (docs/internals/storage.md#group-commit). */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { Gate } from '../test/gate.js';
 import { branch, initiatorTcc, saga, tcc } from '../test/requests.js';
 import { World } from '../test/world.js';

@@ -1,5 +1,5 @@
 /** A node whose process gets too little CPU time, while its database is healthy. */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { saga } from '../test/requests.js';
 import { World } from '../test/world.js';
 import { defaultEngineOptions } from './options.js';

@@ -1,5 +1,5 @@
 /** A node that can reach only code which does not fit a transaction leaves it to other nodes (docs/guides/embedding.md#rolling-deployments). */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { codeSaga, saga } from '../test/requests.js';
 import { World } from '../test/world.js';
 import { defaultEngineOptions } from './options.js';

@@ -1,5 +1,5 @@
 /** Transactions that were stored while the clock of the database was an hour wrong, and are continued after it was put right. */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { branch, codeSaga, initiatorTcc, saga, under } from '../test/requests.js';
 import { World } from '../test/world.js';
 import type { BeginRequest } from './api.js';

@@ -1,5 +1,5 @@
 /** A `World` whose database can break its connections, and fail over to a replica that lacks the latest commits. */
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { World } from './world.js';
 
 class BreakableStore extends MemoryTransactionStore {

@@ -1,4 +1,4 @@
-import { MemoryDatabase, MemoryTransactionStore } from '../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../test/sim/simulator/stores/index.js';
 import { Gate } from './gate.js';
 import { branch, initiatorTcc } from './requests.js';
 import { World } from './world.js';

@@ -4,7 +4,7 @@ import {
   MemoryParticipantControlStore,
   MemoryTransactionSearch,
   MemoryTransactionStore,
-} from '../../simulator/src/stores/index.js';
+} from '../../../test/sim/simulator/stores/index.js';
 import type { Answer } from './scripted-branches.js';
 import { World } from './world.js';
 

@@ -1,7 +1,7 @@
 /** Generated saga functions with steps that have no compensation, and the handwritten function that runs them. */
 import { type History, refuses, returns } from '../../../libs/engine/test/sagas.js';
 import type { Reply } from '../../../libs/engine/test/scripted-branches.js';
-import type { SimRandom } from '../../../libs/simulator/src/kernel/index.js';
+import type { SimRandom } from '../simulator/kernel/index.js';
 
 /** A `credit` has no compensation. The parent can undo a `child`, but not a `lasting child`. No `signal` ever arrives. */
 type Kind = 'debit' | 'try' | 'credit' | 'inline credit' | 'child' | 'lasting child' | 'sleep' | 'signal';

@@ -9,7 +9,7 @@ import { codeSaga, withDeadline } from '../../../libs/engine/test/requests.js';
 import { byHand, type History } from '../../../libs/engine/test/sagas.js';
 import type { Answer } from '../../../libs/engine/test/scripted-branches.js';
 import { aTroubledWorld, many, type TroubledWorld } from '../../../libs/engine/test/troubled-world.js';
-import { SimRandom } from '../../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from '../simulator/kernel/index.js';
 import {
   answer,
   type Entry,

@@ -1,6 +1,6 @@
 /** The deduplication records that the instances of a payment service share. The database can be away, and can lose the answer to a COMMIT. */
 import type { BarrierRows, BarrierStore, BranchKey, HeldRow, Phase } from '../../../libs/participant/src/core/barrier/index.js';
-import type { SimProcess, SimRandom } from '../../../libs/simulator/src/kernel/index.js';
+import type { SimProcess, SimRandom } from '../simulator/kernel/index.js';
 
 export class RecordsDatabase {
   isAway = false;

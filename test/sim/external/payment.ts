@@ -1,6 +1,6 @@
 /** One order's payment: its books at the provider, and the handlers of its branch, written with the habits that teams have. */
 import type { Claim, RunEnd } from '../../../libs/participant/src/core/barrier/index.js';
-import type { SimProcess, SimRandom, Timeline } from '../../../libs/simulator/src/kernel/index.js';
+import type { SimProcess, SimRandom, Timeline } from '../simulator/kernel/index.js';
 
 /** Shortly after the hour for which Assent repeats, so that a repeat that is too late charges again. */
 const KEY_KEPT_MS = 4_000_000;

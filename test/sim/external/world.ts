@@ -9,7 +9,7 @@ import {
   ExternalRecords,
   ExternalRuns,
 } from '../../../libs/participant/src/core/barrier/index.js';
-import { SimProcess, SimRandom, Timeline } from '../../../libs/simulator/src/kernel/index.js';
+import { SimProcess, SimRandom, Timeline } from '../simulator/kernel/index.js';
 import { RecordsDatabase } from './database.js';
 import { Payment } from './payment.js';
 

@@ -240,7 +240,7 @@ export const machineMutants = [
     name: 'submits a message although its local COMMIT was not answered',
     seed: 232,
     // A mistake of initiators. Their abort is harmless, because the coordinator asks them first.
-    file: 'libs/simulator/src/initiator/initiator.ts',
+    file: 'test/sim/simulator/initiator/initiator.ts',
     original: "    if (end !== 'committed') {\n      await this.abortMessage();\n      return;\n    }\n",
     mutated: '',
   },

@@ -12,7 +12,7 @@ import { createApplication } from '../../../apps/coordinator/src/coordinator.js'
 import { ApiKeys } from '../../../apps/coordinator/src/rest/access/index.js';
 import { ApiError } from '../../../apps/coordinator/src/rest/errors.js';
 import { EngineHandle, StoreHandle } from '../../../apps/coordinator/src/rest/handles.js';
-import { MemoryDatabase, MemoryTransactionSearch, MemoryTransactionStore } from '../../../libs/simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionSearch, MemoryTransactionStore } from '../../sim/simulator/stores/index.js';
 
 export interface Logged {
   readonly fields: object;

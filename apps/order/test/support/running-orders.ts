@@ -1,8 +1,9 @@
 /** Runs the order service with a coordinator whose answers the tests write. */
 import { createService } from '@assent/service';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { ScriptedCoordinator, type TemporaryDatabase } from 'assent/testing';
+import { type TemporaryDatabase } from 'assent/testing';
 import { DataSource } from 'typeorm';
+import { ScriptedCoordinator } from '../../../../test/support/coordinator/scripted-coordinator.js';
 import { until } from '../../../../test/support/until.js';
 import type { OrderOptions } from '../../src/configuration.js';
 import { orderWith } from '../../src/order.module.js';

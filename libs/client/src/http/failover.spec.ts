@@ -1,5 +1,11 @@
 /** A client with the URLs of several nodes. */
-import { aBranch, aProblem, aTransaction, type Scripted, ScriptedCoordinator } from '@assent/testing';
+import {
+  aBranch,
+  aProblem,
+  aTransaction,
+  type Scripted,
+  ScriptedCoordinator,
+} from '../../../../test/support/coordinator/scripted-coordinator.js';
 import { AssentClient, type CoordinatorClientOptions } from '../index.js';
 
 const committed = { status: 200, body: aTransaction('committed') };

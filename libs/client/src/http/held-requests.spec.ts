@@ -1,5 +1,5 @@
 /** Requests that the coordinator holds until an outcome, behind proxies that end them sooner. */
-import { aTransaction } from '@assent/testing';
+import { aTransaction } from '../../../../test/support/coordinator/scripted-coordinator.js';
 import { JumpingClock } from '../../test/jumping-clock.js';
 import { AssentClient } from '../assent-client.js';
 import { type Channel, type HttpAnswer, type HttpRequest, NoAnswer } from './channel.js';

@@ -1,7 +1,7 @@
-import { aTransaction, ScriptedCoordinator } from '@assent/testing';
 import { type CanActivate, Controller, Get, Injectable, Module, UseGuards } from '@nestjs/common';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
+import { aTransaction, ScriptedCoordinator } from '../../../../test/support/coordinator/scripted-coordinator.js';
 import { AssentClient } from '../assent-client.js';
 import { GlobalTransaction } from '../global/decorator.js';
 import { AssentModule } from './assent.module.js';

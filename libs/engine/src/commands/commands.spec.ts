@@ -1,5 +1,5 @@
 /** Commands of initiators and their answers (docs/internals/machine.md#commands). */
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { withOutdatedImage } from '../../test/outdated-image.js';
 import { branch, initiatorTcc, saga, tcc, twoPhaseMessage } from '../../test/requests.js';
 import { World } from '../../test/world.js';

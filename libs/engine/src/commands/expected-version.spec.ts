@@ -1,6 +1,6 @@
 /** An operator action that requires the version that the operator has seen, on a transaction whose steps are called again and again. */
 import { shippedPolicies } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { tcc, under } from '../../test/requests.js';
 import type { Answer } from '../../test/scripted-branches.js';
 import { World } from '../../test/world.js';

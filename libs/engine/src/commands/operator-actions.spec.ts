@@ -1,6 +1,6 @@
 /** Operator actions in memory, at rest and at another node. Each is audited with its effect or its refusal. */
 import { shippedPolicies } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { Gate } from '../../test/gate.js';
 import { withOutdatedImage } from '../../test/outdated-image.js';
 import { branch, initiatorTcc, saga, under } from '../../test/requests.js';

@@ -1,5 +1,5 @@
 /** Commands at a node that does not drive their transaction (docs/internals/storage.md#commands-at-other-nodes). */
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { branch, initiatorTcc, tcc, twoPhaseMessage } from '../../test/requests.js';
 import { World } from '../../test/world.js';
 import type { Hint, Hints } from '../ports.js';

@@ -3,7 +3,7 @@
  * (docs/internals/machine.md#overloaded-locks).
  */
 import { lockOf } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { branch, codeSaga, saga } from '../../test/requests.js';
 import { responds } from '../../test/sagas.js';
 import { World } from '../../test/world.js';

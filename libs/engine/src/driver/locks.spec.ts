@@ -1,6 +1,6 @@
 /** Transactions that take turns at a lock (docs/internals/machine.md#locks). */
 import { childGidOf, type Definition, headlineOf, type LockOption, lockOf } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { codeSaga, saga, tcc, under } from '../../test/requests.js';
 import { byHand, responds } from '../../test/sagas.js';
 import { World } from '../../test/world.js';

@@ -2,7 +2,7 @@
  * A transaction ends correctly however large the answers of its participants are; definitions that would not fit are refused at the begin.
  */
 import { ExactJson } from '@assent/protocol';
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { branch, initiatorTcc, saga } from '../../test/requests.js';
 import { World } from '../../test/world.js';
 

@@ -1,5 +1,5 @@
 /** Several nodes divide the transactions that become due together. */
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { saga, under } from '../../test/requests.js';
 import { World } from '../../test/world.js';
 

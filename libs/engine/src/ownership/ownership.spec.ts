@@ -1,5 +1,5 @@
 /** Ownership (docs/internals/storage.md#ownership): rest, claims, restart, takeover, nodes that were declared dead, orphans, the lease. */
-import { MemoryDatabase, MemoryTransactionStore, type Pace } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore, type Pace } from '../../../../test/sim/simulator/stores/index.js';
 import { Gate } from '../../test/gate.js';
 import { branch, initiatorTcc, saga, tcc, under } from '../../test/requests.js';
 import { World } from '../../test/world.js';

@@ -1,5 +1,5 @@
 /** The store reports a failure for a group commit that has succeeded (docs/internals/storage.md#unknown-commits). */
-import { MemoryDatabase, MemoryTransactionStore } from '../../../simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../test/sim/simulator/stores/index.js';
 import { saga } from '../../test/requests.js';
 import { World } from '../../test/world.js';
 import type { FlushResult } from '../transaction-store.js';

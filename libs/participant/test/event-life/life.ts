@@ -3,7 +3,7 @@
  * kinds of incident, so that one kind does not hide the others. The incidents do not depend on how the services react.
  */
 import type { DataSource } from 'typeorm';
-import { SimRandom } from '../../../simulator/src/kernel/index.js';
+import { SimRandom } from '../../../../test/sim/simulator/kernel/index.js';
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import { clearEventTables, type Handle } from '../support/event-instances.js';
 import { DAY_MS, MINUTE_MS } from '../support/event-stage.js';

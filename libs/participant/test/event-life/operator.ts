@@ -1,5 +1,5 @@
 /** An operator who does what docs/operations/events.md#when-a-key-is-held says. */
-import type { SimRandom } from '../../../simulator/src/kernel/index.js';
+import type { SimRandom } from '../../../../test/sim/simulator/kernel/index.js';
 import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import type { DeadLetter } from '../../src/features/outcomes/index.js';
 import type { Judge } from './judge.js';

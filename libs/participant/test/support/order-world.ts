@@ -3,7 +3,7 @@
  * has two instances, as has the consumer, and all of them are killed at random statements. The databases are real.
  */
 import type { DataSource } from 'typeorm';
-import { SimRandom } from '../../../simulator/src/kernel/index.js';
+import { SimRandom } from '../../../../test/sim/simulator/kernel/index.js';
 import { defaultEventRelayOptions } from '../../src/features/outbox/event-relay.js';
 import {
   EventLinks,

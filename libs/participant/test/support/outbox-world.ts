@@ -2,7 +2,7 @@
  * Simulates two instances of a service that publish events from one outbox, in virtual time and by random numbers from one seed. Instances
  * stop and die, the database and the broker fail, and the broker forgets which events it has. Then everything heals.
  */
-import { SimProcess, SimRandom, Timeline } from '../../../simulator/src/kernel/index.js';
+import { SimProcess, SimRandom, Timeline } from '../../../../test/sim/simulator/kernel/index.js';
 import { defaultEventRelayOptions, EventRelay, type EventRelayParts } from '../../src/features/outbox/event-relay.js';
 import type { OutboxEvent, PublishedEvent } from '../../src/features/outbox/event-rows.js';
 import type { Delivery } from '../../src/features/outbox/message.js';

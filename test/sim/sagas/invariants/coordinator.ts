@@ -2,8 +2,8 @@
 import type { LocalCall, LocalResponse } from '@assent/embedded';
 import type { Clock, Engine, Monitor } from '@assent/engine';
 import { MAX_TIMER_MS, type Policy, shippedPolicies } from '@assent/protocol';
-import { SimRandom } from '../../../../libs/simulator/src/kernel/index.js';
 import { MemoryDatabase } from '../../../../libs/testing/src/memory/index.js';
+import { SimRandom } from '../../simulator/kernel/index.js';
 import type { Build } from './builds.js';
 import { EPOCH_MS, type Program } from './programs.js';
 

@@ -2,7 +2,7 @@
  * Judges generated programs that act on each signal. Whatever the timing, every accepted signal has its effect exactly once or is listed as
  * unread. Otherwise the program's simplest test, with one signal and no fault, must have logged a warning.
  */
-import { SimRandom } from '../../../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from '../../simulator/kernel/index.js';
 import type { Invariants } from './invariants.js';
 import { type Program, type Race, type Serve, SPAN, type Step } from './programs.js';
 import { type Report, Run } from './run.js';

@@ -2,7 +2,7 @@
  * Generates programs from a seed. They are what a user might write: some are right, and some contain a mistake that the library must report.
  * None asks for a wrong result, as a race would that returns the signals for which it has already paid.
  */
-import type { SimRandom } from '../../../../libs/simulator/src/kernel/index.js';
+import type { SimRandom } from '../../simulator/kernel/index.js';
 import { allOf, type Part, type PlainRace, type Program, type Race, SPAN, type Step, type Timer } from './programs.js';
 
 /** Where a part stands. */

@@ -3,7 +3,7 @@
  * Each program runs with `strict`, with an error and an outage, and on the released build or a mixture of both builds.
  */
 import { inspect } from 'node:util';
-import { SimRandom } from '../../../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from '../../simulator/kernel/index.js';
 import type { Fault, Invariant } from './books.js';
 import type { Build } from './builds.js';
 import { programOf } from './generator.js';

@@ -2,7 +2,7 @@
  * Judges generated programs in which steps have become tries. Such a program must end like its twin with steps: it confirms what the twin
  * keeps, and cancels what the twin compensates. `Reservations` checks the order of the calls.
  */
-import { SimRandom } from '../../../../libs/simulator/src/kernel/index.js';
+import { SimRandom } from '../../simulator/kernel/index.js';
 import type { Build } from './builds.js';
 import { programOf } from './generator.js';
 import type { Invariants } from './invariants.js';

@@ -5,7 +5,7 @@ import { v7 as uuidv7 } from 'uuid';
 import { branch, codeSaga, initiatorTcc, saga, tcc, twoPhaseMessage, under } from '../../../../../libs/engine/test/requests.js';
 import type { Answer } from '../../../../../libs/engine/test/scripted-branches.js';
 import { World } from '../../../../../libs/engine/test/world.js';
-import { MemoryDatabase, MemoryTransactionStore } from '../../../../../libs/simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryTransactionStore } from '../../../../../test/sim/simulator/stores/index.js';
 import { describeAgainInMatrix, runsAllDatabases } from '../../../../../test/support/databases.js';
 import { describeAction } from './consequences.js';
 

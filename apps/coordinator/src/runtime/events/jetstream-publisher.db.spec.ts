@@ -2,7 +2,7 @@
 import type { Clock, Hint } from '@assent/engine';
 import { ensureEventStream, NatsClient } from '@assent/nats';
 import { DiscardPolicy, jetstreamManager } from '@nats-io/jetstream';
-import { MemoryDatabase, MemoryOutbox } from '../../../../../libs/simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryOutbox } from '../../../../../test/sim/simulator/stores/index.js';
 import { describeOnNats, type NatsServer, startNats } from '../../../../../test/support/nats.js';
 import { until } from '../../../../../test/support/until.js';
 import { defaultRelayOptions, JetStreamPublisher, NatsHints, Relay, type RelayReport } from './index.js';

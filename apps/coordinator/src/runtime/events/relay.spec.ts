@@ -2,7 +2,7 @@
 import type { EventRow, RefusedEvent } from '@assent/engine';
 import { PublishError } from '@assent/nats';
 import { VirtualClock } from '../../../../../libs/engine/test/virtual-clock.js';
-import { MemoryDatabase, MemoryOutbox } from '../../../../../libs/simulator/src/stores/index.js';
+import { MemoryDatabase, MemoryOutbox } from '../../../../../test/sim/simulator/stores/index.js';
 import { defaultRelayOptions, type EventPublisher, Relay, type RelayReport } from './index.js';
 
 const SELF = '11';

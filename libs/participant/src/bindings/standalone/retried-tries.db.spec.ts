@@ -1,6 +1,6 @@
 /** A local transaction cannot add a TCC branch, because a conflict would repeat the try, and a rollback would not undo it. */
 import { AssentClient, outsideTransaction } from '@assent/client';
-import { aBranch, aTransaction, ScriptedCoordinator } from '@assent/testing';
+import { aBranch, aTransaction, ScriptedCoordinator } from '../../../../../test/support/coordinator/scripted-coordinator.js';
 import { describeOn, postgres } from '../../../../../test/support/databases.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../../test/support/plain-pools.js';
 import { createParticipant } from './index.js';

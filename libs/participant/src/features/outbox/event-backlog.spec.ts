@@ -1,5 +1,5 @@
 /** How the relay gets through a backlog with failing events and busy keys. It runs in virtual time, and each test scripts its reads. */
-import { Timeline } from '../../../../simulator/src/kernel/index.js';
+import { Timeline } from '../../../../../test/sim/simulator/kernel/index.js';
 import { resolving } from '../../../test/support/consumed-events.js';
 import { aStart, notSent, SENT, upTo } from '../../../test/support/outbox-messages.js';
 import { BusyKeys } from './busy-keys.js';

@@ -1,5 +1,5 @@
 /** When the relay renews its lease, reads, retries and logs. It runs in virtual time, on rows in memory. */
-import { SimProcess, SimRandom, Timeline } from '../../../../simulator/src/kernel/index.js';
+import { SimProcess, SimRandom, Timeline } from '../../../../../test/sim/simulator/kernel/index.js';
 import { defaultEventRelayOptions, EventRelay } from './event-relay.js';
 import type { OutboxEvent, PublishedEvent } from './event-rows.js';
 import type { Delivery } from './message.js';

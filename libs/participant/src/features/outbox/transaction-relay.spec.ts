@@ -1,5 +1,5 @@
 /** When the relay polls, retries and logs start requests. It runs in virtual time, on rows in memory. */
-import { Timeline } from '../../../../simulator/src/kernel/index.js';
+import { Timeline } from '../../../../../test/sim/simulator/kernel/index.js';
 import { aSignal, aStart, notSent, SENT, upTo } from '../../../test/support/outbox-messages.js';
 import type { DeliveredMessage, StartDelivery, StartMessage } from './start-message.js';
 import { TransactionRelay } from './transaction-relay.js';

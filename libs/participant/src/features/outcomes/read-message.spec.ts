@@ -1,6 +1,6 @@
 /** The forms in which the body of a message can reach `inbox.receive`. */
 import { Readable } from 'node:stream';
-import { SimRandom } from '../../../../simulator/src/kernel/index.js';
+import { SimRandom } from '../../../../../test/sim/simulator/kernel/index.js';
 import { readMessage } from './read-message.js';
 
 const event = { topic: 'order.placed', id: 'e1', service: 'order', key: 'k', seq: 1, atMs: 1, payload: { name: 'Zoë' } };

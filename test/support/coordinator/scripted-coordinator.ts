@@ -16,17 +16,7 @@ export type Scripted =
   | 'silence';
 
 /**
- * A mock coordinator: a real HTTP server that sends scripted responses and records the requests that it receives in `asked`. Use it to test
- * how your code handles failures.
- *
- * @example
- * ```ts
- * const coordinator = new ScriptedCoordinator();
- * const assent = new AssentClient({ baseUrl: await coordinator.start() });
- * // Close the connection on the first request, and respond to the retry.
- * coordinator.willAnswer('reset', { status: 200, body: aTransaction('committed') });
- * expect((await assent.get('g1'))?.status).toBe('committed');
- * ```
+ * A mock coordinator: a real HTTP server that sends scripted responses and records the requests that it receives in `asked`.
  */
 export class ScriptedCoordinator {
   readonly asked: Asked[] = [];

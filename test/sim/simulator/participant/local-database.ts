@@ -3,18 +3,10 @@
  * rows of its branch, as InnoDB does; others wait for a limited time. A prepared XA branch keeps its writes and locks until it is committed
  * or rolled back, also while the service is down.
  */
-import {
-  BarrierBusy,
-  type BarrierRows,
-  type BarrierStore,
-  BusinessRejection,
-  type HeldRow,
-  type NewRow,
-  type PurgeBounds,
-  type XaDatabase,
-  XidInUseError,
-} from '@assent/participant';
+import { BarrierBusy, BusinessRejection, XidInUseError } from '@assent/participant';
 import { initiatorBranch } from '@assent/protocol';
+import type { BarrierRows, BarrierStore, HeldRow, NewRow, PurgeBounds } from '../../../../libs/participant/src/core/barrier/index.js';
+import type { XaDatabase } from '../../../../libs/participant/src/databases/typeorm/xa/xa-barrier.js';
 import type { SimProcess } from '../kernel/index.js';
 import type { EffectKind } from '../truth/index.js';
 

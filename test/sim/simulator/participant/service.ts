@@ -3,8 +3,9 @@
  * background. It can be killed at any moment; its database remains.
  */
 import type { BranchCall } from '@assent/engine';
-import { Barrier, type BarrierAnswer, BarrierBusy, BusinessRejection, type ForwardEnd, type WorkEnd, XaBarrier } from '@assent/participant';
+import { Barrier, type BarrierAnswer, BarrierBusy, BusinessRejection, type ForwardEnd, type WorkEnd } from '@assent/participant';
 import { commitBranch, type FailpointName, type Failpoints, type Outcome, repeatedOp } from '@assent/protocol';
+import { XaBarrier } from '../../../../libs/participant/src/databases/typeorm/xa/xa-barrier.js';
 import { type Faults, type Journal, type Marks, SimProcess, type SimRandom, type Timeline } from '../kernel/index.js';
 import { type EffectKind, type Effects, effectOf, resultOf } from '../truth/index.js';
 import { answerNext, continuationOf, underRules2, withDeclaredLimits } from './checkout.js';

@@ -1,5 +1,5 @@
 import { StoreUnavailableError } from '@assent/engine';
-import { aBegin, Node } from '../../../../test/contract/support/rows.js';
+import { aBegin, Node } from '../../../contract/support/rows.js';
 import { MemoryDatabase, MemoryTransactionStore } from './index.js';
 
 describe('the memory store', () => {
