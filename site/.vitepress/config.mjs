@@ -4,7 +4,6 @@ import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { slug } from 'github-slugger';
 import { withMermaid } from 'vitepress-plugin-mermaid';
-import { forwardingTags, writeRedirects } from './redirects.mjs';
 import { miniSearch } from './search.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -69,9 +68,7 @@ export default withMermaid({
     outline: [2, 3],
     search: { provider: 'local', options: { miniSearch } },
   },
-  transformHead: ({ page }) => forwardingTags(page),
   buildEnd({ outDir }) {
-    writeRedirects(outDir);
     for (const file of linkedFiles) cpSync(join(root, file), join(outDir, `${file}.txt`));
   },
 });

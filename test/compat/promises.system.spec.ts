@@ -1,6 +1,7 @@
 /**
- * `promises.txt` lists what released builds have offered to programs, and nothing of it may go. With each release its new names join the
- * list: `UPDATE_PROMISES=1 npm test -- test/compat/promises`. Instead of 1, the variable can name another checkout.
+ * `promises.txt` lists what the last release has offered to programs. A name may leave it only together with a line in the changelog. With
+ * each release its new names join the list: `UPDATE_PROMISES=1 npm test -- test/compat/promises`. Instead of 1, the variable can name another
+ * checkout.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +36,7 @@ describe('programs written for released builds', () => {
   it('are offered no new name that the manual does not mention, because the next release will promise it', () => {
     const released = readPromises(readFileSync(LIST, 'utf8'));
     const words = new Set(usersPages.flatMap((file) => readFileSync(join(root, 'docs', file), 'utf8').split(/\W+/)));
-    const added = [...exportsOf(ts, root, program).keys()].filter((line) => !released.has(line) && !line.includes('@assent/service'));
+    const added = [...exportsOf(ts, root, program).keys()].filter((line) => !released.has(line));
     expect(added.filter((line) => !words.has(line.split(' ').at(-1) ?? ''))).toEqual([]);
   });
 

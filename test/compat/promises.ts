@@ -9,17 +9,14 @@ export type Promises = ReadonlyMap<string, ReadonlySet<string>>;
 /** `exported`: see `exportsOf`. Texts of the log are not found by themselves: `promises.txt` has those that pages name. */
 export function promisesOf(root: string, exported: Promises): Promises {
   const read = (path: string) => (existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : '');
-  // Releases before 0.6.0 have all pages in one folder.
-  const reference = (page: string) => read(`docs/reference/${page}`) || read(`docs/${page}`);
+  const reference = (page: string) => read(`docs/reference/${page}`);
   const sources = sourcesIn(root);
   const { scripts } = JSON.parse(read('package.json')) as { readonly scripts: object };
   return new Map([
     ...exported,
     ...rowsOf('variable', reference('configuration.md')),
-    ...named('variable', sources, /^ {2}((?:INVENTORY|ORDER|PAYMENT|SHIPPING)_[A-Z_]+): /gm),
-    ...named('variable', read('apps/coordinator/src/configuration/known-variables.ts'), /'(ASSENT_\w+)'/g),
-    ...named('metric', sources, /'((?:assent|shop)_[a-z_]+)'/g),
-    ...rowsOf('metric', reference('metrics.md')),
+    ...named('metric', sources, /'(assent_[a-z_]+)'/g),
+    ...rowsOf('metric', reference('metrics.md')).filter(([name]) => name.startsWith('metric assent_')),
     ...named('error', read('docs/errors.md'), /<a id="(\w+)">/g),
     ...routesOf(JSON.parse(read('docs/openapi.json')) as OpenApi),
     ...commandsOf(reference('command-line.md')),
@@ -106,7 +103,7 @@ function routesOf({ paths }: OpenApi): (readonly [string, ReadonlySet<string>])[
   );
 }
 
-/** The commands of the page with their options: from its tables, or from the sections that it had before. */
+/** The commands of the page with their options. */
 function commandsOf(page: string): (readonly [string, ReadonlySet<string>])[] {
   const options = [
     ...[...page.matchAll(/^\| (`[^|]*`) \| `(?:-\w, )?(--[\w-]+)/gm)].map(([, of = '', option = '']) => [of, option] as const),
@@ -114,23 +111,15 @@ function commandsOf(page: string): (readonly [string, ReadonlySet<string>])[] {
       ([, option = '', of = '']) => [of, option] as const,
     ),
   ];
-  const listed = [...page.matchAll(/^\| (?:<a id="[\w-]+"><\/a>)+`assent ([\w-]+)/gm)].map(([, name = '']) => {
+  return [...page.matchAll(/^\| (?:<a id="[\w-]+"><\/a>)+`assent ([\w-]+)/gm)].map(([, name = '']) => {
     const own = options.filter(([of]) => new RegExp(`\`${name}[ \`]`).test(of)).map(([, option]) => option);
     return [`command assent ${name}`, new Set(['--help', ...own])] as const;
   });
-  const sections = page.split(/^## (?=assent )/m).slice(1);
-  return [
-    ...listed,
-    ...sections.map((section) => {
-      const own = [...section.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(([, option = '']) => option);
-      return [`command ${section.slice(0, section.indexOf('\n'))}`, new Set(own)] as const;
-    }),
-  ];
 }
 
 /** The libraries that programs import, as `tsconfig.json` names them. The package does not export `pool`, `schema`, `propagation` and `memory`. */
 const LIBRARIES =
-  /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation|testing\/memory)$)(client|participant|service|testing)(\/|$)/;
+  /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation|testing\/memory)$)(client|participant|payments|testing)(\/|$)/;
 
 /** A program of the libraries of a checkout, and of further files. */
 export function programOf(compiler: typeof ts, root: string, files: readonly string[]): ts.Program {

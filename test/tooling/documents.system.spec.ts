@@ -69,22 +69,6 @@ function leadsSomewhere({ to }: Link): boolean {
   return existsSync(path) && (anchor === undefined || anchorsOf(path).includes(anchor));
 }
 
-type Addresses = Readonly<Record<string, string>>;
-const movedPages = JSON.parse(readFileSync('site/.vitepress/redirects.json', 'utf8')) as Addresses;
-const movedSections = JSON.parse(readFileSync('site/.vitepress/moved-sections.json', 'utf8')) as Readonly<Record<string, Addresses>>;
-
-const fileOf = (address: string) => address.replace(/^[^#]+/, 'docs/$&.md');
-
-/** Where a browser arrives that opens `address` on the site. */
-function followed(address: string): string {
-  const [page = '', anchor = ''] = address.split('#');
-  const section = movedSections[page]?.[anchor];
-  if (section !== undefined) return followed(section);
-  const present = movedPages[page];
-  if (present === undefined) return address;
-  return followed(anchor === '' ? present : `${present.split('#')[0]}#${anchor}`);
-}
-
 describe('the documents', () => {
   it.each(documents.flatMap(linksOf))('$from links to $to, which exists', ({ from, to }) => {
     const [, anchor] = to.split('#');
@@ -102,15 +86,9 @@ describe('the documents', () => {
     expect(citations.filter((citation) => !leadsSomewhere(citation))).toEqual([]);
   });
 
-  it('have the sections to which the site redirects', () => {
-    const targets = [movedPages, ...Object.values(movedSections)].flatMap((addresses) => Object.values(addresses));
-    const redirects = targets.map((target) => ({ from: 'site/.vitepress', to: fileOf(target) }));
-    expect(redirects.filter((redirect) => !leadsSomewhere(redirect))).toEqual([]);
-  });
-
-  it('are found through every link in the messages and alert rules of earlier releases', () => {
+  it('are found through every link in the messages and alert rules of the last release', () => {
     const cited = readFileSync('test/compat/cited-pages.txt', 'utf8').trim().split('\n');
-    const links = cited.map((from) => ({ from, to: fileOf(followed(from.replace(/^docs\/|\.md/g, ''))) }));
+    const links = cited.map((link) => ({ from: link, to: link }));
     expect(links.filter((link) => !leadsSomewhere(link))).toEqual([]);
   });
 
