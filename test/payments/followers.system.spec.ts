@@ -55,7 +55,7 @@ async function wake(followers: number, withinMs: number): Promise<void> {
     ASSENT_PARTICIPANT_KEYS: `shop=${KEY}`,
   });
   const shop = createParticipant({ name: 'shop', keys: KEY, coordinator: { urls: [assent.url] } });
-  const checkout = shop.saga('checkout', (_: object, saga: SagaContext) => pay(saga, PROVIDER, SALE, { ...WAIT, principal: 'anonymous' }));
+  const checkout = shop.saga('checkout', (_: object, saga: SagaContext) => pay(saga, PROVIDER, SALE, WAIT));
   hastenFollowers(shop, woken);
   const payments = servePayments(shop, PROVIDER, till);
   const server = createServer(shop.listener).listen(port, '127.0.0.1');
