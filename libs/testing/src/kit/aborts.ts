@@ -2,6 +2,7 @@
  * Aborts a scenario's transactions at each step, so that every compensation runs (docs/guides/testing.md#warnings-and-handlers-that-never-ran). No other fault aborts a
  * transaction without a deadline, so a valid `check` may insist on a commit. Its failure counts only where a compensation is to blame.
  */
+import { isPaymentSaga } from '@assent/payments/testing';
 import { hasOwnLimit, isAccepted, isSameStep, type LoggedCall, nameOf, ROLLBACKS, requestOf, STEPS } from './call-log.js';
 import { LATE_PAYMENTS } from './caller-faults.js';
 import { type FaultKind, kindsFor, REVEALS } from './faults.js';
@@ -35,6 +36,8 @@ export class Aborts {
   async playAll(): Promise<void> {
     const { calls, views } = this.first;
     for (const root of new Set(calls.map(({ call }) => rootOf(call.gid, views)))) {
+      // No code of a team could make up for the abort of a payment's watcher or refund, which only an operator's rerun repairs.
+      if (views.some(({ gid, name }) => gid === root && isPaymentSaga(name))) continue;
       const own = targetsIn(calls).filter(({ call }) => rootOf(call.gid, views) === root && (STEPS.has(call.op) || call.op === 'next'));
       const steps = own.filter((logged) => STEPS.has(logged.call.op) && isAccepted(logged));
       if (steps.length === 0 || !this.runs.allows('abort') || !(await this.acceptsAbort(own))) continue;
