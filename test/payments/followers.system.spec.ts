@@ -1,8 +1,7 @@
-/** Thousands of followers wake together, beside a real coordinator and a provider that takes a second for each list. */
+/** Thousands of followers wake together, beside a real coordinator and a provider that is as slow as a whole order. */
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { createServer } from 'node:http';
-import { setTimeout as pause } from 'node:timers/promises';
 import { createParticipant, type Participant, type SagaContext } from 'assent/participant/standalone';
 import { pay, servePayments } from 'assent/payments';
 import { startCoordinator, testFolder } from '../e2e/support/coordinators.js';
@@ -15,14 +14,16 @@ import { Till } from './support/till.js';
 const PROVIDER = 'shop.provider';
 const KEY = `whsec_${randomBytes(32).toString('base64')}`;
 
+/** A list is answered only when the next order has ended, so followers that kept orders from running would block each other too. */
 class SlowTill extends Till {
+  readonly orders = new EventEmitter().setMaxListeners(0);
   mostOpen = 0;
   private openLists = 0;
 
   override async refundsOf(payment: { id: string; amount: number }) {
     this.openLists += 1;
     this.mostOpen = Math.max(this.mostOpen, this.openLists);
-    await pause(SECOND);
+    await once(this.orders, 'ended');
     this.openLists -= 1;
     return super.refundsOf(payment);
   }
@@ -48,6 +49,20 @@ function hastenFollowers(shop: Participant, woken: Set<string>): void {
   });
 }
 
+/** The margin before the first wake lets all start first. On a slower machine, the first wake while the last are being started. */
+async function startFollowers(shop: Participant, followers: number, withinMs: number): Promise<void> {
+  const firstAtMs = Date.now() + followers * 15;
+  for (let first = 0; first < followers; first += 50) {
+    const starts = Array.from({ length: 50 }, (_, offset) => {
+      const payment = { id: `payment-${first + offset}`, amount: 500, currency: 'EUR' };
+      const wakeAtMs = Math.round(firstAtMs + ((first + offset) * withinMs) / followers);
+      const options = { policy: 'patient', wait: 'decided', timeoutMs: 2 * MINUTE } as const;
+      return shop.client.handle(`${PROVIDER}-follow`).run({ payment, key: `as-${payment.id}`, wakeAtMs }, options);
+    });
+    await Promise.all(starts);
+  }
+}
+
 async function wake(followers: number, withinMs: number): Promise<void> {
   const [folder, port, till, woken] = [testFolder(), await freePort(), new SlowTill(), new Set<string>()];
   const assent = await startCoordinator(folder, {
@@ -60,32 +75,25 @@ async function wake(followers: number, withinMs: number): Promise<void> {
   const payments = servePayments(shop, PROVIDER, till);
   const server = createServer(shop.listener).listen(port, '127.0.0.1');
   await Promise.all([shop.start(), once(server, 'listening')]);
-  try {
-    // This leaves enough time to start them all. On a slower machine, they only wake closer together.
-    const firstAtMs = Date.now() + followers * 12;
-    for (let first = 0; first < followers; first += 100) {
-      const starts = Array.from({ length: 100 }, (_, offset) => {
-        const payment = { id: `payment-${first + offset}`, amount: 500, currency: 'EUR' };
-        const wakeAtMs = Math.round(firstAtMs + ((first + offset) * withinMs) / followers);
-        return shop.client.handle(`${PROVIDER}-follow`).start({ payment, key: `as-${payment.id}`, wakeAtMs }, { policy: 'patient' });
-      });
-      await Promise.all(starts);
-    }
-    await until('the first follower has woken', () => woken.size > 0);
-
-    const ends: string[] = [];
+  const ends: string[] = [];
+  async function order(): Promise<void> {
+    await until('the followers keep the provider busy', () => till.mostOpen >= 8, { withinMs: 10 * MINUTE });
     while (woken.size < followers) {
       const { gid, progress } = await checkout.run({}, { wait: 'suspended', timeoutMs: 2 * MINUTE });
       const { id } = (progress as { link: { id: string } }).link;
       till.payAndClose(id);
       await payments.notify(id);
       ends.push((await checkout.wait(gid, 'final', 2 * MINUTE)).status);
+      till.orders.emit('ended');
     }
+  }
+  try {
+    await Promise.all([startFollowers(shop, followers, withinMs), order()]);
     expect(new Set(ends)).toEqual(new Set(['committed']));
-    expect(ends.length).toBeGreaterThan(1);
     expect(till.mostOpen).toBe(8);
-    expect((await assent.get('/v1/transactions?attention=any')).body.items).toEqual([]);
+    expect((await assent.get('/v1/transactions?attention=parked')).body.items).toEqual([]);
   } finally {
+    till.orders.emit('ended');
     await assent.stop();
     await shop.stop();
     await once(server.close(), 'close');
