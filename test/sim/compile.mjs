@@ -29,7 +29,7 @@ const folders = [
   ...['memory', 'fake', 'kit', 'node', 'play'].map((name) => `libs/testing/src/${name}`),
 ];
 /** What the simulator needs of other tests. */
-const others = ['test/support/page-rows.ts', 'test/support/random.ts'];
+const others = ['libs/saga/test/earlier-rules.ts', 'test/support/page-rows.ts', 'test/support/random.ts'];
 /** All source files at the start of this process, so that later edits do not affect a long run of mutants. */
 export const sources = new Map(
   [...[...folders, 'libs/engine/test', 'test/sim'].flatMap(sourcesBelow), ...others].map((file) => [
