@@ -1,5 +1,5 @@
 /**
- * The coordinator as it was at an earlier commit: taken out of the history of this checkout into a folder of its own, and built there. What
+ * The coordinator and the shop as they were at an earlier commit: taken out of the history of this checkout into a folder of its own, and built there. What
  * is deployed node by node runs beside it for a while.
  */
 import { execFileSync } from 'node:child_process';
@@ -18,16 +18,6 @@ export class PreviousBuild {
     private readonly folder: string,
   ) {
     process.once('exit', this.removeAtExit);
-  }
-
-  /** The commit before the last one that changed apps or libraries; `null` where there is no history that reaches so far. */
-  static commit(): string | null {
-    try {
-      const [, before = ''] = git('log', '--format=%H', '-n', '2', '--', 'apps', 'libs').trim().split('\n');
-      return before === '' ? null : before;
-    } catch {
-      return null;
-    }
   }
 
   /** The newest released commit, of those that have a folder in `test/compat`; `null` where the history does not have it. */

@@ -31,7 +31,7 @@ export interface ServiceOptions {
 export class ServiceProcess {
   private current: AppProcess | null = null;
 
-  constructor(private readonly options: ServiceOptions) {}
+  constructor(private options: ServiceOptions) {}
 
   get baseUrl(): string {
     return this.options.baseUrl;
@@ -53,6 +53,13 @@ export class ServiceProcess {
   async start(more: Readonly<Record<string, string>> = {}): Promise<void> {
     this.startCall(more);
     await this.untilReady();
+  }
+
+  /** Stops the process in order, and starts it from the `dist` of another build. `undefined` stands for this build. */
+  async deploy(build: string | undefined): Promise<void> {
+    await this.stop();
+    this.options = { ...this.options, build };
+    await this.start();
   }
 
   /** Starts the process without waiting for it. */

@@ -45,6 +45,8 @@ export interface StackOptions extends Differences {
   readonly hasNats?: boolean;
   /** Where the first coordinator lives; everything else stays on this machine. */
   readonly namespace?: NetworkNamespace;
+  /** The `dist` from which the first coordinator and the services start. By default, this build runs. */
+  readonly build?: string;
 }
 
 /** What customers and the audit see of a shop. */
@@ -326,7 +328,7 @@ function databasesOf(home: string, server: Mariadb | null, coordinatorUrl: strin
 function processesOf(addresses: Addresses, options: StackOptions): Readonly<Record<ServiceName, ServiceProcess>> {
   const { home, ports } = addresses;
   return recordOf(services, (app) => {
-    const common = { app, label: app, home, baseUrl: urlOf(ports[app]) };
+    const common = { app, label: app, home, baseUrl: urlOf(ports[app]), build: options.build };
     if (app !== 'coordinator')
       return new ServiceProcess({ ...common, env: participantEnvironment(app, addresses, options), readyPath: '/health' });
     const commandPrefix = options.namespace?.commandPrefix ?? [];
