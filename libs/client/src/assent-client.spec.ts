@@ -1,4 +1,5 @@
 import type { Contract } from '@assent/context';
+import { BusinessRejection } from '@assent/context';
 import { aBranch, aProblem, aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
 import { JumpingClock } from '../test/jumping-clock.js';
@@ -287,7 +288,7 @@ describe('the client', () => {
   });
 
   describe('driving a global transaction', () => {
-    const begun = { status: 202, body: aTransaction('active') };
+    const begun = { status: 202, body: aTransaction('active', { mode: 'development' }) };
 
     it('submits the successful branches when the function returns', async () => {
       coordinator.willAnswer(
@@ -369,9 +370,9 @@ describe('the client', () => {
 
     it('converts an invalid abort reason to a valid one', async () => {
       coordinator.willAnswer(begun, { status: 200, body: aTransaction('aborting') });
-      const odd = new Error(`\u0000\ud800${'x'.repeat(300)}`);
+      const odd = new BusinessRejection('ODD', `\u0000\ud800${'x'.repeat(300)}`);
       await expect(assent.globalTransaction('checkout', () => Promise.reject(odd))).rejects.toBe(odd);
-      expect(coordinator.asked[1]?.body).toEqual({ reason: 'x'.repeat(198) });
+      expect(coordinator.asked[1]?.body).toEqual({ kind: 'rejection', reason: 'x'.repeat(198) });
     });
 
     it('throws the error of the function even if the abort fails', async () => {

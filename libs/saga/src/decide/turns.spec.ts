@@ -104,16 +104,6 @@ describe('a function that has returned', () => {
     expect(await endOf((saga) => void saga.sleep(50), {}, sagaWithoutJournal())).toBeUndefined();
   });
 
-  it('tells an older coordinator of its unread signals in a response of its own', async () => {
-    const exchange = await started(
-      leaving((saga) => saga.signal('paid')),
-      {},
-      codeSaga({ maxEntries: undefined }),
-    );
-    expect(await exchange.signal('paid').succeed('a').next()).toEqual({ steps: {}, wait: 'none', unread: ['signal.paid'], binds: true });
-    expect(await exchange.next()).toEqual({ steps: {}, end: {} });
-  });
-
   it('rejects the saga if its result is not JSON', async () => {
     expect((await new Exchange(() => 1n).next()).end?.rejected?.code).toBe('result_invalid');
   });

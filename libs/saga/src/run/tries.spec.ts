@@ -1,6 +1,6 @@
 /** `saga.try`, between a saga function and the state machine. */
 import { asHandle, BusinessRejection, type Contract, newHandle, type StepHandle, type TccHandle } from '@assent/context';
-import { historyOf, withoutTryOffer } from '@assent/protocol';
+import { historyOf } from '@assent/protocol';
 import { saga as driven, standard } from '../../../protocol/test/driven.js';
 import { type Code, Exchange, mistake, pivot, started, step } from '../../test/exchange.js';
 import { readHistory, replay, type SagaContext, type StepRefusedError, storedId } from '../index.js';
@@ -118,7 +118,7 @@ it('cancels a try with saga.undo', async () => {
 
 describe('without the offer', () => {
   const call = ({ declared, call: given, coordinator: { tx } }: Exchange) =>
-    replay(declared, readHistory(withoutTryOffer(tx, historyOf(tx)), given), given);
+    replay(declared, readHistory(historyOf(tx).replace(',"canTry":true', ''), given), given);
 
   it('a new try fails the call', async () => {
     await expect(call(new Exchange((saga) => hold(saga)))).rejects.toThrow(/^saga.try needs .* upgraded/);

@@ -92,7 +92,7 @@ it('keeps a long text that fits once it is composed or cleaned', () => {
   expect(request.tags).toEqual([composed, 'customer: ada']);
 });
 
-it('is left out of a request if it is empty, because older coordinators refuse the field', () => {
+it('is left out of a request if it is empty', () => {
   expect(saga('empty', { tags: [] }).request()).not.toHaveProperty('tags');
 });
 
