@@ -323,7 +323,7 @@ tests:
   - name: an old unfinished transaction
     interval: 15s
     input_series:
-      - series: 'assent_oldest_unfinished_age_seconds{instance="coordinator:4100",job="assent-coordinator"}'
+      - series: 'assent_oldest_working_age_seconds{instance="coordinator:4100",job="assent-coordinator"}'
         values: '1000x60'
     alert_rule_test:
       - eval_time: 4m
@@ -341,11 +341,11 @@ tests:
   - name: a slow phase
     interval: 15s
     input_series:
-      - series: 'assent_transaction_phase_duration_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",outcome="committed",le="5"}'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="5"}'
         values: '0+90x60'
-      - series: 'assent_transaction_phase_duration_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",outcome="committed",le="10"}'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="10"}'
         values: '0+100x60'
-      - series: 'assent_transaction_phase_duration_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",outcome="committed",le="+Inf"}'
+      - series: 'assent_transaction_phase_work_seconds_bucket{instance="coordinator:4100",job="assent-coordinator",pattern="saga",phase="forward",le="+Inf"}'
         values: '0+100x60'
     alert_rule_test:
       - eval_time: 3m

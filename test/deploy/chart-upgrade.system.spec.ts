@@ -1,4 +1,4 @@
-/** Upgrades from the chart of 0.10.0, with the values given again and with `--reuse-values`. */
+/** Upgrades from the chart of 0.11.0, with the values given again and with `--reuse-values`. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { CHART, copyOf, describeOnHelm } from './support/helm.js';
 import { environmentOf, type Manifest, ofKind, podOf } from './support/manifests.js';
 
-const RELEASE = 'ed75a21b';
+const RELEASE = '2af92d61f';
 
 const fromSecret = (name: string, key: string) => ({ valueFrom: { secretKeyRef: { name, key } } });
 const POD = { name: 'POD', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } };
@@ -66,15 +66,10 @@ function releasedChart(): string {
   return join(folder, CHART);
 }
 
-/** The resources without the version, and without what has changed on purpose. A pod's variables are compared by their effect. */
+/** The resources without the version. */
 function comparable(manifests: readonly Manifest[]): unknown {
-  const changed = ['app.kubernetes.io/version', 'env', 'timeoutSeconds', 'unhealthyPodEvictionPolicy', 'podAntiAffinity'];
-  const text = JSON.stringify(manifests, (name, value: unknown) => (changed.includes(name) ? undefined : value));
-  const variables = Object.entries(environmentOf(podOf(manifests))).filter(([name]) => !name.startsWith('REPLACED_'));
-  const resources = JSON.parse(text.replace(/"assent:[\d.]+"/, '"assent"'), (name, value: object) =>
-    name === 'affinity' && Object.keys(value).length === 0 ? undefined : value,
-  );
-  return { resources, variables: Object.fromEntries(variables) };
+  const text = JSON.stringify(manifests, (name, value: unknown) => (name === 'app.kubernetes.io/version' ? undefined : value));
+  return JSON.parse(text.replace(/"assent:[\d.]+"/, '"assent"'));
 }
 
 describeOnHelm('an upgrade of the chart', ({ render, evaluate }) => {
@@ -108,15 +103,6 @@ describeOnHelm('an upgrade of the chart', ({ render, evaluate }) => {
     const pod = podOf(renderReusing({ affinity, probes: { liveness: { timeoutSeconds: 3 } } }, released));
     expect(pod.affinity).toEqual(affinity);
     expect(pod.containers[0].livenessProbe.timeoutSeconds).toBe(3);
-  });
-
-  it('recognizes the repeated variables of an installed release, which an upgrade keeps', () => {
-    const repeatedWith = (values: object) => {
-      const [installed] = ofKind(render(values, released), 'StatefulSet');
-      return evaluate('include "assent.repeatedIn" .Values.global', { global: installed });
-    };
-    expect(repeatedWith({})).toBe('');
-    expect(repeatedWith(RELEASED_VALUES['a node name from another variable'])).toBe('ASSENT_NODE_NAME');
   });
 
   it('can add the migration with --reuse-values', () => {
