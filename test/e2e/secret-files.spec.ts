@@ -89,16 +89,14 @@ it.each(['2000-01-01', '2200-01-01'])('does not renew to a certificate that is n
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('is valid only from'));
 });
 
-it('still starts with a variable that only resembles a newer one', () => {
-  expect(() => readConfiguration({ ASSENT_TLS_CERT: 'x', ASSENT_TLS_CA_FILE: 'x' })).not.toThrow();
+it.each(['ASSENT_TLS_CERT', 'ASSENT_CALL_TLS_CERT', 'ASSENT_NATS_CREDS'])('does not start with %s', (name) => {
+  expect(() => readConfiguration({ [name]: 'x' })).toThrow(`${name} is unknown. The nearest name is ${name}_FILE`);
 });
 
 it.each([
-  ['ASSENT_TLS_CERT', /ASSENT_TLS_CERT_FILE.* TLS is off/],
   ['ASSENT_TLS_KEY', /ASSENT_TLS_KEY_FILE.* TLS is off/],
   ['ASSENT_SSL_CERT_PATH', /ASSENT_TLS_CERT_FILE.* TLS is off/],
-  ['ASSENT_CALL_TLS_CERT', /ASSENT_CALL_TLS_CERT_FILE.* no client certificate/],
-  ['ASSENT_NATS_CREDS', /ASSENT_NATS_CREDS_FILE/],
+  ['ASSENT_CALL_SSL_CERT_PATH', /ASSENT_CALL_TLS_CERT_FILE.* no client certificate/],
   ['ASSENT_TEAM', /ASSENT_TEAM is unknown, and is ignored$/m],
 ])('explains %s in the warning and in the report of the doctor', async (name, explanation) => {
   const environment = { [name]: 'x', ASSENT_DATABASE_URL: `sqlite:${folder.path}/doctor.sqlite` };
@@ -108,8 +106,8 @@ it.each([
 });
 
 it('does not say that TLS is off if the right variable is set too', () => {
-  const warnings = ignoredVariablesIn({ ...writeFiles(folder, pems), ASSENT_TLS_CERT: 'x' });
-  expect(warnings).toEqual(['ASSENT_TLS_CERT is unknown, and is ignored']);
+  const warnings = ignoredVariablesIn({ ...writeFiles(folder, pems), ASSENT_SSL_CERT_PATH: 'x' });
+  expect(warnings).toEqual(['ASSENT_SSL_CERT_PATH is unknown, and is ignored']);
 });
 
 it.each(['\n\n', '\r\n\r\n'])('drops the final line breaks %j of a password, and of other secrets', async (end) => {

@@ -89,9 +89,5 @@ async function wrongEnd(world: TroubledWorld, engine: Engine, { gid, outcome }: 
   const { end } = world.branches.effectsOf(gid, 'stock');
   const found = `${status}${mixed ? ' as mixed' : ''}, with its stock ${end}`;
   const expected = outcome === 'succeeded' ? 'committed, with its stock committed' : 'aborted, with its stock rolled_back';
-  if (found !== expected) return `is ${found} after one resolution`;
-  if (outcome === 'failed') return null;
-  // Scripts for 0.8.0 also resolve the confirm.
-  const again = await ask(world, engine, gid, resolution('confirm', outcome));
-  return again === 'repeated' ? null : `answers a second resolution with ${again}`;
+  return found === expected ? null : `is ${found} after one resolution`;
 }

@@ -1,5 +1,5 @@
 /** For tests of sagas as code: one node, and a handwritten function that responds to the history of each call. */
-import type { Policy, Transaction, TransactionView } from '@assent/protocol';
+import { begin, type Definition, imageOf, type Policy, type Transaction, type TransactionView } from '@assent/protocol';
 import type { CommandResult, SignalRequest } from '../src/api.js';
 import type { ActionSpec, OperatorAction } from '../src/commands/index.js';
 import type { Engine } from '../src/engine.js';
@@ -99,6 +99,18 @@ export class Sagas {
   async begin({ gid = 'g', policy = 'standard', payload = {}, deadlineMs }: Start = {}): Promise<TransactionView> {
     const request = under(policy, codeSaga(gid, JSON.stringify(payload)));
     return (await this.world.clock.settled(this.engine.begin({ ...request, definition: { ...request.definition, deadlineMs } }))).view;
+  }
+
+  /** Stores the saga `g` as an idle row that has only these of the journal and the offers, and waits for the first call of its function. */
+  async takeOver(form: Partial<NonNullable<Definition['code']>>, policyName = 'standard'): Promise<void> {
+    const { database, clock } = this.world;
+    const { gid, name, businessKey, createdBy, contentHash, definition } = under(policyName, codeSaga('g'));
+    const origin = { gid, name, businessKey, createdBy, createdAtMs: clock.databaseMs() };
+    const policy = database.policies.find((one) => one.name === policyName)!;
+    const image = imageOf(begin(origin, { ...definition, code: { ...definition.code!, ...form } }, policy));
+    const idle = { version: 1, flush: '1', owner: null, dueAtMs: origin.createdAtMs, finishedAtMs: null };
+    database.transactions.set(gid, { ...origin, ...image, ...idle, pattern: 'saga', contentHash });
+    await this.until('its function is called', () => this.asked.length > 0);
   }
 
   async run(start: Start = {}): Promise<TransactionView> {

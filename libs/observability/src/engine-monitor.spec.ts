@@ -62,14 +62,11 @@ describe('the log of a coordinator', () => {
     expect(lines[0]).toMatchObject({ mixed: true });
   });
 
-  it('contains alarms as warnings, with the text of the first version, too', () => {
+  it('contains alarms as warnings, once each', () => {
     const { monitor, lines } = monitorAt('info');
     monitor.alarm('store_unavailable', 'connect ECONNREFUSED');
     const alarm = { level: 'warn', code: 'store_unavailable', detail: 'connect ECONNREFUSED' };
-    expect(lines).toMatchObject([
-      { ...alarm, msg: 'Alarm raised' },
-      { ...alarm, msg: 'alarm' },
-    ]);
+    expect(lines).toMatchObject([{ ...alarm, msg: 'Alarm raised' }]);
   });
 
   it('contains gid and trace id in every line about a transaction', () => {
@@ -82,7 +79,6 @@ describe('the log of a coordinator', () => {
     const traceId = '0af7651916cd43dd8448eb211c80319c';
     expect(lines).toMatchObject([
       { msg: 'Alarm raised', gid: 'g-1', branch: 'stock', traceId },
-      { msg: 'alarm', gid: 'g-1', branch: 'stock', traceId },
       { msg: 'Branch call ended', gid: 'g-1', branch: 'stock', op: 'try', traceId },
       { msg: 'Branch call ended', gid: 'g-1', branch: 'stock', op: 'try', traceId: 'trace of g-1' },
       { msg: 'Transaction finished', gid: 'g-1', traceId },

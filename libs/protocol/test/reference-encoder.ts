@@ -39,7 +39,7 @@ export function referenceSegmented(image: Image, stored: readonly StoredText[], 
   const definition = JSON.parse(image.definition) as Definition;
   const { code, branches } = definition;
   const defined = (entries: readonly unknown[]) => segments.ofList(entries, DEFINED_RUN, () => true);
-  // As a branch, the summary is invalid. A node of an older version therefore fails to load the row, instead of misreading it.
+  // As a branch, the summary is invalid. A reader that does not know segments therefore fails to load the row, instead of misreading it.
   const summary = { segmented: searchTermsOf(definition), chars: image.definition.length + image.progress.length, count: branches.length };
   const shortCode = code && { ...code, notes: defined(code.notes), signals: code.signals && defined(code.signals) };
   const mayAdd = (body: string) => write === 'grown' && !UNSETTLED.test(body);

@@ -52,10 +52,4 @@ export const localCommitMutants = [
     original: 'if (!isLocalCommit(tx, ref)) return done(next);',
     mutated: 'if (atMs > 0) return done(next);',
   },
-  {
-    name: 'refuses the second resolution of a local commit that an operator has resolved',
-    file: `${folder}/operators.ts`,
-    original: 'if (repeatsLocalCommit(tx, event)) return repeated(tx);',
-    mutated: '',
-  },
 ];

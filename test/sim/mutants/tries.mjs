@@ -46,13 +46,6 @@ export const tryMutants = [
     mutated: 'return isIrreversible || branch.tcc ? null',
   },
   {
-    name: 'offers tries while an older node is alive',
-    seed: 1000000006,
-    file: 'libs/engine/src/driver/try-offer.ts',
-    original: '>= TRY_VERSION',
-    mutated: '>= TRY_VERSION - 1',
-  },
-  {
     name: 'repairs lost tries without confirming them',
     seed: 1000000006,
     file: `${folder}/reconciliation/differences.ts`,

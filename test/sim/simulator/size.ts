@@ -47,8 +47,6 @@ export interface Size {
   readonly restores: 'nothing' | 'participant' | 'coordinators';
   /** Whether start requests wait, or calls travel in batches. */
   readonly calls: 'plain' | 'waited' | 'batched calls';
-  /** The time during which the nodes see an older one among them. */
-  readonly olderNode?: { readonly fromMs: number; readonly toMs: number };
   /** Fault classes that this world cannot have. */
   readonly without?: readonly string[];
 }
@@ -97,7 +95,6 @@ export function sizeOf(random: SimRandom, { transactions, troubleMs, traffic }: 
 function withTries(size: Size, random: SimRandom, transactions: number | null): Size {
   const restores = random.pick(['nothing', 'nothing', 'nothing', 'nothing', 'participant', 'coordinators'] as const);
   const calls = random.pick(['plain', 'plain', 'waited', 'batched calls'] as const);
-  const fromMs = random.pick([0, random.between(0, size.troubleMs / 2)]);
   return {
     ...size,
     restores,
@@ -108,7 +105,6 @@ function withTries(size: Size, random: SimRandom, transactions: number | null): 
     losesCommits: false,
     continuations: calls === 'batched calls' || random.chance(CONTINUATIONS_SHARE),
     locks: restores !== 'coordinators' && random.chance(0.3) ? 0.8 : 0,
-    ...(random.chance(0.25) && { olderNode: { fromMs, toMs: fromMs + size.troubleMs / 3 } }),
     // No repair brings back the work of an operator, or of a job in the background.
     ...(restores !== 'nothing' && { without: ['by-hand', 'contract-breach', 'pending'] }),
   };

@@ -73,7 +73,7 @@ export class World {
     this.isTimeSteady ? this.engineOptions.breaker.probeEveryMs : null,
   );
   readonly ledger = new CallLedger(this.durable, this.findings, this.outages, this.isTimeSteady ? () => this.database.nowMs() : null);
-  readonly tries = new Tries(this.durable, this.findings, this.marks, () => this.size.olderNode?.fromMs === 0 && this.hasOlderNode);
+  readonly tries = new Tries(this.durable, this.findings, this.marks);
   readonly effects = new Effects(this.durable, this.findings, this.tries);
   readonly pauses = new Pauses(this.findings);
   readonly promises = new Promises(this.durable, this.findings);
@@ -120,11 +120,6 @@ export class World {
 
   get areInitiatorsDone(): boolean {
     return this.initiatorsAtWork === 0 && (this.shop?.isQuiet ?? true);
-  }
-
-  private get hasOlderNode(): boolean {
-    const { fromMs = 0, toMs = 0 } = this.size.olderNode ?? {};
-    return this.timeline.nowMs >= fromMs && this.timeline.nowMs < toMs;
   }
 
   private shelves(): Shelves {
@@ -289,7 +284,6 @@ export class World {
       random: this.random.fork('nodes'),
       options: this.engineOptions,
       sendsBatches: this.size.calls === 'batched calls',
-      hasOlderNode: () => this.hasOlderNode,
       mayCallFirst: this.size.calls === 'waited',
       bounds: {
         shortestRetryMs: this.isTimeSteady ? shortestRetryMs - 5 : 0,

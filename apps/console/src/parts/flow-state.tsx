@@ -1,6 +1,6 @@
 /** How the Now and Flows screens show the name and the state of a flow, that is, of the transactions with one name. */
 import type { FlowState } from '../data/types.js';
-import { count, IsolatedText } from './text.js';
+import { IsolatedText } from './text.js';
 import type { Sign } from './tones.js';
 
 export const flowSigns: Readonly<Record<FlowState, Sign>> = {
@@ -15,8 +15,4 @@ export const flowSigns: Readonly<Record<FlowState, Sign>> = {
 
 export function FlowName({ name }: { readonly name: string | null }) {
   return <b>{name === null ? <i>All other flows</i> : <IsolatedText>{name}</IsolatedText>}</b>;
-}
-
-export function unknownFlowsInWords(transactions: number): string {
-  return `Coordinators of an older version, which do not report flows, have finished ${count(transactions)} of the transactions.`;
 }

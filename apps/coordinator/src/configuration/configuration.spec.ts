@@ -1,5 +1,5 @@
 import { problemsOf } from '../../../../test/support/coordinator/problems-of.js';
-import { formerVariablesIn, readConfiguration } from './index.js';
+import { ignoredVariablesIn, readConfiguration } from './index.js';
 import { variables } from './variables.js';
 
 const KEY = `whsec_${Buffer.alloc(32, 7).toString('base64')}`;
@@ -25,11 +25,9 @@ describe('The configuration', () => {
     expect(problemsOf({ ASSENT_FAILPOINT: 'nowhere:crash', ASSENT_MODE: 'development' })[0]).toContain('ASSENT_FAILPOINT "nowhere:crash"');
   });
 
-  it('names variables of earlier versions that are no longer read', () => {
-    expect(formerVariablesIn({ ASSENT_BREAKER_PERCENT: '50', ASSENT_BREAKER_OPEN_MS: ' ', ASSENT_BREAKER_SILENCE_MS: '500' })).toMatch(
-      /^No longer read: ASSENT_BREAKER_PERCENT\./,
-    );
-    expect(formerVariablesIn({ ASSENT_BREAKER_SILENCE_MS: '500' })).toBeNull();
+  it('treats a removed variable like any other unknown one', () => {
+    expect(ignoredVariablesIn({ ASSENT_BREAKER_LEAST_CALLS: '5' })).toEqual([expect.stringContaining('is unknown, and is ignored')]);
+    expect(problemsOf({ ASSENT_BREAKER_OPEN_MS: '500' })).toEqual([expect.stringContaining('ASSENT_BREAKER_OPEN_MS is unknown')]);
   });
 
   it('treats an empty value as not set', () => {

@@ -16,19 +16,19 @@ describe('/v1/policies', () => {
   const post = async (path: string, payload: object) =>
     (await api.app.inject({ method: 'POST', url: `/v1/policies${path}`, payload })).json();
 
-  it('accepts and returns the former names of two fields', async () => {
-    const night = await post('', { name: 'night', reason: 'batches', firstIntervalMs: 300, capMs: 60_000 });
-    expect(night).toMatchObject({ initialIntervalMs: 300, firstIntervalMs: 300, maxIntervalMs: 60_000, capMs: 60_000 });
-    expect(await post('/night/versions', { reason: 'faster', initialIntervalMs: 200, firstIntervalMs: 300 })).toMatchObject({
-      ...{ version: 2, initialIntervalMs: 200, firstIntervalMs: 200, capMs: 60_000 },
-    });
+  it('keeps the fields that a new version omits', async () => {
+    await post('', { name: 'night', reason: 'batches', initialIntervalMs: 300, maxIntervalMs: 60_000 });
+    const faster = await post('/night/versions', { reason: 'faster', initialIntervalMs: 200 });
+    expect(faster).toMatchObject({ version: 2, initialIntervalMs: 200, maxIntervalMs: 60_000 });
     const shown = (await api.app.inject({ url: '/v1/policies/night' })).json();
-    expect(shown.versions).toMatchObject([{ firstIntervalMs: 200 }, { firstIntervalMs: 300 }]);
-    // A program that only knows the former names changes what it has read.
-    const { initialIntervalMs, maxIntervalMs, firstIntervalMs, capMs } = night;
-    await post('/night/versions', { reason: 'as before', initialIntervalMs, maxIntervalMs, firstIntervalMs, capMs });
-    const changed = { reason: 'slower', initialIntervalMs, maxIntervalMs, firstIntervalMs: 400, capMs: 90_000 };
-    expect(await post('/night/versions', changed)).toMatchObject({ version: 4, initialIntervalMs: 400, maxIntervalMs: 90_000 });
+    expect(shown.versions).toMatchObject([{ initialIntervalMs: 200 }, { initialIntervalMs: 300 }]);
+  });
+
+  it.each(['firstIntervalMs', 'capMs'])('refuses the unknown field %s, and stores nothing', async (field) => {
+    const refusal = { status: 422, code: 'invalid_request', detail: expect.stringContaining(field) };
+    expect(await post('', { name: 'day', reason: 'batches', [field]: 300 })).toMatchObject(refusal);
+    expect(await post('/standard/versions', { reason: 'faster', [field]: 300 })).toMatchObject(refusal);
+    expect((await api.app.inject({ url: '/v1/policies/day' })).statusCode).toBe(404);
   });
 
   it('shows the options of a client of dtm as a policy, which cannot be changed, or named by a request of this API', async () => {

@@ -161,13 +161,12 @@ describe('A rerun', () => {
     expect(after!.lock.acquiredAtMs).toBeGreaterThan(before!.lock.acquiredAtMs);
   });
 
-  it('gets a form that an older node can drive', async () => {
+  it('is refused beside a node below the oldest permitted version', async () => {
     const { world, finish, rerun } = await afterBadDeployment();
     await finish(codeSaga('g'));
-    world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 4 });
+    world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 9 });
     await world.clock.advance(2_000);
-    await rerun('g');
-    expect(world.row(rerunGidAfter(world.row('g'))).definition).not.toContain('"journal"');
+    expect(await rerun('g')).toBe('older_node_alive');
   });
 
   it('of a successor begins a new chain with its payload, whose later sagas are no reruns', async () => {

@@ -102,7 +102,7 @@ describe('a saga that continues', () => {
 describe('a saga at a limit', () => {
   const values = (count: number, value: unknown) => Object.fromEntries(Array.from({ length: count }, (_, at) => [`v${at}`, { value }]));
 
-  it('is parked, and a patched function can continue it, even if it started beside an older node', async () => {
+  it('is parked, and a patched function can continue it, even if it was stored without the offers', async () => {
     let isPatched = false;
     const code: Code = ({ payload, journal }) => {
       if (payload.isLast) return returns();
@@ -111,15 +111,13 @@ describe('a saga at a limit', () => {
         ? responds({ steps: { '_patch.on': { value: true } }, end: { continueWith: { isLast: true } } })
         : names({ more: step('pay') });
     };
-    const old = { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 5 } as const;
-    const sagas = await started(code, (world) => world.database.nodes.set('7', old));
+    const sagas = await Sagas.with(code);
+    await sagas.takeOver({ journal: true }, 'patient');
     expect((await waitFor(sagas, 'suspended')).code?.call?.problem?.code).toBe('too_many_branches');
-    sagas.world.database.nodes.delete('7');
-    await sagas.world.clock.advance(1_000);
     isPatched = true;
     await sagas.act(byHand({ kind: 'retry', branch: null }));
     expect([(await waitFor(sagas, 'final')).status, sagas.sent('pay')]).toEqual(['committed', ['action']]);
-    expect(sagas.asked.map(({ maxRules }) => maxRules)).toEqual([undefined, undefined, 2, 2]);
+    expect(sagas.asked.map(({ maxRules }) => maxRules)).toEqual([2, 2, 2, 2]);
   });
 
   it('is parked when its results exceed the history, and a retry calls its function', async () => {

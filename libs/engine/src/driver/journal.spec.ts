@@ -53,13 +53,10 @@ describe('the journal', () => {
     expect([saga.branches.map(({ id }) => id), sagas.failedCalls()[0]]).toEqual([['a'], 'bad_steps']);
   });
 
-  it('is not kept for a saga that begins while an older node is alive', async () => {
-    const sagas = await Sagas.with(sequence({ a: step('a') }, { wait: { signal: 'go' } }), (world) =>
-      world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 4 }),
-    );
-    await sagas.begin();
+  it('is not kept for a saga that was stored without one', async () => {
+    const sagas = await Sagas.with(sequence({ a: step('a') }, { wait: { signal: 'go' } }));
+    await sagas.takeOver({});
     await expect(sagas.signal('go')).rejects.toMatchObject({ code: 'signal_refused' });
-    await expect(sagas.begin({ gid: 'other', deadlineMs: 5_000 })).rejects.toMatchObject({ code: 'older_node_alive' });
     const saga = await sagas.ended();
     expect([sagas.asked[0], saga.decision?.reason?.message]).toEqual([
       { payload: {}, steps: {} },
@@ -245,7 +242,7 @@ describe('time', () => {
   it('aborts a saga at once that would sleep through its deadline', async () => {
     const sagas = await Sagas.with(sequence({ nap: { sleepMs: 60_000 } }));
     const { decision, createdAtMs } = await sagas.run();
-    expect(decision?.reason).toEqual({ code: 'deadline', message: expect.stringMatching(/"nap".*"deadlineMs".*"patient"/) as string });
+    expect(decision?.reason).toEqual({ code: 'deadline', message: expect.stringMatching(/"nap".*longer "deadlineMs"/) as string });
     expect(decision!.atMs! - createdAtMs).toBeLessThan(1_000);
   });
 

@@ -137,10 +137,3 @@ it.each([
   await world.allFinal(['parent', 'waiter'], 60_000);
   expect([(await get('waiter')).status, (await get(childGidOf('parent', 'kid'))).status]).toEqual(['committed', status]);
 });
-
-it('is refused while an older node is running', async () => {
-  const { world, begin } = await arranged();
-  world.database.nodes.set('1', { incarnation: '1', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 5 });
-  await world.clock.advance(1_000);
-  await expect(begin(locked(saga('g', 'step')))).rejects.toMatchObject({ code: 'older_node_alive' });
-});

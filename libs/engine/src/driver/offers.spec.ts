@@ -1,24 +1,13 @@
-/** A saga function may abandon steps only if every node can drive such a saga. */
+/** Every saga with a journal gets the offers, however it was stored or started. */
 import { childGidOf } from '@assent/protocol';
 import { responds, Sagas } from '../../test/sagas.js';
 
-const older = { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 6 } as const;
-
-it('makes the offer to a running saga once the last older node has stopped', async () => {
-  const sagas = await Sagas.with(
-    ({ steps }) => responds('go' in steps ? { end: {} } : { steps: { go: { signal: 'go' } } }),
-    ({ database }) => database.nodes.set('7', older),
-  );
-  await sagas.begin();
-  await sagas.until('it has been called', () => sagas.asked.length === 1);
-  sagas.world.database.nodes.set('7', { ...older, state: 'stopped' });
-  await sagas.world.clock.advance(2_000);
+it.each([{}, { maxEntries: 200 }])('makes the offers to a saga that was stored with %j', async (offers) => {
+  const sagas = await Sagas.with(({ steps }) => responds('go' in steps ? { end: {} } : { steps: { go: { signal: 'go' } } }));
+  await sagas.takeOver({ journal: true, ...offers });
   await sagas.signal('go');
   await sagas.ended();
-  expect(sagas.asked.map(({ maxRules, offers }) => [maxRules, offers])).toEqual([
-    [2, undefined],
-    [2, ['abandon']],
-  ]);
+  expect(sagas.asked.map(({ maxRules, offers }) => [maxRules, offers])).toEqual(Array(2).fill([2, ['abandon']]));
 });
 
 it('makes the offer to children and successors', async () => {

@@ -1,33 +1,36 @@
-/** Patterns that an older state machine does not know (docs/internals/storage.md#rolling-updates). */
+/** Which nodes may share a database (docs/internals/storage.md#rolling-updates). */
+import { OLDEST_PEER_VERSION } from '@assent/protocol';
 import { codeSaga, saga, tcc } from '../../test/requests.js';
 import { aTroubledWorld } from '../../test/troubled-world.js';
 import type { BeginRequest } from '../api.js';
 import type { BranchCall } from '../ports.js';
 
-function xa(gid: string): BeginRequest {
-  const request = tcc(gid, 'stock', 'money');
-  return { ...request, definition: { ...request.definition, pattern: 'xa' } };
+async function besideNodeOf(stateMachineVersion: number) {
+  const world = aTroubledWorld();
+  world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion });
+  const { engine } = await world.start('new');
+  return { world, begin: (request: BeginRequest) => world.clock.settled(engine.begin(request)) };
 }
 
-it('refuses an XA transaction while a node of an older version is alive', async () => {
-  const world = aTroubledWorld();
-  world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 1 });
-  const { engine } = await world.start('new');
-  await expect(world.clock.settled(engine.begin(xa('g')))).rejects.toMatchObject({ code: 'older_node_alive', retryAfterMs: 5_000 });
-  expect((await world.clock.settled(engine.begin(saga('h', 'stock')))).kind).toBe('accepted');
-  await world.clock.until('the old node is declared dead', () => world.database.nodes.get('7')?.state === 'dead', 20_000);
-  await world.clock.advance(1_000);
-  await world.clock.settled(engine.begin(xa('g')));
-  await world.allFinal(['g', 'h'], 5_000);
-  expect(world.statusOf('g')).toBe('committed');
-});
+describe.each([
+  ['a list of steps', saga('g', 'stock')],
+  ['a TCC transaction', tcc('g', 'stock')],
+  ['a saga as code', codeSaga('g')],
+])('%s', (_kind, request) => {
+  it('is refused until a node below the oldest permitted version is dead', async () => {
+    const { world, begin } = await besideNodeOf(OLDEST_PEER_VERSION - 1);
+    await expect(begin(request)).rejects.toMatchObject({ code: 'older_node_alive', retryAfterMs: 5_000 });
+    await world.clock.until('the old node is declared dead', () => world.database.nodes.get('7')?.state === 'dead', 20_000);
+    await world.clock.advance(1_000);
+    await begin(request);
+    await world.allFinal(['g'], 5_000);
+    expect(world.statusOf('g')).toBe('committed');
+  });
 
-it('refuses a saga as code while a node is alive that knows only static ones', async () => {
-  const world = aTroubledWorld();
-  world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 2 });
-  const { engine } = await world.start('new');
-  await expect(world.clock.settled(engine.begin(codeSaga('g')))).rejects.toMatchObject({ code: 'older_node_alive' });
-  expect((await world.clock.settled(engine.begin(xa('h')))).kind).toBe('accepted');
+  it('is accepted beside a node of the oldest permitted version', async () => {
+    const { begin } = await besideNodeOf(OLDEST_PEER_VERSION);
+    expect(await begin(request)).toMatchObject({ kind: 'accepted' });
+  });
 });
 
 const dialect = { type: 'saga', protocol: 'http', headers: {} };
@@ -37,14 +40,6 @@ function dtmSaga(gid: string): BeginRequest {
   const request = saga(gid, 'stock');
   return { ...request, definition: { ...request.definition, dialect, policy: { name: 'dtm.0.10.3.0', version: 1 } } };
 }
-
-it('refuses a transaction whose branches are called in another form while a node is alive that does not know it', async () => {
-  const world = aTroubledWorld();
-  world.database.nodes.set('7', { incarnation: '7', name: 'old', state: 'alive', flushes: 0, stateMachineVersion: 3 });
-  const { engine } = await world.start('new');
-  await expect(world.clock.settled(engine.begin(dtmSaga('g')))).rejects.toMatchObject({ code: 'older_node_alive' });
-  expect((await world.clock.settled(engine.begin(codeSaga('h')))).kind).toBe('accepted');
-});
 
 it('calls branches in their form also after another node has taken over', async () => {
   const world = aTroubledWorld();

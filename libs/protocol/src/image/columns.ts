@@ -166,7 +166,7 @@ export function partsOf(content: object, column: keyof typeof LAYOUTS, definitio
   return new Outline(content, LAYOUTS[column], definition).serialize('inline').parts;
 }
 
-/** Only sagas with a journal use references, because older nodes never drive such sagas. */
+/** Only sagas with a journal use references. */
 const definitionColumns = new Memo((definition: Definition) => {
   const outline = new Outline(definition, LAYOUTS.definition, definition);
   const isLarge = definition.code?.journal && outline.chars > MAX_INLINE_IMAGE_CHARS;

@@ -22,7 +22,7 @@ function signalsBefore(tx: Transaction, entry: JournalEntry, untaken: readonly S
   return untaken.filter((signal) => signals.indexOf(signal) < position);
 }
 
-/** A signal that came after a date is late, even if the sleep was requested later still. An older node has not kept such a date. */
+/** A signal that came after a date is late, even if the sleep was requested later still. A stored sleep may lack such a date. */
 function timerEndOf({ pastDateMs, isDated, atMs, untilMs }: CodeNote): number {
   const isDateLost = isDated === true && untilMs === atMs;
   return pastDateMs ?? (isDateLost ? undefined : untilMs) ?? Number.NEGATIVE_INFINITY;

@@ -62,7 +62,7 @@ describe('a response that another instance may get right', () => {
     { steps: { a: { ...CHILD, signalsFrom: {} } } },
     { steps: { a: { ...CHILD, detached: true } } },
     { steps: { a: { undo: 'b', loser: true } } },
-  ])('is retried if it uses %j while an older node is running', (body) => {
+  ])('is retried if it uses %j without the offer', (body) => {
     expect(withoutOffer().respond(body).verdict).toContain('needs "maxRules"');
   });
 
@@ -120,11 +120,8 @@ it.each<[string, () => Driven]>([
   ],
   ['an immediate call after a new step', () => saga().request({ a: STEP }, { wait: 'none' })],
   ['an immediate call after new progress', () => saga().respond({ wait: 'none', progress: { stage: 1 } })],
-  [
-    'an immediate call after a value, while an older node is running',
-    () => withoutOffer().request({ a: STEP, v: { value: 1 } }, { wait: 'none' }),
-  ],
-  ['rules 1 while an older node is running', () => withoutOffer().request({ a: STEP }, { rules: 1 })],
+  ['an immediate call after a value, without the offer', () => withoutOffer().request({ a: STEP, v: { value: 1 } }, { wait: 'none' })],
+  ['rules 1 without the offer', () => withoutOffer().request({ a: STEP }, { rules: 1 })],
   ['a value beside the end', () => saga().request({ price: { value: 1 } }, { end: {} })],
   ['a return while only a sleep is open', () => beside({ nap: SLEEP }).functionEnds(SUCCESS)],
 ])('accepts %s', (_what, play) => {

@@ -22,8 +22,8 @@ export function whyUnfitAsPivot({ definition }: Transaction, { id, endpoint, run
 }
 
 /**
- * Leaves the decision to the pivot. The stored form must not change: to a node of 0.7.0 it is a listed TCC transaction whose pivot may
- * have been sent, so that node too polls the pivot, never aborts by itself, and follows the response.
+ * Leaves the decision to the pivot. The stored form is that of a listed TCC transaction whose pivot may have been sent, so any node
+ * that loads it polls the pivot, never aborts by itself, and follows the response.
  */
 export function withCommitPivot(tx: Transaction, pivot: BranchDefinition, atMs: EpochMs): Transaction {
   // With predecessors, the pivot's confirm would needlessly wait for all other confirms.

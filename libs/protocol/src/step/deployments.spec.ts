@@ -71,7 +71,7 @@ describe('the deadline', () => {
     expect(abortsAtMs(play(stopped()).tx)).toBeNull();
   });
 
-  it('is not stopped while an older node may drive the saga, or after the pivot', () => {
+  it('is not stopped without the offer, or after the pivot', () => {
     expect(abortsAtMs(saga({ maxEntries: undefined }, standard).functionEnds(OUTDATED).tx)).toBe(START_MS + 30_000);
     expect(versioned().request({ ship: PIVOT }).call('ship').functionEnds(OUTDATED).tx.timing).toBeNull();
     expect(saga().functionEnds(OUTDATED).tx.timing).toBeNull();

@@ -1,7 +1,7 @@
 /** Applies what the engine has found out about the holder of a transaction's lock (docs/internals/machine.md#locks). */
 
+import { hash } from 'node:crypto';
 import { definitionTextOf } from '../image/columns.js';
-import { sha256Hex } from '../image/sha256.js';
 import { type Lock, type LockNeed, lacksLock } from '../model/lock.js';
 import { freshBranch } from '../model/op-states.js';
 import { missedDeadline, type Refusal } from '../model/outcome.js';
@@ -12,7 +12,7 @@ import { done, type EventOf, persistNow, repeated, type StepResult } from './ste
 
 /** The key of a lock in the store. As a hash it is compared exactly, whatever the database's collation. It must never change. */
 export function lockIdOf({ createdBy, definition }: Pick<Transaction, 'createdBy' | 'definition'>): string {
-  return sha256Hex(JSON.stringify([createdBy, definition.lock?.name]));
+  return hash('sha256', JSON.stringify([createdBy, definition.lock?.name]));
 }
 
 export function learnHolder(tx: Transaction, { lock: id, holder, needs, atMs }: EventOf<'lockHeld'>): StepResult {

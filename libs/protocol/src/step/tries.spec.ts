@@ -1,16 +1,6 @@
 /** The TCC branches of a saga as code (docs/internals/sagas.md#tries). */
 import { Driven, FAILURE, FUNCTION, PIVOT, REJECTION, STEP, SUCCESS, saga, standard } from '../../test/driven.js';
-import {
-  childBeginOf,
-  childOutcomeOf,
-  differenceOf,
-  erasedColumnsOf,
-  historyOf,
-  imageOf,
-  repairOps,
-  view,
-  withoutTryOffer,
-} from '../index.js';
+import { childBeginOf, childOutcomeOf, differenceOf, erasedColumnsOf, imageOf, repairOps, view } from '../index.js';
 
 const TRY = { contract: 'shop.hold', tcc: true };
 const CHILD = { child: 'shop.part' };
@@ -53,20 +43,12 @@ describe('a request for a try', () => {
 
   it('needs the offer', () => {
     expect(saga().request({ hold: TRY }).verdict).toContain('needs "canTry"');
-    expect(offered().respond({ steps: { hold: TRY } }, { refusesTries: true }).verdict).toContain('needs "canTry"');
   });
 
   it('reserves nothing after the pivot', () => {
     const driven = after({ pay: PIVOT }).request({ hold: TRY });
     expect(driven.verdict).toBe('handler_invalid: "hold" is a try, so it must precede the pivot');
     expect(driven.tx.branches).toHaveLength(1);
-  });
-
-  it('is withheld without touching a payload that looks like the offer', () => {
-    const { tx } = saga({ canAbandon: true, payload: '{"a":1,"canTry":true}' });
-    const history = JSON.parse(withoutTryOffer(tx, historyOf(tx)));
-    expect(history).not.toHaveProperty('canTry');
-    expect(history.payload).toEqual({ a: 1, canTry: true });
   });
 });
 
@@ -164,7 +146,7 @@ it("repeats the participant's advice in the reason of a missed deadline", () => 
 });
 
 describe('the stored form', () => {
-  it('keeps older nodes out from the first try until the end', () => {
+  it('is stored in a format of its own from the first try until the end', () => {
     const driven = after({ a: STEP });
     expect(journalOf(driven)).toBe('ended');
     expect(journalOf(driven.request({ hold: TRY }))).toBe('entries6');

@@ -1,6 +1,8 @@
 /** Formats durations and times for the timeline. */
 import type { EpochMs } from '../model/definition.js';
 
+const DAY_MS = 86_400_000;
+
 /** Formats a duration with a suitable unit, such as `800 ms`, `72 s`, `5 min`, `3 h` or `2 d`. */
 export function durationInWords(ms: number): string {
   const whole = Math.max(0, Math.round(ms));
@@ -16,30 +18,7 @@ export function durationInWords(ms: number): string {
 
 /** The time of day in UTC, with the date if it differs from the date of `besideMs`. */
 export function timeInWords(atMs: EpochMs, besideMs: EpochMs): string {
-  const days = Math.floor(atMs / DAY_MS);
-  const seconds = Math.floor((atMs - days * DAY_MS) / 1_000);
-  const time = [Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60, seconds % 60]
-    .map((part) => String(part).padStart(2, '0'))
-    .join(':');
-  return days === Math.floor(besideMs / DAY_MS) ? time : `${dateInWords(days)} ${time}`;
-}
-
-const DAY_MS = 86_400_000;
-
-/**
- * Formats a number of days since the epoch as a date, using `civil_from_days` from Howard Hinnant's "chrono-Compatible Low-Level Date
- * Algorithms". `Date` is not allowed in this library, because it can read the clock.
- */
-function dateInWords(daysSinceEpoch: number): string {
-  const shifted = daysSinceEpoch + 719_468;
-  const era = Math.floor(shifted / 146_097);
-  const dayOfEra = shifted - era * 146_097;
-  const yearOfEra = Math.floor(
-    (dayOfEra - Math.floor(dayOfEra / 1_460) + Math.floor(dayOfEra / 36_524) - Math.floor(dayOfEra / 146_096)) / 365,
-  );
-  const dayOfYear = dayOfEra - (365 * yearOfEra + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100));
-  const month = Math.floor((5 * dayOfYear + 2) / 153);
-  const day = dayOfYear - Math.floor((153 * month + 2) / 5) + 1;
-  const year = yearOfEra + era * 400 + (month >= 10 ? 1 : 0);
-  return [String(year).padStart(4, '0'), month < 10 ? month + 3 : month - 9, day].map((part) => String(part).padStart(2, '0')).join('-');
+  // oxlint-disable-next-line no-restricted-globals -- With an argument, `Date` does not read the clock.
+  const [date, time] = new Date(atMs).toISOString().slice(0, -'.000Z'.length).split('T') as [string, string];
+  return Math.floor(atMs / DAY_MS) === Math.floor(besideMs / DAY_MS) ? time : `${date} ${time}`;
 }

@@ -1,5 +1,5 @@
 /**
- * The parts of a search that use `transaction_tag`. An older node leaves these rows behind when it deletes or erases a transaction. So a
+ * The parts of a search that use `transaction_tag`. A database may have such rows for transactions that are deleted or erased. So a
  * row counts only if its transaction has the same start time, and is not erased.
  */
 import { isByTag, type SearchFilter, type SearchRequest } from '@assent/engine';

@@ -181,7 +181,7 @@ export const serviceErrors = {
     status: 503,
     title: 'Not available while an older coordinator is running',
     help:
-      'The request uses a feature that one of the running nodes does not have yet. Upgrade or stop the older nodes, and then repeat ' +
-      'the request.',
+      'A running node is older than 0.11.0, so this one accepts no new transactions or jobs. Upgrade or stop that node, and then ' +
+      'repeat the request.',
   },
 } as const satisfies Record<string, ErrorEntry>;

@@ -58,8 +58,6 @@ export class Books {
   hasMissedDate = false;
   /** The signals that an arm has received although they came after the date of its race. */
   readonly lateSignals = new Set<number>();
-  /** True if an older node has found that it cannot read a saga. */
-  wasLeftAlone = false;
   served: Served = { by: '', op: '' };
   /** How the steps that the function has requested behave, by path. */
   readonly steps = new Map<string, Step>();

@@ -18,8 +18,6 @@ export type Build = typeof currentBuild;
 
 /** The last release before `strict`. */
 export const RELEASE = 'f196a6ec';
-/** Version 0.4.0, the last release without tries in sagas. */
-export const RELEASE_WITHOUT_TRIES = '30150dad';
 
 const ENTRY = `
   export { answerNext } from './libs/client/src/answer-next.js';

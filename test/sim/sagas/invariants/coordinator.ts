@@ -23,7 +23,7 @@ export class Coordinator {
   readonly policy: Policy;
   /** The calls that the service has not received yet. */
   readonly deliveries: Delivery[] = [];
-  readonly alarms: { readonly build: Build; readonly code: string; readonly detail: string }[] = [];
+  readonly alarms: { readonly code: string; readonly detail: string }[] = [];
   engine!: Engine;
   build: Build | undefined;
   private readonly random = new SimRandom(1);
@@ -54,7 +54,7 @@ export class Coordinator {
     };
     const invoker = new build.LocalBranchInvoker({ name: 'shop', link, clock, limits: { maxRetryAfterMs: MAX_TIMER_MS } });
     const localParticipants = this.program.isEmbedded ? ['shop'] : [];
-    const ports = { store, invoker, clock, random: this.random, monitor: this.newMonitor(build), localParticipants };
+    const ports = { store, invoker, clock, random: this.random, monitor: this.newMonitor(), localParticipants };
     this.engine = new build.Engine(ports, { ...OPTIONS, ...lease });
     this.build = build;
     this.disconnect = () => {
@@ -101,9 +101,9 @@ export class Coordinator {
     return { monotonicMs: () => this.nowMs, after, soon: (run) => void after(0, run) };
   }
 
-  private newMonitor(build: Build): Monitor {
+  private newMonitor(): Monitor {
     const ignore = () => undefined;
-    const alarm = (code: string, detail: string) => void (FATAL.has(code) && this.alarms.push({ build, code, detail }));
+    const alarm = (code: string, detail: string) => void (FATAL.has(code) && this.alarms.push({ code, detail }));
     return {
       alarm,
       started: ignore,

@@ -40,20 +40,19 @@ itAgainInMatrix('gives the same result after a mistake has parked the saga and h
   expect(Object.keys(totals.counts).filter((verdict) => verdict.startsWith('slip: parked'))).toHaveLength(3);
 });
 
-itAgainInMatrix('confirms or cancels each try as its saga decides, through errors, crashes and downgrades', async () => {
+itAgainInMatrix('confirms or cancels each try as its saga decides, through errors and crashes', async () => {
   const totals = new Invariants(currentBuild, undefined);
-  for (const seed of seeds.slice(0, 20 * SHARE)) await checkTries(totals, seed, released);
+  for (const seed of seeds.slice(0, 20 * SHARE)) await checkTries(totals, seed);
   const { violations, counts } = totals;
   expect(violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
   expect(counts['tries: confirmed']).toBeGreaterThan(50 * SHARE);
   expect(counts['tries: cancelled']).toBeGreaterThan(2 * SHARE);
   expect(counts['tries: the same result as with steps']).toBeGreaterThan(30 * SHARE);
-  expect(counts['tries: left alone by an older node'] ?? 0).toBeGreaterThanOrEqual(released === undefined ? 0 : 10 * SHARE);
 });
 
 it('lets a successor of the coordinator send its due calls in a tick in which signals arrive', async () => {
   const totals = new Invariants(currentBuild, undefined);
-  await checkTries(totals, 335, undefined);
+  await checkTries(totals, 335);
   expect(totals.violations.map(({ detail }) => detail)).toEqual([]);
   expect(totals.counts['tries: the same result as with steps']).toBe(2);
 });
@@ -68,7 +67,7 @@ it('passes no result on to later runs if the machine stalls during an inline ste
     return perform.call(this, work);
   });
   const totals = new Invariants(currentBuild, undefined);
-  await checkTries(totals, 2272, undefined).finally(() => jest.restoreAllMocks());
+  await checkTries(totals, 2272).finally(() => jest.restoreAllMocks());
   expect(stalledMs).toBeGreaterThan(0);
   expect(totals.violations.map(({ detail }) => detail)).toEqual([]);
   expect(totals.counts['tries: the same result as with steps']).toBe(2);

@@ -209,11 +209,7 @@ export class Run {
     const { coordinator } = this;
     const { effects } = books;
     books.reservations.ended();
-    for (const { build, code: alarm, detail } of coordinator.alarms) {
-      const isOlder = !this.conditions.coordinators.includes(build);
-      if (isOlder && alarm === 'unreadable_row') books.wasLeftAlone = true;
-      else books.report('end', `the engine has reported ${alarm}: ${detail}`);
-    }
+    for (const { code: alarm, detail } of coordinator.alarms) books.report('end', `the engine has reported ${alarm}: ${detail}`);
     if (coordinator.open().length > 0) books.report('end', coordinator.parked() === undefined ? 'the saga hangs' : 'the saga is parked');
     const cause = decision?.reason?.code;
     if (cause !== undefined && !INTENDED.has(cause)) books.report('end', `the saga has aborted with ${cause}`);

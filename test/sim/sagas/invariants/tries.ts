@@ -3,7 +3,6 @@
  * keeps, and cancels what the twin compensates. `Reservations` checks the order of the calls.
  */
 import { SimRandom } from '../../simulator/kernel/index.js';
-import type { Build } from './builds.js';
 import { programOf } from './generator.js';
 import type { Invariants } from './invariants.js';
 import { allOf, type Part, type Program, SPAN, type Step } from './programs.js';
@@ -50,8 +49,7 @@ function isArbitrary({ books }: Report): boolean {
   return books.hasTie || books.hasBacklog || books.faults.length > 0;
 }
 
-/** `older` is a release without tries, which stands in for the coordinator in one of the runs. */
-export async function checkTries(totals: Invariants, seed: number, older: Build | undefined): Promise<void> {
+export async function checkTries(totals: Invariants, seed: number): Promise<void> {
   const { build } = totals;
   const random = new SimRandom(seed).fork('tries');
   const twin = twinOf(random);
@@ -68,13 +66,11 @@ export async function checkTries(totals: Invariants, seed: number, older: Build 
   const { calls } = await check('undisturbed', {});
   const anyCall = () => random.int(1, calls);
   await check('with crashes', { error: { place: 'response', visit: anyCall() }, standIn: { build, afterCalls: anyCall() } });
-  if (older !== undefined) await check('with an older node', { standIn: { build: older, afterCalls: anyCall() } });
 }
 
 function faultOf(report: Report, expected: Report, totals: Invariants): string | undefined {
   const { books, outcome } = report;
   for (const state of books.reservations.states) totals.count(`tries: ${state}`);
-  if (books.wasLeftAlone) totals.count('tries: left alone by an older node');
   const fault = books.faults.find(({ invariant }) => ['tries', 'race', 'end'].includes(invariant));
   if (fault !== undefined) return fault.detail;
   if (outcome === expected.outcome) totals.count('tries: the same result as with steps');

@@ -1,6 +1,6 @@
 /** One thread of a campaign. It checks its share of the seeds, and reports each violation at once and its counts at the end. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { currentBuild, hasRelease, RELEASE_WITHOUT_TRIES, releasedBuild } from './builds.js';
+import { currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { checkEffects } from './effects.js';
 import { Invariants, type Violation } from './invariants.js';
 import { checkTries } from './tries.js';
@@ -16,12 +16,11 @@ export type Message = { readonly violation: Violation } | { readonly counts: Inv
 const { from, to, step } = workerData as Share;
 const post = (message: Message) => parentPort!.postMessage(message);
 const invariants = new Invariants(currentBuild, hasRelease() ? releasedBuild() : undefined);
-const older = hasRelease(RELEASE_WITHOUT_TRIES) ? releasedBuild(RELEASE_WITHOUT_TRIES) : undefined;
 for (let seed = from; seed < to; seed += step) {
   await invariants.check(seed);
   await invariants.checkSlip(seed);
   await checkEffects(invariants, seed);
-  await checkTries(invariants, seed, older);
+  await checkTries(invariants, seed);
   for (const violation of invariants.violations.splice(0)) post({ violation });
 }
 post({ counts: invariants.counts });

@@ -49,7 +49,6 @@ export interface NodeContext {
   readonly mayCallFirst: boolean;
   /** True if the participants have offered batches of calls. */
   readonly sendsBatches: boolean;
-  readonly hasOlderNode: () => boolean;
 }
 
 export interface Running {
@@ -167,7 +166,6 @@ export class SimNode {
     const { timeline, database, faults, marks, options, ledger } = this.context;
     return new SimStore({
       ...{ timeline, database, process, faults, random, marks },
-      hasOlderNode: this.context.hasOlderNode,
       cut: (batch) => ledger.cut(batch),
       reached: (point) => {
         this.mayCrash(process, point);

@@ -20,7 +20,6 @@ import {
   type TransactionStore,
 } from '@assent/engine';
 import type { Policy } from '@assent/protocol';
-import { TRY_VERSION } from '@assent/protocol';
 import type { Faults, Marks, SimProcess, SimRandom, Timeline } from '../kernel/index.js';
 import type { SimDatabase } from './sim-database.js';
 
@@ -58,8 +57,6 @@ export interface StoreContext {
   readonly faults: Faults;
   readonly random: SimRandom;
   readonly marks: Marks;
-  /** While this is true, the table of nodes shows the last version of the state machine without tries. */
-  readonly hasOlderNode: () => boolean;
   /** Called for every flush before it is sent. */
   readonly cut: (batch: FlushBatch) => void;
   /** Called at every such point; may kill or stop the process. */
@@ -189,9 +186,7 @@ export class SimStore implements TransactionStore, ParticipantControlStore {
   }
 
   readNodes(): Promise<readonly NodeRow[]> {
-    const { database, hasOlderNode } = this.context;
-    const asOlder = (nodes: readonly NodeRow[]) => nodes.map((node) => ({ ...node, stateMachineVersion: TRY_VERSION - 1 }));
-    return this.ask(() => (hasOlderNode() ? database.store.readNodes().then(asOlder) : database.store.readNodes()));
+    return this.ask(() => this.context.database.store.readNodes());
   }
 
   readCommands(incarnation: Incarnation, afterId: string, limit: number): Promise<readonly CommandRow[]> {

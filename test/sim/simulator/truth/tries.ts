@@ -31,8 +31,6 @@ export class Tries {
     private readonly durable: Durable,
     private readonly findings: Findings,
     private readonly marks: Marks,
-    /** True while a node that does not know tries has been alive since the start. */
-    private readonly awaitsUpgrade: () => boolean,
   ) {}
 
   took(gid: string, id: string, kind: 'forward' | 'commit' | 'rollback'): void {
@@ -43,7 +41,6 @@ export class Tries {
     this.reservations.set(`${gid}/${id}`, reservation);
     if (this.durable.hasLostCommits) return;
     if (before !== (state === 'held' ? 'not reserved' : 'held')) this.report(reservation, `it was ${before} already`);
-    if (this.awaitsUpgrade()) this.report(reservation, 'an older node is alive');
     const ended = this.pathOf(reservation).find(({ tx }) => isFinal(tx.status));
     if (ended !== undefined) this.report(reservation, `${ended.tx.gid} was ${ended.tx.status} before`);
     if (state === 'held') return;

@@ -3,7 +3,6 @@ import { Link } from 'wouter';
 import { useParameters } from '../../data/address.js';
 import { useLive } from '../../data/live.js';
 import type { Flows } from '../../data/types.js';
-import { unknownFlowsInWords } from '../../parts/flow-state.js';
 import { Answer } from '../../parts/panels.js';
 import { Table } from '../../parts/table.js';
 import { Moment } from '../../parts/text.js';
@@ -38,10 +37,9 @@ export function FlowsScreen() {
   );
 }
 
-function FlowTable({ flows: { items, unknown, asOf } }: { readonly flows: Flows }) {
+function FlowTable({ flows: { items, asOf } }: { readonly flows: Flows }) {
   return (
     <section className="panel flows">
-      {unknown > 0 && <p className="note">{unknownFlowsInWords(unknown)} Their flows are unknown, and the figures leave them out.</p>}
       {items.length === 0 ? (
         <p className="note">No flow has been seen in this period. Transactions appear here under their names, such as “checkout”.</p>
       ) : (

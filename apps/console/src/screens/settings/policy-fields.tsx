@@ -5,8 +5,8 @@ import { PERIOD_FORMAT } from '../../parts/fields.js';
 import { formatPeriod, PERIOD_PATTERN, parsePeriod } from '../../parts/period.js';
 import { count } from '../../parts/text.js';
 
-/** The editable fields of a policy. `firstIntervalMs` and `capMs` are former names of other fields, which the API still returns. */
-type FieldName = Exclude<keyof Policy, 'name' | 'version' | 'retired' | 'firstIntervalMs' | 'capMs'>;
+/** The editable fields of a policy. */
+type FieldName = Exclude<keyof Policy, 'name' | 'version' | 'retired'>;
 
 /** The fields that hold plain numbers. All other numeric fields are durations in milliseconds. */
 const NUMBERS: ReadonlySet<FieldName> = new Set(['multiplier', 'jitter', 'forwardAttempts', 'endAttempts']);

@@ -5,14 +5,10 @@ import { count, orNull, text, textOrNull, time } from '../../rest/api/schemas.js
 import { MINUTE_MS } from '../participants/node-reports.js';
 import { abortsOf, type FlowCounts, faultsOf, MAX_FLOWS, MAX_STEPS, outcomesOf, percentileMs } from './flow-counts.js';
 import { bySeverity, flowStates, flowsIn, type JudgedFlow, judge } from './flow-health.js';
-import { type Period, unknownIn } from './flow-history.js';
+import type { Period } from './flow-history.js';
 
 export const flowName = { ...textOrNull, description: `\`null\` stands for all flows beyond the limit of ${MAX_FLOWS} names.` } as const;
 export const flowState = { title: 'FlowState', type: 'string', enum: flowStates } as const;
-export const unknownCount = {
-  ...count,
-  description: 'Transactions that finished on nodes of 0.4.0 or earlier, whose flows are unknown.',
-} as const;
 
 const figure = {
   title: 'FlowFigure',
@@ -69,7 +65,6 @@ export const flowsSchema = {
     asOf: time,
     from: { ...time, description: 'Start of the period.' },
     intervalMs: count,
-    unknown: unknownCount,
     items: { type: 'array', items: flow },
   },
 } as const;
@@ -82,7 +77,6 @@ export function flowsBody(period: Period, recent: Period) {
     asOf: isoTime(period.nowMs),
     from: isoTime(period.fromMs),
     intervalMs: period.intervalMs,
-    unknown: unknownIn(period),
     items: flows.sort(bySeverity).map((one) => flowBody(one, period)),
   };
 }

@@ -31,7 +31,7 @@ const MAX_NAMES = 1_000;
 /** A minute has 20 reports, unless they cannot be written. */
 const MAX_TICKS = 40;
 
-/** The part of a node's report that concerns flows. Nodes of 0.4.0 and earlier neither write nor read it. */
+/** The part of a node's report that concerns flows. A stored report may lack it. */
 export interface FlowReport {
   readonly flows: readonly FlowCounts[];
   /** The outcomes of all flows between one report and the next, from which those of the last 60 seconds follow. */

@@ -26,8 +26,6 @@ export interface FlowRow extends StoredReport {
 /** The sums of one minute or hour. */
 interface Interval {
   readonly flows: readonly FlowCounts[];
-  /** The transactions that finished on nodes which do not count flows. */
-  readonly unknown: number;
   /** For how long any node has counted flows. */
   readonly countedMs: number;
 }
@@ -87,15 +85,9 @@ export class FlowHistory {
 }
 
 function intervalOf(rows: readonly FlowRow[], nowMs: number): Interval {
-  const older = rows.filter(({ report }) => report.flows === undefined);
-  const countedMinutes = new Set(rows.flatMap(({ atMs, report }) => (report.flows === undefined ? [] : atMs)));
+  const countedMinutes = new Set(rows.map(({ atMs }) => atMs));
   return {
     flows: sumByName(rows.flatMap(({ report }) => report.flows ?? [])),
-    unknown: older.flatMap(({ report }) => [report.committed, ...Object.values(report.aborted)]).reduce((sum, count) => sum + count, 0),
     countedMs: [...countedMinutes].reduce((sum, atMs) => sum + Math.min(MINUTE_MS, nowMs - atMs), 0),
   };
-}
-
-export function unknownIn({ intervals }: Period): number {
-  return intervals.reduce((sum, { unknown }) => sum + unknown, 0);
 }

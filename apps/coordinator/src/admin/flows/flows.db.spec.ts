@@ -182,10 +182,10 @@ describeOn([sqlite, storeServers], 'A flow', (dbms) => {
     expect((await shown('day')).items).toEqual([]);
   });
 
-  it('is unknown in the rows of older nodes', async () => {
+  it('is not disturbed by a stored report without flows', async () => {
     await minutes.write({ atMs: START_MS, node: '3', body: '{"committed":4,"aborted":{"deadline":2}}' });
     a.commit(1);
-    expect(await shown()).toMatchObject({ unknown: 6, items: [{ committed: { count: 1 } }] });
+    expect(await shown()).toMatchObject({ items: [{ committed: { count: 1 } }] });
   });
 
   it('keeps its name among too many others if it fails, and no count is lost', async () => {

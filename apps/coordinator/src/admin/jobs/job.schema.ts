@@ -203,7 +203,7 @@ export interface StoredJob {
   readonly parameters: ActionParameters;
   /** Transactions that started after this time are not part of the job, because its dry run did not count them. */
   readonly begunBeforeMs?: number;
-  /** Absent in the jobs of older versions, which go from new to old without regard to locks. */
+  /** A stored job may lack it, and then goes from new to old without regard to locks. */
   readonly order?: SearchRequest['order'];
   /** When the job was last retried, which began a new canary. */
   readonly retriedAtMs?: number;

@@ -19,11 +19,6 @@ describe('The last minute', () => {
     const rows = [aRow(1, { ticks: [ago(61, 100, 100), ago(59, 5, 0)] }), aRow(0, { ticks: [ago(1, 0, 12)], decidedP99Ms: 9 })];
     expect(lastMinuteOf(periodOf(rows))).toEqual({ committed: 5, aborted: 12, decidedP99Ms: 9 });
   });
-
-  it('is estimated for older nodes', () => {
-    const rows = [aRow(2, { committed: 100 }), aRow(1, { committed: 10 }), aRow(0, { committed: 1, aborted: { deadline: 2 } })];
-    expect(lastMinuteOf(periodOf(rows))).toMatchObject({ committed: 6, aborted: 2 });
-  });
 });
 
 it.each([

@@ -15,7 +15,7 @@ function periodOf(...stretches: readonly (readonly ['up' | 'down', number])[]): 
       addFaults(minute, [{ gid: `g${second}`, code: 'attempts_exhausted', atMs }]);
     }
   }
-  const intervals = minutes.map((flow) => ({ flows: [flow], unknown: 0, countedMs: 60_000 }));
+  const intervals = minutes.map((flow) => ({ flows: [flow], countedMs: 60_000 }));
   return { fromMs: 0, nowMs: orders.length * 1_000, intervalMs: 60_000, intervals };
 }
 

@@ -1,9 +1,9 @@
 /** What `GET /v1/now` says about flows: the field `flows`, and a problem for those that errors or deadlines abort too often. */
 import { count, textOrNull } from '../../rest/api/schemas.js';
-import { flowName, flowState, queryForAborts, unknownCount } from '../flows/flow-body.js';
+import { flowName, flowState, queryForAborts } from '../flows/flow-body.js';
 import { faultKinds, faultsOf, outcomesOf, SEVERAL_FAULTS } from '../flows/flow-counts.js';
 import { commitsAgain, exampleOf, faultsSinceCommit, type JudgedFlow, judge, mostlyFails } from '../flows/flow-health.js';
-import { type Period, RECENT_MINUTES, unknownIn } from '../flows/flow-history.js';
+import { type Period, RECENT_MINUTES } from '../flows/flow-history.js';
 import { transactionsOf } from './problems.js';
 import type { Problem } from './situation.js';
 
@@ -16,7 +16,6 @@ export const recentFlowsSchema = {
   type: 'object',
   description: `The flows of the last ${RECENT_MINUTES} minutes, the least healthy first. \`GET /v1/flows\` has their details.`,
   properties: {
-    unknown: unknownCount,
     items: {
       type: 'array',
       items: {
@@ -38,7 +37,7 @@ export function recentFlowsBody(recent: Period): object {
     const { total, state } = flow;
     return { name: total.name, state, outcomes: outcomesOf(total), faults: faultsOf(total), gid: exampleOf(flow) };
   });
-  return { unknown: unknownIn(recent), items };
+  return { items };
 }
 
 /** Returns a problem for every flow in trouble, the worst first. */
