@@ -27,7 +27,8 @@ const orders = {
     path: 'pause',
     title: 'Pause calls',
     consequence:
-      'No more calls are sent to the participant, except those that release XA locks. The deadlines of transactions still apply.',
+      'No more calls are sent to the participant, except those that release XA locks. New TCC and XA transactions that need it abort, ' +
+      'because their initiators wait for a try for only five seconds by default. Other transactions wait, and abort if their deadline passes.',
     undo: 'Resume calls.',
     safety: 'reversible',
     refusal: ({ name, pause }) => (pause === null ? null : { code: 'already_so', detail: `${pause.by} has paused ${name}.` }),
