@@ -7,7 +7,7 @@ import { type TransactionView } from '../view/transaction.js';
 import { intendedWaitsOf, isReservation } from './code.js';
 import { problemInWords, reasonInWords } from './history.js';
 import { localTransactionOf } from './local-transaction.js';
-import { awaitedOp, DONE, progressOf } from './present.js';
+import { awaitedOp, DONE, isCommittingSaga, progressOf } from './present.js';
 import { durationInWords, timeInWords } from './times.js';
 
 /** The maximum number of waits, or of reservations, that the headline lists. Any further ones are only counted. */
@@ -54,7 +54,8 @@ function countOf(view: TransactionView): string {
   const { decision, branches } = view;
   const { needed, done } = progressOf(view);
   if (view.workflow !== undefined && needed.length > 0) return `${done.length} of ${needed.length} steps succeeded`;
-  if (view.code !== undefined && decision?.kind !== 'abort') return needed.length === 0 ? '' : `${done.length} of ${needed.length} done`;
+  const countsSteps = isCommittingSaga(view) || (view.code !== undefined && decision?.kind !== 'abort');
+  if (countsSteps) return needed.length === 0 ? '' : `${done.length} of ${needed.length} done`;
   if (decision === null) return branches.length === 0 ? 'no branches yet' : `${done.length} of ${needed.length} done`;
   // If there are no branches at all, the retention job has deleted them, so it is no longer known what was rolled back.
   if (needed.length === 0) return decision.kind === 'abort' && branches.length > 0 ? 'nothing to undo' : '';

@@ -365,12 +365,12 @@ export function problemInWords({ code, message, error }: Partial<Refusal>): stri
   return parts.length === 0 ? '' : ` (${parts.join(': ')}${hint})`;
 }
 
-/** Returns the display name of a branch or saga function: its contract, or its id if it has no contract or shares it with another step. */
+/** Returns the display name of a branch or saga function: its contract, with its id if it has no contract or shares it. */
 export function labelOf(view: TransactionView, branch: string): string {
   if (branch === initiatorBranch) return view.code?.contract ?? branch;
   const { contract, kind } = view.branches.find(({ id }) => id === branch) ?? {};
   if (kind !== undefined && kind !== 'tcc') return kind === 'child' ? `child saga ${branch}` : branch;
-  const isShared = view.code !== undefined && view.branches.some((other) => other.id !== branch && other.contract === contract);
+  const isShared = view.branches.some((other) => other.id !== branch && other.contract === contract);
   if (contract === undefined || !isShared) return localTransactionOf(view, branch) ?? contract ?? branch;
   return branch.startsWith(contract) ? branch : `${contract} (${branch})`;
 }

@@ -247,13 +247,25 @@ export function awaitedOp(view: TransactionView, branch: BranchView): OpView | n
   return isAwaitedChild && op?.problem === undefined && branch.attention !== 'parked' ? null : op;
 }
 
-/** `needed`: before the decision all branches, after it those that need a commit or rollback op. `done`: those whose op has succeeded. */
+export function isCommittingSaga({ pattern, decision, workflow }: TransactionView): boolean {
+  return pattern === 'saga' && decision?.kind === 'commit' && workflow === undefined;
+}
+
+/**
+ * `needed`: all branches before the decision and in a saga that commits, and otherwise those that need a commit or rollback op. `done`:
+ * those whose op has succeeded.
+ */
 export function progressOf(view: TransactionView): { readonly needed: readonly BranchView[]; readonly done: readonly BranchView[] } {
   if (view.code !== undefined && view.decision?.kind !== 'abort') {
     // The saga function has been told about rejected and undone steps, so the saga no longer needs them.
     const standing = view.branches.filter(({ forward, undone }) => forward?.outcome !== 'rejected' && !undone);
     const lastOp = (one: BranchView) => (isReservation(one) ? (one.end ?? one.forward) : (one.forward ?? one.end));
     return { needed: standing, done: standing.filter((branch) => DONE.has(lastOp(branch)?.outcome ?? 'none')) };
+  }
+  if (isCommittingSaga(view)) {
+    // A step has no commit op, but one that follows the pivot has its action as `end`.
+    const done = view.branches.filter(({ forward, end }) => DONE.has((forward ?? end)?.outcome ?? 'none'));
+    return { needed: view.branches, done };
   }
   const outcomeOf = (branch: BranchView) => presentOp(view, branch)?.outcome ?? 'skipped';
   const needed =
