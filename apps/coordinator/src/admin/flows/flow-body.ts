@@ -5,7 +5,7 @@ import { count, orNull, text, textOrNull, time } from '../../rest/api/schemas.js
 import { MINUTE_MS } from '../participants/node-reports.js';
 import { abortsOf, type FlowCounts, faultsOf, MAX_FLOWS, MAX_STEPS, outcomesOf, percentileMs } from './flow-counts.js';
 import { bySeverity, flowStates, flowsIn, type JudgedFlow, judge } from './flow-health.js';
-import type { Period } from './flow-history.js';
+import { type Period, type RecentPeriod } from './flow-history.js';
 
 export const flowName = { ...textOrNull, description: `\`null\` stands for all flows beyond the limit of ${MAX_FLOWS} names.` } as const;
 export const flowState = { title: 'FlowState', type: 'string', enum: flowStates } as const;
@@ -70,7 +70,7 @@ export const flowsSchema = {
 } as const;
 
 /** The figures are those of `period`, but the state of a flow always follows from `recent`. */
-export function flowsBody(period: Period, recent: Period) {
+export function flowsBody(period: Period, recent: RecentPeriod) {
   const states = new Map(judge(recent).map(({ total, state }) => [total.name, state]));
   const flows = flowsIn(period).map((one) => ({ ...one, state: states.get(one.total.name) ?? 'idle' }));
   return {

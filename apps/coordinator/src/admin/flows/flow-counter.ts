@@ -23,6 +23,7 @@ import {
   faultKinds,
   INVALID_PAYLOAD,
   noCounts,
+  PLAYGROUND_READS,
   sumByName,
 } from './flow-counts.js';
 
@@ -55,6 +56,7 @@ export class FlowCounter implements FlowWatch {
 
   /** Returns all that belongs into the present row. */
   report(): FlowReport {
+    this.fresh.delete(PLAYGROUND_READS);
     if (this.fresh.size === 0) return this.reported;
     const fresh = [...this.fresh.values()];
     this.fresh.clear();

@@ -12,6 +12,9 @@ export const SEVERAL_FAULTS = 3;
 /** Gives percentiles an error of at most 13 %. Stored rows depend on it. */
 const BUCKETS_PER_DOUBLING = 3;
 
+/** The name of the transactions by which the console reads the totals of its playground. They belong to no flow. */
+export const PLAYGROUND_READS = 'playground totals';
+
 export const INVALID_PAYLOAD = 'payload_invalid';
 
 interface Failure {

@@ -7,11 +7,10 @@ import {
   INVALID_PAYLOAD,
   outcomesOf,
   SEVERAL_FAULTS,
-  type StepCounts,
   sumByName,
   sumOf,
 } from './flow-counts.js';
-import type { Period } from './flow-history.js';
+import type { Period, RecentPeriod } from './flow-history.js';
 
 /** The most severe comes first. */
 export const flowStates = ['failing', 'degraded', 'stalled', 'unknown', 'healthy', 'running', 'idle'] as const;
@@ -49,9 +48,9 @@ export function flowsIn({ intervals }: Period): readonly Flow[] {
 }
 
 /** Returns the flows of the recent period, the most severe first. */
-export function judge(recent: Period): readonly JudgedFlow[] {
+export function judge(recent: RecentPeriod): readonly JudgedFlow[] {
   return flowsIn(recent)
-    .map((flow) => ({ ...flow, state: stateOf(withoutTolerated(flow)) }))
+    .map((flow) => ({ ...flow, state: stateOf(withoutTolerated(flow), recent) }))
     .sort(bySeverity);
 }
 
@@ -74,11 +73,11 @@ function withoutTolerated({ total, series }: Flow): Flow {
   return { total: excused(total), series: series.map(excused) };
 }
 
-function stateOf(flow: Flow): FlowState {
+function stateOf(flow: Flow, { stalls }: RecentPeriod): FlowState {
   const { total, series } = flow;
   if (isFailing(flow)) return 'failing';
   if (hasTooManyFaults(total)) return 'degraded';
-  if (stalledStepOf(total) !== undefined) return 'stalled';
+  if (stalls.has(total.name)) return 'stalled';
   const latest = series.findLast((minute) => outcomesOf(minute) > 0);
   if (latest === undefined) return total.started > 0 ? 'running' : 'idle';
   // Earlier outcomes say nothing about the transactions of a later, complete minute, whose calls may all be held back.
@@ -132,15 +131,8 @@ function hasTooManyFaults(flow: FlowCounts): boolean {
   return faultsOf(flow) > TOLERATED_SHARE * outcomesOf(flow);
 }
 
-/** Returns a step with a failed call after which neither a retry has succeeded nor a transaction has committed. */
-function stalledStepOf({ steps, committedAtMs }: FlowCounts): StepCounts | undefined {
-  return steps.find(({ failedCalls, latest, recoveredAtMs }) => {
-    return failedCalls > 0 && latest !== null && latest.atMs > Math.max(committedAtMs, recoveredAtMs);
-  });
-}
-
 /** Returns the gid of a transaction whose page shows why the flow is not healthy, if there is one. */
-export function exampleOf({ total, state }: JudgedFlow): string | null {
-  if (state === 'stalled') return stalledStepOf(total)?.latest?.gid ?? null;
+export function exampleOf({ total, state }: JudgedFlow, { stalls }: RecentPeriod): string | null {
+  if (state === 'stalled') return stalls.get(total.name) ?? null;
   return state === 'failing' || state === 'degraded' ? (total.faults[0]?.gid ?? null) : null;
 }

@@ -1,6 +1,6 @@
 /**
- * Adds up the flows of all nodes for the last minutes and the last day (docs/internals/operators.md#what-the-console-counts). It reads only the table `minute`,
- * so its cost does not depend on the number of transactions.
+ * Adds up the flows of all nodes for the last minutes and the last day (docs/internals/operators.md#what-the-console-counts). It reads the table `minute`,
+ * and only unfinished transactions besides, so its cost does not grow with the history.
  */
 import { setImmediate } from 'node:timers/promises';
 import { CachedRead } from '@assent/runtime/tasks';
@@ -9,6 +9,7 @@ import { EngineHandle, StoreHandle } from '../../rest/handles.js';
 import { MINUTE_MS, Minutes, type NodeReport, reportIn, type StoredReport } from '../participants/node-reports.js';
 import type { FlowReport } from './flow-counter.js';
 import { type FlowCounts, sumByName } from './flow-counts.js';
+import { readStalls, type Stalls } from './flow-stalls.js';
 
 /** The window of the alert `AssentFlowAborting`. The present minute comes on top, so that the console covers all that the alert does. */
 export const RECENT_MINUTES = 10;
@@ -40,6 +41,7 @@ export interface Period {
 
 export interface RecentPeriod extends Period {
   readonly rows: readonly FlowRow[];
+  readonly stalls: Stalls;
 }
 
 /** Its reads throw what the engine and the store throw. */
@@ -62,7 +64,8 @@ export class FlowHistory {
       const own = rows.filter(({ atMs }) => atMs === fromMs + minute * MINUTE_MS);
       return intervalOf(own, nowMs);
     });
-    return { fromMs, nowMs, intervalMs: MINUTE_MS, intervals, rows };
+    const stalls = await readStalls(this.store.get().search, sumByName(intervals.flatMap(({ flows }) => flows)));
+    return { fromMs, nowMs, intervalMs: MINUTE_MS, intervals, rows, stalls };
   }
 
   private async readDay(): Promise<Period> {

@@ -1,4 +1,5 @@
 /** From what the engines of two nodes report, through the table `minute`, to the responses about flows. */
+import type { SearchRequest } from '@assent/engine';
 import type { Refusal } from '@assent/protocol';
 import { aBranch, aCall, aView, monitorAt } from '../../../../../libs/observability/test/views.js';
 import { storeOn } from '../../../../../test/contract/support/opened.js';
@@ -20,7 +21,11 @@ let nowMs: number;
 let minutes: Minutes;
 let a: ReportingNode;
 let b: ReportingNode;
-const store = { clock: { nowMs: () => nowMs }, table: () => minutes } as unknown as StoreHandle;
+let unfinished: readonly { readonly gid: string; readonly isHeldUp: boolean }[];
+const page = async ({ filter: { gids, attention } }: SearchRequest) => ({
+  items: unfinished.filter(({ gid, isHeldUp }) => (attention === null ? gids.includes(gid) : isHeldUp)),
+});
+const store = { clock: { nowMs: () => nowMs }, table: () => minutes, get: () => ({ search: { page } }) } as unknown as StoreHandle;
 const engine = { get: () => ({ participants: () => ({ nowMs }) }) } as unknown as EngineHandle;
 
 class ReportingNode {
@@ -69,6 +74,7 @@ describeOn([sqlite, storeServers], 'A flow', (dbms) => {
 
   beforeEach(() => {
     nowMs = START_MS;
+    unfinished = [{ gid: aCall.gid, isHeldUp: false }];
     minutes = new Minutes(opened().dataSource);
     [a, b] = [new ReportingNode('1'), new ReportingNode('2')];
   });
@@ -156,6 +162,16 @@ describeOn([sqlite, storeServers], 'A flow', (dbms) => {
     await pass(1);
     b.monitor.called(aCall, 'inventory', { kind: 'succeeded' }, 1, 'checkout');
     expect(await state()).toBe('running');
+  });
+
+  it.each([
+    ['healthy', 'no other one is held up', false],
+    ['stalled', 'another one is held up', true],
+  ])('is %s once the transaction of its latest failed call has ended, if %s', async (expected, _, isHeldUp) => {
+    a.monitor.called(aCall, 'inventory', { kind: 'unknown', code: 'http_500', message: '' }, 1, 'checkout');
+    a.abort(1, DECLINED);
+    unfinished = [{ gid: 'other', isHeldUp }];
+    expect(await state()).toBe(expected);
   });
 
   it('is no longer healthy once the transactions of a whole minute have no outcome', async () => {

@@ -9,7 +9,14 @@ function aRow(minutesAgo: number, changes: Partial<FlowRow['report']>): FlowRow 
   return { atMs: (10 - minutesAgo) * MINUTE_MS, node: '1', report };
 }
 
-const periodOf = (rows: readonly FlowRow[]): RecentPeriod => ({ fromMs: 0, nowMs: NOW_MS, intervalMs: MINUTE_MS, intervals: [], rows });
+const periodOf = (rows: readonly FlowRow[]): RecentPeriod => ({
+  fromMs: 0,
+  nowMs: NOW_MS,
+  intervalMs: MINUTE_MS,
+  intervals: [],
+  stalls: new Map(),
+  rows,
+});
 const called = (minutesAgo: number, counts: object) =>
   aRow(minutesAgo, { calls: { payment: { answered: 0, refused: 0, failed: 0, p99Ms: 1, ...counts } } });
 

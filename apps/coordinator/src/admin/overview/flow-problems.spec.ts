@@ -1,10 +1,10 @@
 import { addAborts, addFaults, noCounts } from '../flows/flow-counts.js';
-import type { Period } from '../flows/flow-history.js';
+import type { RecentPeriod } from '../flows/flow-history.js';
 import { flowProblemsOf, withLosses } from './flow-problems.js';
 import type { Problem } from './situation.js';
 
 /** One order per second, of which those in a stretch `down` are aborted by errors. The stretches are in seconds. */
-function periodOf(...stretches: readonly (readonly ['up' | 'down', number])[]): Period {
+function periodOf(...stretches: readonly (readonly ['up' | 'down', number])[]): RecentPeriod {
   const orders = stretches.flatMap(([state, seconds]) => Array.from({ length: seconds }, () => state));
   const minutes = Array.from({ length: Math.ceil(orders.length / 60) }, () => noCounts('checkout'));
   for (const [second, state] of orders.entries()) {
@@ -16,7 +16,7 @@ function periodOf(...stretches: readonly (readonly ['up' | 'down', number])[]): 
     }
   }
   const intervals = minutes.map((flow) => ({ flows: [flow], countedMs: 60_000 }));
-  return { fromMs: 0, nowMs: orders.length * 1_000, intervalMs: 60_000, intervals };
+  return { fromMs: 0, nowMs: orders.length * 1_000, intervalMs: 60_000, intervals, rows: [], stalls: new Map() };
 }
 
 describe('The problem of a flow', () => {

@@ -3,7 +3,7 @@ import { count, textOrNull } from '../../rest/api/schemas.js';
 import { flowName, flowState, queryForAborts } from '../flows/flow-body.js';
 import { faultKinds, faultsOf, outcomesOf, SEVERAL_FAULTS } from '../flows/flow-counts.js';
 import { commitsAgain, exampleOf, faultsSinceCommit, type JudgedFlow, judge, mostlyFails } from '../flows/flow-health.js';
-import { type Period, RECENT_MINUTES } from '../flows/flow-history.js';
+import { type Period, RECENT_MINUTES, type RecentPeriod } from '../flows/flow-history.js';
 import { transactionsOf } from './problems.js';
 import type { Problem } from './situation.js';
 
@@ -32,16 +32,16 @@ export const recentFlowsSchema = {
   },
 } as const;
 
-export function recentFlowsBody(recent: Period): object {
+export function recentFlowsBody(recent: RecentPeriod): object {
   const items = judge(recent).map((flow) => {
     const { total, state } = flow;
-    return { name: total.name, state, outcomes: outcomesOf(total), faults: faultsOf(total), gid: exampleOf(flow) };
+    return { name: total.name, state, outcomes: outcomesOf(total), faults: faultsOf(total), gid: exampleOf(flow, recent) };
   });
   return { items };
 }
 
 /** Returns a problem for every flow in trouble, the worst first. */
-export function flowProblemsOf(recent: Period): readonly Problem[] {
+export function flowProblemsOf(recent: RecentPeriod): readonly Problem[] {
   const flows = judge(recent);
   const worstOf = (wanted: JudgedFlow['state']) =>
     flows.filter(({ state }) => state === wanted).sort((a, b) => faultsOf(b.total) - faultsOf(a.total));
@@ -67,7 +67,7 @@ export function withUnreachable(problems: readonly Problem[], participants: read
 }
 
 /** Adds what failing flows lose to the problem of a participant that is down, because an aborted transaction does not count as waiting. */
-export function withLosses(problems: readonly Problem[], recent: Period): readonly Problem[] {
+export function withLosses(problems: readonly Problem[], recent: RecentPeriod): readonly Problem[] {
   const failing = judge(recent).filter(({ state, total }) => state === 'failing' && !commitsAgain(total));
   if (failing.length === 0) return problems;
   const lost = failing.reduce((sum, { total }) => sum + faultsOf(total), 0);

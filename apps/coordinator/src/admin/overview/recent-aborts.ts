@@ -6,6 +6,7 @@ import { Injectable } from '@nestjs/common';
 import { isoTime } from '../../rest/api/responses.js';
 import { count, flag, text, time } from '../../rest/api/schemas.js';
 import { EngineHandle, StoreHandle } from '../../rest/handles.js';
+import { PLAYGROUND_READS } from '../flows/flow-counts.js';
 import { MINUTE_MS } from '../participants/node-reports.js';
 
 const DAY_MS = 86_400_000;
@@ -85,7 +86,7 @@ export class RecentAborts {
     const summaries = items.length === 0 ? [] : await this.engine.get().summarize(items);
     for (const [index, { name, pattern, finishedAtMs }] of items.entries()) {
       const { decision, rerunAs } = summaries[index]!;
-      if (rerunAs !== undefined) continue;
+      if (rerunAs !== undefined || name === PLAYGROUND_READS) continue;
       const flow = flows.get(name) ?? { error: 0, deadline: 0, sagas: 0, lastMs: 0 };
       flow[decision?.abortKind === 'deadline' ? 'deadline' : 'error'] += 1;
       if (pattern === 'saga') flow.sagas += 1;
