@@ -112,6 +112,10 @@ const FORGOTTEN_AFTER_MS = 60_000;
 /** Maximum number of orphan branches stored per participant. */
 export const MAX_ORPHANS = 100;
 
+export interface OrphanCount extends Pick<OrphanBranchEntity, 'participant' | 'sinceMs'> {
+  readonly count: number;
+}
+
 /** The table of orphans: prepared branches that need an operator because the coordinator cannot decide them. */
 export class OrphanBranches {
   constructor(private readonly dataSource: DataSource) {}
@@ -136,6 +140,15 @@ export class OrphanBranches {
   async of(participant: string, nowMs: number): Promise<readonly OrphanBranchEntity[]> {
     const where = { participant, seenAtMs: MoreThanOrEqual(nowMs - FORGOTTEN_AFTER_MS) };
     return this.dataSource.getRepository(OrphanBranchEntity).find({ where, order: { gid: 'ASC', branch: 'ASC' }, take: MAX_ORPHANS });
+  }
+
+  /** Counts the orphan branches of each participant that has any, with the time of its first one. */
+  async summary(nowMs: number): Promise<readonly OrphanCount[]> {
+    const rows = await this.dataSource.getRepository(OrphanBranchEntity).findBy({ seenAtMs: MoreThanOrEqual(nowMs - FORGOTTEN_AFTER_MS) });
+    return [...new Set(rows.map(({ participant }) => participant))].map((participant) => {
+      const times = rows.filter((row) => row.participant === participant).map(({ sinceMs }) => sinceMs);
+      return { participant, count: times.length, sinceMs: Math.min(...times) };
+    });
   }
 
   /** Deletes the branches of a participant that have ended. */

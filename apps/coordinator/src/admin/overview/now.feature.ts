@@ -32,7 +32,7 @@ const problemSchema = {
     severity: { type: 'string', enum: ['critical', 'warning'], description: 'A critical problem that lasts raises a critical alert.' },
     participant: { ...textOrNull, description: 'The participant that causes the problem.' },
     since: timeOrNull,
-    count: { ...count, description: 'Number of affected transactions, or of events for `dead_letters`.' },
+    count: { ...count, description: 'Number of affected transactions, or else of the events, findings or violations.' },
     title: text,
     message: text,
     withoutAction: { ...text, description: 'What happens if no operator acts.' },
@@ -98,7 +98,7 @@ const nowSchema = {
   properties: {
     asOf: time,
     node: { ...text, description: 'The responding node.' },
-    problems: { ...listOf(problemSchema), description: 'Current problems, at most 20, the most severe first.' },
+    problems: { ...listOf(problemSchema), description: 'Current problems, the most severe first.' },
     waiting: waitingSchema,
     causes: { ...listOf(causeSchema), description: 'Why transactions need attention, at most 50 causes, the most frequent first.' },
     deadLetters: { ...listOf(deadLettersSchema), description: 'The events that wait for an operator, for each configured participant.' },

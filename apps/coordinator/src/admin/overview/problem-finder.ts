@@ -27,6 +27,7 @@ import { hourOf, MINUTES } from './hour.js';
 import { readLockProblems } from './lock-problems.js';
 import { readLossProblems } from './loss-problems.js';
 import { problemsOf } from './problems.js';
+import { readRecordProblems } from './record-problems.js';
 import { readRetryProblems } from './retry-problems.js';
 import { criticalAlerts, type Hour, type Problem, problemKinds, type Situation } from './situation.js';
 
@@ -107,7 +108,8 @@ export class ProblemFinder {
         .get(gid, [])
         .catch(() => null);
     const retries = await readRetryProblems({ ...situation, commitsOf: (flow) => latestCommitsOf(recent, flow) }, known, read);
-    return [...locks, ...(await readLossProblems(this.store)), ...known, ...retries];
+    const [losses, records] = await Promise.all([readLossProblems(this.store), readRecordProblems(this.store, this.configuration)]);
+    return [...locks, ...losses, ...records, ...known, ...retries];
   }
 
   private readClockJump(): Promise<ClockJump | null> {

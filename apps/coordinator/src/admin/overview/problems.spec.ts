@@ -1,5 +1,5 @@
 import type { AttentionCount, DispatchState } from '@assent/engine';
-import { alertOf, problemsOf, worstOf } from './problems.js';
+import { alertOf, bySeverity, problemsOf } from './problems.js';
 import { type Problem, type Situation } from './situation.js';
 
 const NOW_MS = 10_000_000;
@@ -99,7 +99,7 @@ describe('The problems', () => {
   it('put a call that keeps failing before a slow database, and after what is critical', () => {
     const known = problemsOf({ ...calm, causes: [aCause({})], hour: { ...calm.hour, flushP99Ms: [900] } });
     const stuck: Problem = { ...known[0]!, kind: 'retrying', severity: 'warning' };
-    expect(worstOf([...known, stuck]).map(({ kind }) => kind)).toEqual(['parked', 'retrying', 'database_slow']);
+    expect(bySeverity([...known, stuck]).map(({ kind }) => kind)).toEqual(['parked', 'retrying', 'database_slow']);
   });
 
   it('include a pause when transactions wait for it, or when it may have been forgotten', () => {

@@ -16,7 +16,6 @@ const OLD_MS = 900_000;
 const REFUSING_MS = 15_000;
 /** A breaker that has had no call to probe with for this long may be open although its participant is back. In milliseconds. */
 const UNPROBED_MS = 15_000;
-const MAX_PROBLEMS = 20;
 
 /** The most severe come first. */
 export function problemsOf(situation: Situation): readonly Problem[] {
@@ -35,13 +34,8 @@ export function problemsOf(situation: Situation): readonly Problem[] {
   ]);
 }
 
-/** At most 20 problems, the most severe first. */
-export function worstOf(problems: readonly Problem[]): readonly Problem[] {
-  return bySeverity(problems).slice(0, MAX_PROBLEMS);
-}
-
 /** Critical ones first, then by kind and count. */
-function bySeverity(problems: readonly Problem[]): readonly Problem[] {
+export function bySeverity(problems: readonly Problem[]): readonly Problem[] {
   return problems.toSorted((a, b) => rankOf(a) - rankOf(b) || b.count - a.count);
 }
 

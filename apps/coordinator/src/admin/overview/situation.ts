@@ -47,6 +47,8 @@ export const problemKinds = [
   'lock_blocked',
   'mixed',
   'findings',
+  'invariant',
+  'xa_orphans',
   'failing',
   'retrying',
   'flow_failing',
@@ -55,6 +57,7 @@ export const problemKinds = [
   'unserved',
   'oldest_unfinished',
   'events_late',
+  'not_compared',
 ] as const;
 
 /**
@@ -73,6 +76,8 @@ export const criticalAlerts = {
   lock_blocked: 'AssentParked',
   mixed: 'AssentMixed',
   findings: 'AssentFindingsOpen',
+  invariant: 'AssentInvariantViolated',
+  xa_orphans: 'AssentXaOrphan',
   failing: 'AssentCallsCannotSucceed',
   retrying: 'AssentSagasStalled',
   flow_failing: 'AssentFlowFailing',
@@ -89,7 +94,7 @@ interface ProblemFacts {
   readonly flow?: string | undefined;
   readonly participant: string | null;
   readonly sinceMs: number | null;
-  /** Number of affected transactions or, for `integrity`, `dead_letters` and `findings`, of alarms, events or findings. */
+  /** Number of affected transactions or, if the problem is not about transactions, of its alarms, events, findings, violations or branches. */
   readonly count: number;
   readonly title: string;
   readonly message: string;

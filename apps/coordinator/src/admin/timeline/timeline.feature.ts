@@ -72,7 +72,7 @@ const summarySchema = {
     done: {
       ...count,
       description:
-        'Branches whose forward operation has succeeded or, after the decision, whose commit or rollback operation has succeeded.',
+        'Branches whose forward operation has succeeded or, after the decision, whose commit or rollback operation has succeeded. A committing saga counts all its steps.',
     },
     total: count,
     remaining: { type: 'array', items: text, description: 'Ids of the branches that are not done.' },
@@ -143,7 +143,7 @@ const lastErrorSchema = {
 
 export const timelineSchema = {
   title: 'Timeline',
-  ...partialObject(['root', 'startedBy', 'abortKind', 'lastError', 'findings'], {
+  ...partialObject(['root', 'startedBy', 'abortKind', 'lastError', 'findings', 'acceptedFindings'], {
     gid: text,
     status: text,
     version: { type: 'integer' },
@@ -154,6 +154,7 @@ export const timelineSchema = {
     abortKind: { type: 'string', enum: abortKinds, description: 'Kind of cause of an abort, as in the filter `abortedBy`.' },
     lastError: lastErrorSchema,
     findings: { type: 'array', items: findingSchema, description: 'Its open findings, if it has any. Services do not get them.' },
+    acceptedFindings: { type: 'array', items: findingSchema, description: 'Its findings that an operator has accepted, if it has any.' },
     summary: summarySchema,
     attention: { type: 'array', items: attention, description: 'Why the transaction or one of its child sagas needs attention or waits.' },
     entries: { type: 'array', items: entry },
@@ -200,7 +201,9 @@ class TimelineController {
     const roots = await rootsOf(search, view.code?.parent === undefined ? [] : [gid]);
     const creator = await engine.creatorOf(gid, '');
     const startedBy = creator === null || creator === LOCAL_PRINCIPAL.name ? undefined : creator;
-    const findings = role === 'service' ? [] : await this.openFindingsOf(view);
+    const found = role === 'service' ? [] : await this.findingsOf(view);
+    const findings = found.filter(({ state }) => state === 'open');
+    const accepted = found.filter(({ state }) => state === 'accepted');
     const { status, version } = view;
     reply.header('etag', `"${version}"`);
     return {
@@ -210,10 +213,11 @@ class TimelineController {
       asOf: isoTime(asOfMs),
       root: rootBody(roots.get(gid)),
       startedBy,
-      headline: headlineWithChildren(headlineOf(view, asOfMs, attention), childWaits) + findingsInWords(findings),
+      headline: headlineWithChildren(headlineOf(view, asOfMs, attention), childWaits) + findingsInWords([...findings, ...accepted]),
       abortKind: abortKindOf(view) ?? undefined,
       lastError: handlerErrorBody(view, attempts) ?? initiatorErrorBody(view, startedBy),
       findings: findings.length === 0 ? undefined : findings.map(findingBody),
+      acceptedFindings: accepted.length === 0 ? undefined : accepted.map(findingBody),
       summary: summaryBody(view, summaryWithChildren(summaryOf(view, asOfMs, attention, attempts), view, childWaits)),
       attention: [...attention, ...inheritedAttention(troubled)].map(attentionBody),
       entries: momentsOf(view, attempts.map(withoutStack), actions).map((moment) => entryOf(view, moment)),
@@ -221,17 +225,17 @@ class TimelineController {
   }
 
   /** A finding can also concern a participant at which the coordinator knows no branch. */
-  private async openFindingsOf({ gid, branches }: TransactionView): Promise<readonly Finding[]> {
+  private async findingsOf({ gid, branches }: TransactionView): Promise<readonly Finding[]> {
     const configured = participantsOf(this.configuration).map(({ name }) => name);
     const called = branches.flatMap(({ contract }) => (contract === undefined ? [] : participantOfContract(contract)));
-    const found = await this.store.table(Findings).of(gid, [...new Set([...configured, ...called])]);
-    return found.filter(({ state }) => state === 'open');
+    return this.store.table(Findings).of(gid, [...new Set([...configured, ...called])]);
   }
 }
 
 function findingsInWords(findings: readonly Finding[]): string {
   const participants = [...new Set(findings.map(({ participant }) => participant))];
-  return findings.length === 0 ? '' : `; the records of ${participants.join(', ')} DIFFER (open finding)`;
+  const state = findings.some((finding) => finding.state === 'open') ? 'open' : 'accepted';
+  return findings.length === 0 ? '' : `; the records of ${participants.join(', ')} DIFFER (${state} finding)`;
 }
 
 function handlerErrorBody(view: TransactionView, attempts: readonly TimelineCall[]): object | undefined {
