@@ -80,7 +80,7 @@ const BREAK_CONFIRM = `CREATE TRIGGER closed BEFORE UPDATE ON wallet WHEN NEW.ac
     await fires('AssentParticipantDown', 'severity="critical",participant="order"');
     await headline('order does not respond');
     await link('Transactions').click();
-    await link('All waiting').click();
+    await link('Held up').click();
     await page.getByRole('row').filter({ hasText: 'active' }).getByRole('link').click();
     await page.getByRole('button', { name: /^Resolve by force/ }).click();
     const query = await page.getByLabel('Query for the database of order').inputValue();

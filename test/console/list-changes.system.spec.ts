@@ -1,18 +1,32 @@
 /** What the list of transactions says about changes since it was loaded. */
-import { changesSince, type Loaded, totalOf } from '../../apps/console/src/screens/transactions/changes.js';
+import { addedSince, type Loaded, totalOf, withFreshRows } from '../../apps/console/src/screens/transactions/changes.js';
 
 /** The letters of the gids are in the order of the begins. */
 const page = (gids: string, next: string | null) =>
   ({ items: [...gids].map((gid) => ({ gid, createdAt: `2026-12-01T00:00:${gid.charCodeAt(0)}Z` })), next }) as unknown as Loaded;
 
 it.each([
-  ['counts new rows, and marks none as gone, if the first page has only new ones', 'CBA', 'ZYX', 3, ''],
-  ['marks the rows that are missing before the last one that is still there', 'DCBA', 'ZDB', 1, 'C'],
-  ['marks all rows of a list with the oldest first if none of them is left', 'ABC', 'DEF', 0, 'ABC'],
-  ['marks the rows that are missing in a list with the oldest first', 'ABC', 'CDE', 0, 'AB'],
-])('%s', (_case, before, now, newOnes, missing) => {
-  const { added, gone } = changesSince(page(before, 'more'), page(now, 'more'));
-  expect([added, [...gone].join('')]).toEqual([newOnes, missing]);
+  ['all rows, if the first page has only new ones', 'CBA', 'ZYX', 3],
+  ['the rows before the last known one', 'DCBA', 'ZDB', 1],
+  ['no row of a list with the oldest first, if none of its rows is left', 'ABC', 'DEF', 0],
+  ['no row that has moved up from the next page', 'ABC', 'CDE', 0],
+])('counts as new %s', (_case, before, now, added) => {
+  expect(addedSince(page(before, 'more'), page(now, 'more'))).toBe(added);
+});
+
+describe('A row that is read again', () => {
+  const row = (gid: string, version: number) => ({ gid, version }) as Loaded['items'][number];
+  const loaded: Loaded = { asOf: '', next: null, items: [row('A', 2), row('B', 2), row('C', 2)], gone: new Set(['C']) };
+
+  it('keeps its place, and is marked while it does not match', () => {
+    const { items, gone } = withFreshRows(loaded, { items: [row('C', 3), row('A', 3)], gone: ['A', 'B'] });
+    expect(items).toEqual([row('A', 3), row('B', 2), row('C', 3)]);
+    expect([...gone]).toEqual(['A', 'B']);
+  });
+
+  it('ignores a response that a later one has overtaken', () => {
+    expect(withFreshRows(loaded, { items: [row('A', 1), row('C', 1)], gone: ['A'] })).toEqual(loaded);
+  });
 });
 
 it.each([

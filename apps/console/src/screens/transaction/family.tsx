@@ -1,6 +1,7 @@
 /** What the page of a saga shows of its descendants: the state of the steps that lead to them, and a way to resolve what is parked there. */
 import { createContext, useContext } from 'react';
 import { useLive } from '../../data/live.js';
+import { useReloadOn } from '../../data/reload.js';
 import type { ActionChoice, ChildSaga, Timeline, Transaction } from '../../data/types.js';
 import { ActionList } from '../../parts/action-list.js';
 import { Panel } from '../../parts/panels.js';
@@ -23,7 +24,8 @@ export function useChildSign(step: string): Sign | null {
 
 /** Offers the repairs for a parked descendant that its ancestors do not pass on. */
 export function ParkedChild({ child: { gid, path } }: { readonly child: ChildSaga }) {
-  const tx = useLive<Transaction>(`v1/transactions/${gid}`, 10_000).data;
+  const tx = useLive<Transaction>(`v1/transactions/${gid}`).data;
+  useReloadOn(tx?.version, [`v1/transactions/${gid}/actions`]);
   const listed = useLive<{ readonly actions: readonly ActionChoice[] }>(`v1/transactions/${gid}/actions`, 10_000).data;
   const repairs = listed?.actions.filter(({ name }) => name === 'resolve' || name === 'lower-version');
   if (tx === undefined || repairs === undefined) return null;

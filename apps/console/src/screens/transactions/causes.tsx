@@ -1,4 +1,4 @@
-/** The panels beside the list of transactions: why transactions wait, or why they aborted. Choosing a row filters the list by it. */
+/** The panels beside the list of transactions: why transactions are held up, or why they aborted. Choosing a row filters the list by it. */
 import type { UseQueryResult } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { useParameters } from '../../data/address.js';
@@ -10,6 +10,8 @@ import { Answer, Empty, Panel } from '../../parts/panels.js';
 import { count, IsolatedText, inWords, Since } from '../../parts/text.js';
 import { waitReason, waitSign } from '../../parts/tones.js';
 import type { ViewName } from './views.js';
+
+const NO_CAUSES: Partial<Record<ViewName, string>> = { manual: 'Nothing needs an operator.', automatic: 'Nothing is being retried.' };
 
 interface CausesProps {
   /** The query that returns the causes, with the number of transactions for each. */
@@ -29,7 +31,7 @@ export function Causes({ counted, view, chosen }: CausesProps) {
       <Answer query={counted}>
         {({ asOf, counts }) => {
           const shown = (counts?.attention ?? []).filter(isShown);
-          if (shown.length === 0) return <Empty title={view === 'manual' ? 'Nothing needs an operator.' : 'Nothing waits.'} />;
+          if (shown.length === 0) return <Empty title={NO_CAUSES[view ?? 'all'] ?? 'Nothing is held up.'} />;
           return shown.map((cause) => <CauseLink key={linkToTransactions(cause)} cause={cause} isChosen={cause === chosen} asOf={asOf} />);
         }}
       </Answer>

@@ -1,4 +1,5 @@
 /** The transaction list panel: its filters, the number of changes since loading, the table, and the actions on selected rows. */
+import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ListedTransaction } from '../../data/types.js';
 import { Icon } from '../../parts/icon.js';
@@ -9,6 +10,7 @@ import { exportAs } from './export.js';
 import { Filters } from './filters.js';
 import { type BulkAction, helpfulFor, JobActions } from './job-actions.js';
 import { type List, useMatching } from './list.js';
+import { readMatching } from './rows.js';
 import { Table } from './table.js';
 import { filtersIn, viewOf } from './views.js';
 
@@ -26,14 +28,12 @@ const MAY_SUIT: Readonly<Record<BulkAction, (item: ListedTransaction) => boolean
 
 interface ListPanelProps {
   readonly list: List;
-  /** The query parameters of the API request. */
-  readonly query: URLSearchParams;
   /** The query parameters of the page URL. */
   readonly address: URLSearchParams;
 }
 
-export function ListPanel({ list, query, address }: ListPanelProps) {
-  const { loaded, changes, error, more, show } = list;
+export function ListPanel({ list, address }: ListPanelProps) {
+  const { query, loaded, added, error, more, show } = list;
   const counts = useMatching(query);
   const [marked, choose] = useState<ReadonlySet<string>>(new Set());
   const [failed, setFailed] = useState<Error | null>(null);
@@ -48,10 +48,10 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
         {error === null ? <Loading /> : <Failure error={error} />}
       </section>
     );
-  const { items, next, asOf } = loaded;
-  const present = items.map((item) => changes.present.get(item.gid) ?? item);
+  const { items, next, asOf, gone } = loaded;
+  const matching = items.filter(({ gid }) => !gone.has(gid));
   // Deselect rows that no longer match the filters or are no longer listed.
-  const chosen = new Set(items.map(({ gid }) => gid).filter((gid) => marked.has(gid) && !changes.gone.has(gid)));
+  const chosen = new Set(matching.map(({ gid }) => gid).filter((gid) => marked.has(gid)));
   const load = async () => {
     if (isLoading || next === null) return;
     setLoading(true);
@@ -69,14 +69,12 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
       </header>
       <Searched text={query.get('find')} />
       {query.has('tag') && <p className="hint">Case and spaces count in a tag, so other spellings are not listed.</p>}
-      <Changed changes={changes} show={show} />
+      <Changed added={added} gone={gone.size} show={show} />
       {chosen.size > 0 && (
-        <Chosen items={present.filter(({ gid }) => chosen.has(gid))} query={filtersIn(query)} clear={() => choose(new Set())} />
+        <Chosen items={items.filter(({ gid }) => chosen.has(gid))} query={filtersIn(query)} clear={() => choose(new Set())} />
       )}
       {chosen.size === 0 && <RerunAll items={items} query={query} />}
-      {items.length > 0 && (
-        <Table items={items} changes={changes} asOf={asOf} chosen={chosen} choose={choose} loadMore={() => void load()} />
-      )}
+      {items.length > 0 && <Table list={list} loaded={loaded} chosen={chosen} choose={choose} loadMore={() => void load()} />}
       {items.length === 0 && next === null && (
         <Empty title={emptyTitle(address)}>Other views may have what you look for; “/” finds a transaction by its key, tag or gid.</Empty>
       )}
@@ -84,7 +82,7 @@ export function ListPanel({ list, query, address }: ListPanelProps) {
         <p className="hint">None among the newest transactions. Look further: older ones may match.</p>
       )}
       {failed !== null && <Failure error={failed} />}
-      <Footer items={present} hasMore={next !== null} isLoading={isLoading} load={() => void load()} />
+      <Footer items={matching} query={query} hasMore={next !== null} isLoading={isLoading} load={() => void load()} />
     </section>
   );
 }
@@ -104,8 +102,8 @@ function Searched({ text }: { readonly text: string | null }) {
   );
 }
 
-function Changed({ changes: { added, gone }, show }: Pick<List, 'changes' | 'show'>) {
-  const words = [added > 0 && `${count(added)} new`, gone.size > 0 && `${count(gone.size)} gone`].filter(Boolean).join(', ');
+function Changed({ added, gone, show }: Pick<List, 'added' | 'show'> & { readonly gone: number }) {
+  const words = [added > 0 && `${count(added)} new`, gone > 0 && `${count(gone)} gone`].filter(Boolean).join(', ');
   return (
     <div role="status">
       {words !== '' && (
@@ -147,7 +145,7 @@ function Chosen({ items, query, clear }: ChosenProps) {
   );
 }
 
-interface RerunAllProps extends Pick<ListPanelProps, 'query'> {
+interface RerunAllProps extends Pick<List, 'query'> {
   readonly items: readonly ListedTransaction[];
 }
 
@@ -169,15 +167,15 @@ function RerunSagas({ filters }: { readonly filters: Readonly<Record<string, str
   );
 }
 
-interface FooterProps {
-  /** The transactions in the state in which the table shows them. */
+interface FooterProps extends Pick<List, 'query'> {
+  /** The loaded transactions that still match, as far as is known. */
   readonly items: readonly ListedTransaction[];
   readonly hasMore: boolean;
   readonly isLoading: boolean;
   readonly load: () => void;
 }
 
-function Footer({ items, hasMore, isLoading, load }: FooterProps) {
+function Footer({ items, query, hasMore, isLoading, load }: FooterProps) {
   return (
     <footer className="more">
       {hasMore && (
@@ -188,18 +186,31 @@ function Footer({ items, hasMore, isLoading, load }: FooterProps) {
       <span>
         <kbd>j</kbd> <kbd>k</kbd> move, <kbd>x</kbd> chooses, <kbd>Enter</kbd> opens
       </span>
-      {items.length > 0 && (
-        <span>
-          Export the {count(items.length)} loaded as{' '}
-          <button type="button" className="link" onClick={() => exportAs('csv', items)}>
-            CSV
-          </button>{' '}
-          or{' '}
-          <button type="button" className="link" onClick={() => exportAs('json', items)}>
-            JSON
-          </button>
-        </span>
-      )}
+      {items.length > 0 && <Export items={items} query={query} />}
     </footer>
+  );
+}
+
+/** Reads the rows again, because those that are out of sight are not kept up to date. */
+function Export({ items, query }: Pick<FooterProps, 'items' | 'query'>) {
+  const { mutate, isPending, error } = useMutation({
+    mutationFn: async (format: 'csv' | 'json') => {
+      const gids = items.map(({ gid }) => gid);
+      exportAs(format, await readMatching(gids, query));
+    },
+    networkMode: 'always',
+  });
+  return (
+    <span>
+      {error !== null && <b role="alert">Nothing was exported: {error.message} </b>}
+      Export the {count(items.length)} loaded as{' '}
+      <button type="button" className="link" disabled={isPending} onClick={() => mutate('csv')}>
+        CSV
+      </button>{' '}
+      or{' '}
+      <button type="button" className="link" disabled={isPending} onClick={() => mutate('json')}>
+        JSON
+      </button>
+    </span>
   );
 }

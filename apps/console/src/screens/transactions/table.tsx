@@ -12,7 +12,9 @@ import { Pill } from '../../parts/panels.js';
 import { duration, Id, IsolatedText, inWords, Moment, Since } from '../../parts/text.js';
 import { attentionSigns, outcomeSigns, type Sign, statusSigns, waitReason, waitSign } from '../../parts/tones.js';
 import { titleOf } from '../../parts/transaction-title.js';
-import type { Changes } from './changes.js';
+import type { Loaded } from './changes.js';
+import { type List, useFreshRows } from './list.js';
+import { GIDS_PER_REQUEST } from './rows.js';
 
 /** Height of a row whose key and name do not wrap; the same as `--row` in tokens.css. */
 const ROW_PX = 36;
@@ -22,21 +24,26 @@ const NEAR_END_PX = 1_000;
 const VIRTUAL_ABOVE = 200;
 
 interface TableProps {
-  readonly items: readonly ListedTransaction[];
-  readonly changes: Changes;
-  readonly asOf: string;
+  readonly list: List;
+  readonly loaded: Loaded;
   readonly chosen: ReadonlySet<string>;
   readonly choose: (gids: ReadonlySet<string>) => void;
   /** Called when the user scrolls to the end of a long list. */
   readonly loadMore: () => void;
 }
 
-export function Table({ items, changes, asOf, chosen, choose, loadMore }: TableProps) {
+export function Table({ list, loaded, chosen, choose, loadMore }: TableProps) {
+  const { items, gone } = loaded;
+  const { asOf } = list.first ?? loaded;
   const scroll = useRef<HTMLElement>(null);
   const rows = useVirtualizer({ count: items.length, getScrollElement: () => scroll.current, estimateSize: () => ROW_PX, overscan: 20 });
   const isVirtual = items.length > VIRTUAL_ABOVE;
   const visible = rows.getVirtualItems();
   const shown = isVirtual ? visible.map(({ index }) => items[index]!) : items;
+  useFreshRows(
+    list,
+    (isVirtual ? blocksAround(items, visible) : items).map(({ gid }) => gid),
+  );
   const above = isVirtual ? (visible[0]?.start ?? 0) : 0;
   const below = isVirtual ? rows.getTotalSize() - (visible.at(-1)?.end ?? 0) : 0;
   const toggle = (gid: string) => choose(new Set(chosen.has(gid) ? [...chosen].filter((other) => other !== gid) : [...chosen, gid]));
@@ -53,15 +60,15 @@ export function Table({ items, changes, asOf, chosen, choose, loadMore }: TableP
       onScroll={({ currentTarget }) => scrolled(currentTarget)}
     >
       <table aria-rowcount={items.length + 1}>
-        <Head items={items.filter(({ gid }) => !changes.gone.has(gid))} chosen={chosen} choose={choose} />
+        <Head items={items.filter(({ gid }) => !gone.has(gid))} chosen={chosen} choose={choose} />
         <tbody>
           {above > 0 && <tr style={{ height: above }} />}
           {shown.map((item, place) => (
             <Row
               virtual={isVirtual ? { index: visible[place]!.index, measure: rows.measureElement } : undefined}
               key={item.gid}
-              item={changes.present.get(item.gid) ?? item}
-              isGone={changes.gone.has(item.gid)}
+              item={item}
+              isGone={gone.has(item.gid)}
               asOf={asOf}
               isChosen={chosen.has(item.gid)}
               toggle={toggle}
@@ -74,7 +81,13 @@ export function Table({ items, changes, asOf, chosen, choose, loadMore }: TableP
   );
 }
 
-function Head({ items, chosen, choose }: Pick<TableProps, 'items' | 'chosen' | 'choose'>) {
+/** Widens the visible rows to whole blocks, so that not every row that scrolls into view causes a request. */
+function blocksAround(items: Loaded['items'], visible: readonly { readonly index: number }[]): Loaded['items'] {
+  const startOfBlock = (index = 0) => index - (index % GIDS_PER_REQUEST);
+  return items.slice(startOfBlock(visible[0]?.index), startOfBlock(visible.at(-1)?.index) + GIDS_PER_REQUEST);
+}
+
+function Head({ items, chosen, choose }: Pick<Loaded, 'items'> & Pick<TableProps, 'chosen' | 'choose'>) {
   const areEnded = items.every(({ finishedAt }) => typeof finishedAt === 'string');
   const areAllChosen = items.every(({ gid }) => chosen.has(gid));
   return (

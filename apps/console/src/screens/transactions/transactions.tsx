@@ -4,6 +4,7 @@ import { Link, useLocation } from 'wouter';
 import { useParameters } from '../../data/address.js';
 import { useLive } from '../../data/live.js';
 import { usePreferences } from '../../data/preferences.js';
+import { useReloadOn } from '../../data/reload.js';
 import type { TransactionPage, Waiting } from '../../data/types.js';
 import { count } from '../../parts/text.js';
 import { CauseBar } from './cause-bar.js';
@@ -14,10 +15,14 @@ import { chosenCause, filtersIn, queryOf, VIEWS, type ViewName, viewOf } from '.
 
 /** How often waiting transactions are counted, in milliseconds. This is the console's most expensive query. */
 const COUNT_EVERY_MS = 30_000;
+const COUNTS = 'v1/transactions?attention=any&limit=1';
+
+/** Changes when rows become held up or continue, so that the counts beside the list do not contradict it. */
+const heldUpIn = ({ items }: TransactionPage) => items.filter(({ attention }) => attention.length > 0).length;
 
 export function TransactionsScreen() {
   const address = useParameters();
-  const counted = useLive<TransactionPage>('v1/transactions?attention=any&limit=1', COUNT_EVERY_MS);
+  const counted = useLive<TransactionPage>(COUNTS, COUNT_EVERY_MS);
   const causes = counted.data?.counts?.attention ?? [];
   const view = viewOf(address);
   // Only the "Finished today" view needs the date. The browser's clock is used until the first response arrives.
@@ -25,6 +30,7 @@ export function TransactionsScreen() {
   const { zone } = usePreferences();
   const query = queryOf(address, asOf, zone);
   const list = useList(query);
+  useReloadOn(list.first && heldUpIn(list.first), [COUNTS]);
   const matching = useMatching(query)?.matching;
   const chosen = chosenCause(causes, address);
   useSingleResult(address, list);
@@ -41,7 +47,7 @@ export function TransactionsScreen() {
           {chosen !== undefined && !query.has('find') && (
             <CauseBar cause={chosen} firstGid={list.loaded?.items[0]?.gid} query={filtersIn(query)} matching={matching} asOf={asOf} />
           )}
-          <ListPanel key={query.toString()} list={list} query={query} address={address} />
+          <ListPanel key={query.toString()} list={list} address={address} />
         </div>
       </div>
     </>
