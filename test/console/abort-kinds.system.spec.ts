@@ -11,6 +11,7 @@ import { testFolder } from '../e2e/support/coordinators.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
 import { findProgram } from '../support/programs.js';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { describeInBrowser, type Seat, START_WITHIN_MS, Stage } from './support/stage.js';
 
 /** Causes one abort of a transaction with this name. */
@@ -128,6 +129,8 @@ async function expectAlertsFor(flows: readonly string[]): Promise<void> {
   const { stdout } = await promisify(execFile)(findProgram('promtool')!, ['test', 'rules', file]).finally(() => folder.remove());
   expect(stdout).toContain('SUCCESS');
 }
+
+captureWarnings('has no database that Assent can see');
 
 describeInBrowser('the kind of an abort', () => {
   let seat: Seat;

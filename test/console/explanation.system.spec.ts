@@ -28,3 +28,20 @@ it('does not say that a refused branch was cancelled, even if both refused', () 
   const both = ['goods', 'payment'].map((id) => branch(id, 'rejected', 'succeeded'));
   expect(aborted({ code: 'OUT_OF_STOCK', message, branch: 'goods' }, both)).toMatch(/nothing to undo/);
 });
+
+describe('A branch that has not responded when the other one is rejected', () => {
+  const reason = { code: 'OUT_OF_STOCK', message, branch: 'goods' };
+  const rejected = branch('goods', 'rejected', 'succeeded');
+
+  it('is cancelled, even if its cancel has not been sent yet', () => {
+    const branches = [rejected, branch('payment', 'in_flight', 'none')];
+    const text = explanationOf({ pattern: 'tcc', decision: { kind: 'abort', reason }, branches } as unknown as Transaction);
+    expect(text).toContain('cancels payment');
+  });
+
+  it('is not retried', () => {
+    const text = aborted(reason, [rejected, branch('payment', 'unknown', 'succeeded')]);
+    expect(text).toMatch(/no response from payment.*cancelled payment/);
+    expect(text).not.toContain('retrie');
+  });
+});

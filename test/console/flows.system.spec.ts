@@ -4,8 +4,11 @@ import { AssentClient } from '@assent/client';
 import type { Flows } from '../../apps/console/src/data/types.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
 import { until } from '../support/until.js';
+import { captureWarnings } from '../support/warnings.js';
 import { expectAccessible, windowFor } from './support/axe.js';
 import { describeInBrowser, type Seat, START_WITHIN_MS, Stage } from './support/stage.js';
+
+captureWarnings('has no database that Assent can see');
 
 describeInBrowser('The health of a checkout', () => {
   let stage: Stage;

@@ -70,7 +70,8 @@ describeInBrowser('The screen Participants', () => {
     await dialog.getByLabel('Reason').fill('booked by hand');
     await dialog.getByRole('button', { name: 'Accept all' }).click();
     await dialog.getByText('Accepted findings: 1.').waitFor();
-    await page.getByText('No open finding.').waitFor();
+    await page.getByText('1 accepted').waitFor();
+    expect(await page.getByText('Committed, but missing: 1').count()).toBe(0);
     await page.goto(`${stage.assent.url}/console/transactions/${gid}`);
     await page.getByText('All branches agree').waitFor();
     expect(complaints).toEqual([]);
@@ -88,7 +89,7 @@ describeInBrowser('The screen Participants', () => {
     await committed('order-3');
     await compare();
     await page.getByText('The last comparison was incomplete').waitFor();
-    expect(await page.getByText('No open finding.').count()).toBe(0);
+    await page.getByText('The records of payment could not be compared').waitFor();
   });
 
   it('says that a participant is not configured', async () => {

@@ -53,10 +53,24 @@ describeInBrowser('The playground', () => {
     await page.getByText(explanation).waitFor();
     // The history, which replaces the chart for screen readers.
     await page
-      .getByText(/^playground\.\w+ (try|action) .*succeeded/)
+      .getByText(/^playground\.\w+ \(goods\) (try|action) .*succeeded/)
       .first()
       .waitFor();
     await page.getByText('holds', { exact: true }).waitFor();
+    await page.close();
+  });
+
+  it('reads no totals while its participant is paused, and keeps those reads out of the flows', async () => {
+    await send(url, 'POST', '/v1/participants/playground/pause', { reason: 'tests' });
+    const page = await browser.newPage();
+    await page.goto(`${url}/console/playground`);
+    await page.getByText('cannot be read while the participant playground is paused').waitFor();
+    expect((await send(url, 'GET', '/v1/transactions?status=active')).body.items).toEqual([]);
+    await send(url, 'POST', '/v1/participants/playground/resume', { reason: 'tests' });
+    await page.getByText('holds', { exact: true }).waitFor();
+    const flows = JSON.stringify((await send(url, 'GET', '/v1/flows')).body);
+    expect(flows).toContain('"playground"');
+    expect(flows).not.toContain('playground totals');
     await page.close();
   });
 

@@ -78,7 +78,7 @@ const COLUMNS = {
   'Calls in the last hour': 'wide',
   'In flight': 'right wide',
   p99: 'right wide',
-  Waiting: 'right',
+  'Held up': 'right',
 } as const;
 
 interface TableProps {

@@ -2,12 +2,11 @@
 import { Link, useLocation } from 'wouter';
 import { useParameters } from '../../data/address.js';
 import { useRefusal } from '../../data/allowed.js';
-import { useLive } from '../../data/live.js';
-import type { Timeline, Transaction } from '../../data/types.js';
 import { Answer, Panel, Pill } from '../../parts/panels.js';
 import { statusSigns } from '../../parts/tones.js';
 import { CallChart } from '../transaction/call-chart.js';
 import { History } from '../transaction/history.js';
+import { useTransaction } from '../transaction/live-transaction.js';
 import { explanationOf } from './explanation.js';
 import { OrderForm } from './order-form.js';
 import { Totals } from './totals.js';
@@ -31,7 +30,7 @@ export function PlaygroundScreen() {
               <Totals after={null} />
             </>
           ) : (
-            <OrderProgress gid={gid} />
+            <OrderProgress key={gid} gid={gid} />
           )}
         </div>
         <aside className="stack">
@@ -62,9 +61,7 @@ function Suggestions() {
 
 /** Shows an order's progress: an explanation, its calls as a chart and as text, and the totals once it has finished. */
 function OrderProgress({ gid }: { readonly gid: string }) {
-  const path = `v1/transactions/${encodeURIComponent(gid)}`;
-  const transaction = useLive<Transaction>(path, POLL_MS);
-  const timeline = useLive<Timeline>(`${path}/timeline`, POLL_MS);
+  const { transaction, timeline } = useTransaction(gid, POLL_MS);
   return (
     <Answer query={transaction}>
       {(tx) => (
