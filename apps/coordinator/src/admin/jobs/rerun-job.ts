@@ -1,6 +1,6 @@
 /**
  * Runs the items of a `rerun` job in their order of arrival. That order is kept in memory, because it
- * differs from the stored one: a rerun that has aborted again keeps the place of its original, and older versions collected the newest saga
+ * differs from the stored one: a rerun that has aborted again keeps the place of its original, and a job without `order` has collected the newest saga
  * first.
  */
 import { setImmediate } from 'node:timers/promises';

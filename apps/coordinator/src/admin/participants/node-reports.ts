@@ -20,9 +20,9 @@ export interface NodeReport extends Activity {
   readonly callsInFlight: number;
   /** When the node's oldest unpublished event was stored, or `null` if there is none. */
   readonly eventsSinceMs: number | null;
-  /** How far the node's clock is ahead of the database clock. Absent in reports from older builds. */
+  /** How far the node's clock is ahead of the database clock. A stored report may lack it. */
   readonly clockAheadMs?: number;
-  /** New transactions that the node rejected in the last minute. Absent in reports from older builds. */
+  /** New transactions that the node rejected in the last minute. A stored report may lack it. */
   readonly refusals?: readonly RecentRefusals[];
   /** The same for requests that it rejected because too many were waiting for an outcome. */
   readonly refusedWaits?: readonly RecentRefusals[];

@@ -1,5 +1,5 @@
 /**
- * What the coordinator stores about lost commits. The marks are rows of the table `housekeeping`, which older versions ignore. Its column
+ * What the coordinator stores about lost commits. The marks are rows of the table `housekeeping`. Its column
  * `gid` holds the name of a participant.
  *
  * | name | `at` |

@@ -1,5 +1,5 @@
 /**
- * Stores recoveries as runs of reconciliation. An unfinished one has the state `recovering`, which nodes of older versions leave alone.
+ * Stores recoveries as runs of reconciliation. An unfinished one has the state `recovering`.
  * A row of `reconciliation_repair` with the same id holds the reason and the authority, and a dry run has none.
  */
 import { inTransaction, ReconciliationRepairEntity, ReconciliationRunEntity, serializedWrite } from '@assent/store';
@@ -36,7 +36,7 @@ export function reportOf({ progress }: Run): Report {
   return (JSON.parse(progress) as Record<typeof RECOVERY, Report>)[RECOVERY];
 }
 
-/** The report stands in the place of a participant's progress, so that older nodes can list the run. */
+/** The report stands in the place of a participant's progress, so that the run is listed like any other. */
 export function progressText(report: Report): string {
   return JSON.stringify({ [RECOVERY]: report });
 }

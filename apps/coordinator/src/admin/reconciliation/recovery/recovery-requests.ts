@@ -22,7 +22,7 @@ const MAX_UNFINISHED = 10;
 interface RecoveryParameters {
   /** An ISO time, or `null` for the default. */
   readonly recoverSince: string | null;
-  /** Names no run, so that an older node that receives the approval refuses it. */
+  /** Names no run, unlike the stored approval of a repair. */
   readonly run: '';
 }
 
