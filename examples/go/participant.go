@@ -151,11 +151,6 @@ func (p *Participant) isExpired(begun time.Time, header http.Header) bool {
 // begun returns when the transaction of a call began.
 func (p *Participant) begun(header http.Header) (time.Time, error) {
 	text := header.Get("assent-begun")
-	if len(header.Values("assent-begun-signature")) == 0 {
-		// Older coordinators do not sign it.
-		milliseconds, err := strconv.ParseInt(text, 10, 64)
-		return time.UnixMilli(milliseconds), err
-	}
 	id, timestamp := "begun/"+header.Get("webhook-id"), header.Get("webhook-timestamp")
 	return p.signedTime(text, id, timestamp, header.Get("assent-begun-signature"))
 }

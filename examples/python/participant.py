@@ -118,10 +118,7 @@ def read_begun(webhook: Webhook, request: Request) -> int:
     """When the transaction began, in milliseconds. Raises WebhookVerificationError."""
     headers = request.headers
     begun = headers.get("assent-begun", "")
-    signature = headers.get("assent-begun-signature")
-    if signature is None and begun.isascii() and begun.isdigit():
-        return int(begun)  # older coordinators do not sign it
-    signature = signature or ""
+    signature = headers.get("assent-begun-signature", "")
     signed_id = "begun/" + headers["webhook-id"]
     return signed_time(webhook, begun, signed_id, headers["webhook-timestamp"], signature)
 

@@ -119,6 +119,7 @@ it.each([
     'webhook-id': id,
     'webhook-timestamp': `${Math.floor(now.getTime() / 1_000)}`,
     'webhook-signature': new Webhook(service.key).sign(id, now, body),
+    'assent-begun-signature': new Webhook(service.key).sign(`begun/${id}`, now, `${now.getTime()}`),
   };
   const headers = { ...signed, 'assent-begun': `${now.getTime()}`, 'assent-development': 'unsigned' };
   const response = await fetch(`${service.url}/assent/live.buggy/next`, { method: 'POST', headers, body });

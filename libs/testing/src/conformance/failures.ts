@@ -125,6 +125,7 @@ const forgeries: readonly Forgery[] = [
     ageMs: 0,
     change: (call) => withHeader(call, header.id, `x${call.headers[header.id]}`),
   },
+  { what: 'a start time without its signature', ageMs: 0, change: (call) => withoutHeader(call, header.begunSignature) },
   { what: 'a signature from an hour ago', ageMs: HOUR_MS, change: (call) => call },
 ];
 
@@ -142,7 +143,7 @@ export const forgedCalls: Check = {
       await contract.expectUnchanged(before, `"${forward}" with ${what} took effect.`);
       if (status === 401) continue;
       throw new ConformanceError(
-        `"${forward}" with ${what} was answered ${status}, not 401. Verify the signature over the raw body before anything else.`,
+        `"${forward}" with ${what} was answered ${status}, not 401. Verify the signatures of the raw body and of the start time before anything else.`,
       );
     }
     const [end] = contract.ends;
@@ -165,6 +166,10 @@ async function rejects(contract: TestedContract, story: string, misuse: (branch:
       `${story} was answered ${status}. Take the operation from the signed id, and answer 400 if the path differs.`,
     );
   }
+}
+
+function withoutHeader({ headers, ...call }: SignedCall, name: string): SignedCall {
+  return { ...call, headers: Object.fromEntries(Object.entries(headers).filter(([other]) => other !== name)) };
 }
 
 /** Forges a call from the second signature that every call carries, which covers only the transaction's start time. */

@@ -97,14 +97,11 @@ describe.each([
       'the begin of another call',
       { [header.begunSignature]: new Webhook(KEY).sign('begun/x/b/theatre:seat/try/1', new Date(), '1000'), [header.begun]: '1000' },
     ],
+    ['a begin without a signature', { [header.begunSignature]: undefined }],
     ['a begin with an empty signature', { [header.begunSignature]: '' }],
   ])('responds with 401 to %s, by which it would compare its totals', async (_what, headers) => {
     expect(await service.call({ gid, op: 'try', headers })).toMatchObject({ status: 401, body: { code: 'signature_invalid' } });
     expect(await service.rows(gid)).toEqual([]);
-  });
-
-  it('accepts a begin without a signature, as older coordinators send it', async () => {
-    expect(await service.call({ gid, op: 'try', headers: { [header.begunSignature]: undefined } })).toMatchObject({ status: 204 });
   });
 
   it.each([

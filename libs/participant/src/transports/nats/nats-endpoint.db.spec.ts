@@ -45,6 +45,7 @@ describeOnNats('a participant over NATS', () => {
       ['another timestamp', { [header.timestamp]: String(Math.floor(Date.now() / 1_000) - 7) }],
       ['another signature', { [header.signature]: new Webhook(KEY).sign('x', new Date(), '{}') }],
       ['another begin', { [header.begun]: '1000' }],
+      ['a begin without a signature', { [header.begunSignature]: undefined }],
       ['no id', { [header.id]: undefined }],
       ['no timestamp', { [header.timestamp]: undefined }],
       ['no signature', { [header.signature]: undefined }],
