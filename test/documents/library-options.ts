@@ -43,7 +43,7 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
   'Only `AssentModule` takes these:',
   [client('nest/error-status#ErrorStatusOptions')],
   'The option `retry` has these members:',
-  [client('http/retrier#RetryBounds'), client('http/retrier#FormerRetryBounds')],
+  [client('http/retrier#RetryBounds')],
 
   '## Transaction options',
   'Every transaction can be started with these options, except that [only some take a lock](../guides/isolation.md#locks):',
@@ -97,7 +97,7 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
   '`@OnMessage` takes these except for `statuses`, and `@OnOutcome` takes them except for `order`:',
   [participant('features/outcomes/handler#OnMessageOptions'), participant('features/outcomes/handler#OnOutcomeOptions')],
   'In both places, `retry` has these members:',
-  [participant('features/outcomes/options#RetryRule'), participant('features/outcomes/options#FormerRetryRule')],
+  [participant('features/outcomes/options#RetryRule')],
 
   '## Movement options',
   '`placesOf` takes these options:',
@@ -141,7 +141,6 @@ function meaningOf(member: ts.TypeElement): string {
     .slice('/**'.length, -'*/'.length)
     .replaceAll(/\s*\n\s*(\*\s+)*(- )?/g, ' ')
     .trim()
-    .replace('@deprecated', 'Deprecated.')
     .replaceAll('|', '\\|')
     .replaceAll(/docs\/[\w./-]+\.md(#[\w-]+)?/g, linkTo);
 }

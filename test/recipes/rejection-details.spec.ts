@@ -23,23 +23,6 @@ class RedactedRejection extends BusinessRejection {
 
 class ProviderRejection extends BusinessRejection {}
 
-/** The class in a package that has its own copy of 0.4.0. */
-class OlderRejection extends Error {
-  override readonly name = 'BusinessRejection';
-
-  constructor(
-    readonly code: string,
-    message: string,
-    readonly details?: unknown,
-  ) {
-    super(message);
-  }
-}
-
-class OlderRiskRejection extends OlderRejection {
-  override readonly details = { score: 97 };
-}
-
 const sources: readonly ((saga: SagaContext, reject: () => Promise<never>) => Promise<unknown>)[] = [
   (_saga, reject) => reject(),
   (saga) => saga.step('shop.take', {}),
@@ -72,8 +55,6 @@ it.each<[string, () => BusinessRejection, RegExp]>([
   ['a member that is assigned later', () => Object.assign(new BusinessRejection('DECLINED', 'no'), { details: 1 }), /third argument/],
   ['an error', () => new BusinessRejection('DECLINED', 'no', httpError()), /is an error/],
   ['an error as the cause', () => new ProviderRejection('DECLINED', 'no', { cause: httpError() }), /ProviderRejection.*is an error/],
-  ["the own member of an older copy's subclass", () => new OlderRiskRejection('DECLINED', 'no'), /upgrade the other copy/],
-  ['an error that an older copy was given', () => new OlderRejection('DECLINED', 'no', httpError()), /OlderRejection.*is an error/],
 ])('does not send %s, and warns once', async (_case, create, warning) => {
   await expectDetails(create, undefined);
   expect(warnings.mock.calls).toEqual([[expect.stringMatching(warning)]]);
@@ -83,7 +64,6 @@ it.each<[string, () => BusinessRejection, RegExp]>([
 it.each<[string, () => BusinessRejection, unknown]>([
   ['a cause that is no error', () => new BusinessRejection('DECLINED', 'no', { cause: 'limit' }), { cause: 'limit' }],
   ['only what a subclass has left of the argument', () => new RedactedRejection({ left: 3, score: 97 }), { left: 3 }],
-  ['the details that an older copy was given', () => new OlderRejection('DECLINED', 'no', { left: 3 }), { left: 3 }],
 ])('sends %s', async (_case, create, details) => {
   await expectDetails(create, details);
   expect(warnings.mock.calls).toEqual([]);

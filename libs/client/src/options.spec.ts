@@ -29,14 +29,13 @@ describe('the options of a client', () => {
     expect(() => new AssentClient({ baseUrl: 'http://127.0.0.1:1', ...options } as AssentClientOptions)).toThrow(problem);
   });
 
-  it('have the same effect by the names of the first version', () => {
-    const { retry } = resolveClientOptions({ baseUrl: 'http://127.0.0.1:1', retry: { firstIntervalMs: 300, capMs: 400 } });
-    expect(retry).toEqual({
-      ...defaultRetryBounds,
-      initialIntervalMs: 300,
-      maxIntervalMs: 400,
-    });
-    expect(() => new AssentClient({ baseUrl: 'http://127.0.0.1:1', retry: { capMs: -1 } })).toThrow('maxIntervalMs is -1');
+  it.each([
+    ['ambient', { ambient: {} }],
+    ['firstIntervalMs', { retry: { firstIntervalMs: 300 } }],
+    ['capMs', { retry: { capMs: 400 } }],
+  ])('refuse the removed option %s', (name, options) => {
+    const creating = () => new AssentClient({ baseUrl: 'http://127.0.0.1:1', ...options } as AssentClientOptions);
+    expect(creating).toThrow(`the option "${name}" no longer exists`);
   });
 
   it('reject an invalid wait before any request or work', async () => {

@@ -5,7 +5,7 @@ import { type Application, type Terms, Unit } from '../src/global/units/index.js
 export const TRACE = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
 
 export function anApplication(settings: Partial<ServiceSettings> = {}): Application {
-  return { prepareClients: () => undefined, settings: settings as ServiceSettings };
+  return { prepareClients: () => undefined, settings: settings as ServiceSettings, log: latestLog(), warnOfGrpcAddress: () => undefined };
 }
 
 /** By default, it is the outermost unit of the initiator of `g1`. */

@@ -1,13 +1,12 @@
 import { contextHeaders, currentContext, runInContext } from '@assent/context';
 import { connect, type NatsConnection, headers as natsHeaders } from '@nats-io/transport-node';
 import { Controller } from '@nestjs/common';
-import { APP_INTERCEPTOR } from '@nestjs/core';
 import { MessagePattern, type MicroserviceOptions, Transport } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { describeOnNats, startNats } from '../../../../test/support/nats.js';
 import { AssentClient } from '../assent-client.js';
-import { NoGlobalTransactionError, OutsideTransaction } from '../index.js';
-import { PropagationInterceptor } from '../nest/index.js';
+import { NoGlobalTransactionError } from '../index.js';
+import { AssentModule } from '../nest/index.js';
 import { GlobalTransaction } from './decorator.js';
 
 @Controller()
@@ -24,7 +23,7 @@ describeOnNats('a message over NATS', () => {
     const server = await startNats();
     const module = await Test.createTestingModule({
       controllers: [Points],
-      providers: [{ provide: APP_INTERCEPTOR, useClass: PropagationInterceptor }],
+      imports: [AssentModule.forRoot({ baseUrl: 'http://127.0.0.1:1' })],
     }).compile();
     const app = module.createNestMicroservice<MicroserviceOptions>({
       transport: Transport.NATS,
@@ -56,7 +55,7 @@ describe('a branch outside of any global transaction', () => {
   it('is refused with an explanation', async () => {
     const client = new AssentClient({ baseUrl: 'http://127.0.0.1:1' });
     await expect(client.try('bank.debit', {})).rejects.toThrow(NoGlobalTransactionError);
-    expect(OutsideTransaction).toBe(NoGlobalTransactionError);
+    expect(new NoGlobalTransactionError().name).toBe('NoGlobalTransactionError');
     const inBranch = runInContext({ gid: 'g', role: 'branch' }, () => client.try('bank.debit', {}));
     await expect(inBranch).rejects.toThrow(/No global transaction is active/);
     await client.close();

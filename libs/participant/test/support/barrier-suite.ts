@@ -1,7 +1,8 @@
 /** The tests of branches behind the barrier. They are the same for HTTP and NATS, and for every database. */
 import { Logger } from '@nestjs/common';
 import { until } from '../../../../test/support/until.js';
-import { BusinessRejection, SqlBarrierStore } from '../../src/index.js';
+import { SqlBarrierStore } from '../../src/core/sql/index.js';
+import { BusinessRejection } from '../../src/index.js';
 import type { OpenDatabase } from './data-sources.js';
 import { Latch } from './latch.js';
 import { newGid, type RunningService } from './running-service.js';

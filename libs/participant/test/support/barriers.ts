@@ -1,7 +1,9 @@
 /** Calls barriers directly, without a service around them. Several on one database act like several processes. */
 import type { DataSource, EntityManager } from 'typeorm';
-import type { BarrierAnswer, BarrierCall, BranchWork, HeldRow } from '../../src/index.js';
-import { Barrier, LocalTransactions, SqlBarrierStore } from '../../src/index.js';
+import type { BarrierAnswer, BarrierCall, BranchWork } from '../../src/index.js';
+import type { HeldRow } from '../../src/core/barrier/index.js';
+import { SqlBarrierStore } from '../../src/core/sql/index.js';
+import { Barrier, LocalTransactions } from '../../src/index.js';
 import { recordEffect } from './test-service.js';
 
 export const DAY_MS = 86_400_000;

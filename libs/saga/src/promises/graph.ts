@@ -179,11 +179,6 @@ export class PromiseGraph {
     return this.nodes.some((node) => isPendingSource(node) && !node.isLeaf && (node.handlers === 0 || !this.hasLosingHelper));
   }
 
-  get awaitsAllInputs(): boolean {
-    const isWaiting = this.races.some((race) => isLive(race) && race.arms.length > 1);
-    return isWaiting && !this.nodes.some((node) => node.hasLost && isLive(node));
-  }
-
   get unhandled(): { readonly error: unknown } | undefined {
     return this.nodes.find(({ rejection, handlers, owner }) => rejection !== undefined && handlers === 0 && !owner.isClosed)?.rejection;
   }

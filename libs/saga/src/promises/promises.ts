@@ -49,8 +49,6 @@ export interface Promises<Arm extends Owner = Owner> {
   readonly unhandled: { readonly error: unknown } | undefined;
   /** Inferred: an `async` helper is still running. */
   readonly hasBackgroundWork: boolean;
-  /** Inferred: a combinator such as `Promise.all` still waits for its inputs, and none has settled without one that is still running. */
-  readonly awaitsAllInputs: boolean;
   /** Inferred: whether the function awaits I/O that it started outside `saga.value`. A semaphore, for example, is `possible`. */
   readonly pendingIo: 'likely' | 'possible' | 'none';
   /** Whether the function has ever been seen to start I/O. After `unknown`, the next run finds out. */

@@ -162,10 +162,6 @@ class PromiseWatcher<Arm extends Owner> implements Promises<Arm> {
     return this.graph.hasBackgroundWork;
   }
 
-  get awaitsAllInputs(): boolean {
-    return this.graph.awaitsAllInputs;
-  }
-
   get pendingIo(): Promises['pendingIo'] {
     if (this.graph.waitsOutside) return 'likely';
     return this.graph.mayWaitOutside ? 'possible' : 'none';

@@ -149,11 +149,11 @@ describe('the body of a call', () => {
 
 describe('the options of a saga function', () => {
   it('are picked from a larger object', () => {
-    const options = { version: 2 ** 31 - 1, rules: 2, decimals: 'strings', strict: false } as const;
+    const options = { version: 2 ** 31 - 1, decimals: 'strings', strict: false } as const;
     expect(sagaOptionsIn('@Saga', { ...options, ...{ payload: 7 } })).toEqual(options);
   });
 
-  it.each([{ version: 0 }, { version: 2 ** 31 }, { rules: 3 }, { decimals: 'floats' }, { strict: 'yes' }])('cannot be %j', (options) => {
+  it.each([{ version: 0 }, { version: 2 ** 31 }, { rules: 2 }, { decimals: 'floats' }, { strict: 'yes' }])('cannot be %j', (options) => {
     expect(() => sagaOptionsIn('@Saga', options as object)).toThrow(Object.keys(options)[0]);
   });
 });

@@ -22,7 +22,8 @@ describe.each(ENTRY_POINTS)('%s', (_name, enter) => {
   it.each([
     [{ defaults: '0.9' }, `the option "defaults" no longer exists, ${REMEDY}`],
     [{ observables: 'await' }, `the option "observables" no longer exists, ${REMEDY}`],
-    [{ rules: 1 }, `the option "rules" can no longer be 1, ${REMEDY}`],
+    [{ rules: 1 }, `the option "rules" no longer exists, ${REMEDY}`],
+    [{ rules: 2 }, `the option "rules" no longer exists, ${REMEDY}`],
     [{ verison: 2 }, 'Did you mean "version"?'],
   ])('refuses %j', async (options, message) => {
     const entering = Promise.resolve(options).then(enter);

@@ -2,4 +2,3 @@
 export { fallbackPropagationProvider, propagate, propagationProvider } from './application.js';
 export { asLibraryInterceptor, followingErrors } from './direct-errors.js';
 export { prepareProxies, valuesIn } from './find-proxies.js';
-export { readerOfRequest } from './handlers.js';

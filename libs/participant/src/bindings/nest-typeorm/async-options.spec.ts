@@ -1,5 +1,5 @@
 /** `useClass` and `useExisting` in every `forRootAsync`. */
-import { AssentClient, AssentModule as FormerAssentModule } from '@assent/client';
+import { AssentClient } from '@assent/client';
 import { AssentModule, type AssentOptionsFactory } from '@assent/client/nest';
 import { Inject, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
@@ -76,12 +76,6 @@ describe.each([
     expect(app.get(PARTICIPANT_OPTIONS)).toMatchObject({ name: 'shop' });
     expect(asked).toHaveLength(4);
     expect(new Set(asked).size).toBe(instances);
-  });
-
-  it('configures the deprecated AssentModule', async () => {
-    const app = await Test.createTestingModule({ imports: [FormerAssentModule.forRootAsync(sourceOf(Settings))] }).compile();
-    await app.close();
-    expect(app.get(AssentClient)).toBeInstanceOf(AssentClient);
   });
 });
 

@@ -1,14 +1,12 @@
 /** Checks tables that the application has created with its own migration tool. */
 
 import {
-  findMissing,
   isInserted,
   probeTables,
   queryOwn,
   type Statements,
   type TableGroup,
   Transactions,
-  tableProbes,
 } from '../../core/sql/index.js';
 
 /** The id columns of each table group, which must be case-sensitive. */
@@ -34,9 +32,6 @@ export async function checkTables(transactions: Transactions, group: TableGroup)
   const command = `"npx assent schema ${dialect.name}${ONLY_ADDITIONS[group] ?? ''}"`;
   const elsewhere = dialect.name === 'postgres' && group === 'barrier' ? await adviceOnSchemas(dialect.outside) : '';
   await probeTables(dialect, group, `Add the output of ${command} to the migrations of your service.${elsewhere}`);
-  const { late, missing } = tableProbes[group];
-  const cause = late === null ? null : await findMissing(dialect.outside, late);
-  if (cause !== null) throw new Error(`${missing} or outdated. Compare them with the output of ${command}.`, { cause });
   // A schema that was generated from ORM models lacks the binary collations and the lease row.
   if (dialect.name === 'mysql') await requireCaseSensitiveIds(dialect.outside, ID_COLUMNS[group], command);
   if (group === 'outbox' && (await queryOwn<unknown[]>(dialect.outside, "SELECT 1 FROM outbox_relay WHERE name = 'events'")).length === 0)
