@@ -1,7 +1,7 @@
 /** The reference of the library's options is generated from their doc comments. `UPDATE_DOCS=1` rewrites it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { moduleOptions } from '../../libs/client/src/nest/module-options.js';
-import { handlerOptions, outcomesOptions } from '../../libs/participant/src/features/outcomes/index.js';
+import { handlerOptions, outcomesOptions } from '../../libs/participant/src/features/consumers/index.js';
 import { outboxOptions } from '../../libs/participant/src/service/outbox-options.js';
 import { typeOrmParticipantOptions } from '../../libs/participant/src/service/settings.js';
 import { sagaOptions } from '../../libs/saga/src/index.js';

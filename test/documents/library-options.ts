@@ -93,11 +93,11 @@ Each Nest module also has [\`forRootAsync\`](hosting.md#options-from-a-provider)
 
   '## Event consumer options',
   '`OutcomesModule.forRoot` takes `dataSource` and these options:',
-  [participant('features/outcomes/options#OutcomesOptions')],
+  [participant('features/consumers/options#OutcomesOptions')],
   '`@OnMessage` takes these except for `statuses`, and `@OnOutcome` takes them except for `order`:',
-  [participant('features/outcomes/handler#OnMessageOptions'), participant('features/outcomes/handler#OnOutcomeOptions')],
+  [participant('features/consumers/handler#OnMessageOptions'), participant('features/consumers/handler#OnOutcomeOptions')],
   'In both places, `retry` has these members:',
-  [participant('features/outcomes/options#RetryRule')],
+  [participant('features/consumers/options#RetryRule')],
 
   '## Movement options',
   '`placesOf` takes these options:',

@@ -23,9 +23,9 @@ export const parts = {
     floor: 84,
   },
   events: {
-    sources: [`${PARTICIPANT}/{features/outbox,features/outcomes,transports/brokers}/**/*.ts`],
+    sources: [`${PARTICIPANT}/{features/outbox,features/consumers,transports/brokers}/**/*.ts`],
     suites: {
-      folders: ['features/outbox', 'features/outcomes', 'transports/brokers'].map((folder) => `${PARTICIPANT}/${folder}`),
+      folders: ['features/outbox', 'features/consumers', 'transports/brokers'].map((folder) => `${PARTICIPANT}/${folder}`),
       pattern: UNIT_AND_DATABASE,
     },
     programs: ['nats'],

@@ -4,7 +4,7 @@ import { Retention } from '../../apps/coordinator/src/admin/retention/retention.
 import { SqlRecords } from '../../libs/participant/src/core/sql/sql-records.js';
 import { EventLinks } from '../../libs/participant/src/features/outbox/event-links.js';
 import { MessageRows } from '../../libs/participant/src/features/outbox/message-rows.js';
-import { InboxRows } from '../../libs/participant/src/features/outcomes/inbox.js';
+import { InboxRows } from '../../libs/participant/src/features/consumers/inbox.js';
 import { SqlLockStore } from '../../libs/store/src/lock-store.js';
 
 export type Deletions = 'real' | 'omitted';

@@ -63,7 +63,7 @@ export const purgeMutants = [
   {
     name: 'purges: deletes a dead letter that still waits',
     seed: 9,
-    file: 'libs/participant/src/features/outcomes/inbox.ts',
+    file: 'libs/participant/src/features/consumers/inbox.ts',
     original: "isExpired: 'ended_at < ?'",
     mutated: "isExpired: 'COALESCE(ended_at, failed_at) < ?'",
   },

@@ -11,7 +11,7 @@ import { EventRows } from './outbox/event-rows.js';
 import { LockedRows } from './outbox/locked-rows.js';
 import { type MessageState, messageState } from './outbox/message.js';
 import { TransactionRows } from './outbox/transaction-relay.js';
-import { HeldRows } from './outcomes/held-rows.js';
+import { HeldRows } from './consumers/held-rows.js';
 
 const BATCH = 256;
 const FEW = 2 * BATCH;

@@ -7,7 +7,7 @@ import { addPurgeLag, withPromClient } from '../core/metrics.js';
 import { LocalTransactions, outboxMigrations } from '../index.js';
 import { messageState } from './outbox/message.js';
 import { MessageRows } from './outbox/message-rows.js';
-import { InboxRows } from './outcomes/index.js';
+import { InboxRows } from './consumers/index.js';
 
 const DAY_MS = 86_400_000;
 const now = () => 40 * DAY_MS;

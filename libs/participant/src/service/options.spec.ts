@@ -7,7 +7,7 @@ import { openDataSource, openSqlite } from '../../test/support/data-sources.js';
 import { KEY } from '../../test/support/running-service.js';
 import { consumerOf, OnOutcome, outcomesOf } from '../bindings/nest/on-event.js';
 import { OutcomesModule } from '../bindings/nest-typeorm/modules.js';
-import { handlerOf } from '../features/outcomes/handler.js';
+import { handlerOf } from '../features/consumers/handler.js';
 import { LocalTransactions, type OutboxAsyncOptions, type OutcomesAsyncOptions, ParticipantModule } from '../index.js';
 
 /** Runs the module's provider of options as at boot, and that of the coordinator, which asks for the key. */

@@ -2,7 +2,7 @@
  * Knows what has really happened in a life, and checks the guarantee of docs/guides/events.md#keep-events-in-order against it. It sees only what
  * users see: the calls of the handlers, the log and the list of dead letters.
  */
-import type { DeadLetter } from '../../src/features/outcomes/index.js';
+import type { DeadLetter } from '../../src/features/consumers/index.js';
 import { DAY_MS, MINUTE_MS } from '../support/event-stage.js';
 
 export interface Fact {

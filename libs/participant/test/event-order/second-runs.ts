@@ -1,10 +1,10 @@
 /** The events of a transaction that runs again after a restore of its coordinator (docs/internals/events.md#records-of-a-consumer). */
-import { DeadLetterService } from '../../src/features/outcomes/dead-letters.js';
-import { handlerOf, type OutcomeHandler } from '../../src/features/outcomes/handler.js';
-import { InboxRows } from '../../src/features/outcomes/inbox.js';
-import { DeadLetters } from '../../src/features/outcomes/letter-rows.js';
-import { DeliveryMetrics } from '../../src/features/outcomes/metrics.js';
-import { OutcomeProcessor } from '../../src/features/outcomes/processor.js';
+import { DeadLetterService } from '../../src/features/consumers/dead-letters.js';
+import { handlerOf, type OutcomeHandler } from '../../src/features/consumers/handler.js';
+import { InboxRows } from '../../src/features/consumers/inbox.js';
+import { DeadLetters } from '../../src/features/consumers/letter-rows.js';
+import { DeliveryMetrics } from '../../src/features/consumers/metrics.js';
+import { OutcomeProcessor } from '../../src/features/consumers/processor.js';
 import { LocalTransactions } from '../../src/index.js';
 import type { OpenDatabase } from '../support/data-sources.js';
 import { EventStage, MINUTE_MS } from '../support/event-stage.js';

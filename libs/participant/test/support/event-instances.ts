@@ -13,7 +13,7 @@ import {
   type OnMessageOptions,
   type OutcomesOptions,
   outcomesOptions,
-} from '../../src/features/outcomes/index.js';
+} from '../../src/features/consumers/index.js';
 import { outboxMigrations, outcomeMigrations } from '../../src/index.js';
 import type { ParticipantSetup } from '../../src/service/options.js';
 import { type OutboxOptions, resolveOutboxOptions } from '../../src/service/outbox-options.js';

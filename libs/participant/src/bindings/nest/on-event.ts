@@ -8,7 +8,7 @@ import {
   type OnMessageOptions,
   type OnOutcomeOptions,
   type OutcomeDeclaration,
-} from '../../features/outcomes/index.js';
+} from '../../features/consumers/index.js';
 import { warnOfControllerHabits } from './controller-habits.js';
 import { boundMethod, declaredIn, staticProviders } from './providers.js';
 

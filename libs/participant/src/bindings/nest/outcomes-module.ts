@@ -21,7 +21,7 @@ import {
   type OutcomesOptions,
   type OutcomesSettings,
   outcomesOptions,
-} from '../../features/outcomes/index.js';
+} from '../../features/consumers/index.js';
 import { OutcomeLags, OutcomesService } from '../../service/outcomes-service.js';
 import type { Storage } from '../../service/ports.js';
 import { findConsumers } from './on-event.js';

@@ -13,7 +13,7 @@ import { CreateBranchBarrier1764000000000 } from '../../databases/migrations/bar
 import { CreateOutcomeTables1764000000100 } from '../../databases/migrations/outcomes.migration.js';
 import { statementsOn } from '../../databases/typeorm/tables.js';
 import { MessageRows } from '../../features/outbox/message-rows.js';
-import { DeadLetters, InboxRows } from '../../features/outcomes/index.js';
+import { DeadLetters, InboxRows } from '../../features/consumers/index.js';
 import {
   Barrier,
   countOpenReservations,

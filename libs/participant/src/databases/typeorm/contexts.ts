@@ -2,7 +2,7 @@
 
 import type { EntityManager } from 'typeorm';
 import type { Cause } from '../../features/movements/index.js';
-import type { EventContext } from '../../features/outcomes/index.js';
+import type { EventContext } from '../../features/consumers/index.js';
 import type { CountedSnapshot } from '../../features/reconciliation/index.js';
 import type { BranchDetails } from '../../service/contract/declarations.js';
 import type { GroupDetails } from '../../service/contract/grouped.js';

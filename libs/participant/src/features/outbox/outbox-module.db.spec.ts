@@ -13,7 +13,7 @@ import { OutcomesModule } from '../../bindings/nest-typeorm/modules.js';
 import { outcomeMigrations } from '../../bindings/nest-typeorm/outcomes.js';
 import type { OutcomeContext } from '../../databases/typeorm/contexts.js';
 import { LocalTransactions, Outbox, OutboxMetrics, OutboxModule, outboxMigrations, ParticipantModule } from '../../index.js';
-import { DeadLetterService } from '../outcomes/index.js';
+import { DeadLetterService } from '../consumers/index.js';
 import type { ServiceEvent } from './message.js';
 
 @Injectable()
