@@ -10,7 +10,6 @@ export const direction = {
       pastTheDoor: '"{{source}}" is internal: import from {{door}}.',
       onlyPart: '{{from}} may not import "{{source}}". Of that library, it may import only {{permitted}}.',
       ownName: '"{{source}}" is the library of this file: import by path.',
-      compat: '"{{source}}" serves earlier releases: only entry points may import it.',
       outside: '{{from}} may not import "{{source}}": its callers must provide what it needs.',
     },
   },

@@ -9,7 +9,7 @@ import { makeTarball, manifestOf, rangesOf, stagingFolder } from './staging.mjs'
 const libraries = [
   {
     name: '@assent/participant',
-    entries: ['.', './outcomes', './standalone', './nest'],
+    entries: ['.', './standalone', './nest'],
     description: 'Lets a NestJS service take part in transactions of Assent',
   },
   { name: '@assent/client', entries: ['.', './nest'], description: 'Begins and awaits transactions of Assent' },

@@ -17,7 +17,7 @@ import {
   TccBranch,
   Try,
 } from '@assent/participant';
-import { OnMessage, OutcomesModule, outcomeMigrations, type ServiceEvent } from '@assent/participant/outcomes';
+import { OnMessage, OutcomesModule, outcomeMigrations, type ServiceEvent } from '@assent/participant';
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';

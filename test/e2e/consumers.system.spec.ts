@@ -1,6 +1,6 @@
 /** From a transaction to the books of another service: a real coordinator, a broker that is killed three times, two instances of a consumer, one of which goes. */
 import { randomUUID } from 'node:crypto';
-import { OnOutcome, type OutcomeContext, OutcomesModule, outcomeMigrations } from '@assent/participant/outcomes';
+import { OnOutcome, type OutcomeContext, OutcomesModule, outcomeMigrations } from '@assent/participant';
 import type { TransactionEvent } from '@assent/protocol';
 import { databaseOptions } from '@assent/service';
 import { createSqliteDatabase, type TemporaryDatabase } from '@assent/testing';

@@ -20,7 +20,6 @@ const ENTRY_POINTS = [
   'assent/client',
   'assent/client/nest',
   'assent/participant',
-  'assent/participant/outcomes',
   'assent/testing',
 ];
 

@@ -1,5 +1,5 @@
 /** Builds the units of a transaction for tests that need no coordinator. */
-import { CallNumbers, type ServiceSettings, type TransactionContext } from '@assent/context';
+import { CallNumbers, latestLog, type ServiceSettings, type TransactionContext } from '@assent/context';
 import { type Application, type Terms, Unit } from '../src/global/units/index.js';
 
 export const TRACE = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;

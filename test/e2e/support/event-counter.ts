@@ -3,7 +3,7 @@
  * stream. What should have been counted is what the coordinator's database says: a trigger notes each row of its outbox in the database transaction
  * that writes it.
  */
-import { OnOutcome, type OutcomeContext, OutcomesModule, outcomeMigrations } from '@assent/participant/outcomes';
+import { OnOutcome, type OutcomeContext, OutcomesModule, outcomeMigrations } from '@assent/participant';
 import type { TransactionEvent } from '@assent/protocol';
 import { createService, databaseOptions } from '@assent/service';
 import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
