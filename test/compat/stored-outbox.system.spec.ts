@@ -9,15 +9,18 @@ import { gunzipSync } from 'node:zlib';
 import {
   Cancel,
   Confirm,
+  OnMessage,
   OutboxModule,
+  OutcomesModule,
   openDataSource,
   outboxMigrations,
+  outcomeMigrations,
   ParticipantModule,
   participantMigrations,
+  type ServiceEvent,
   TccBranch,
   Try,
 } from '@assent/participant';
-import { OnMessage, OutcomesModule, outcomeMigrations, type ServiceEvent } from '@assent/participant';
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';

@@ -2,9 +2,9 @@
 import { CleanupTask } from '@assent/runtime/tasks';
 import { Retention } from '../../apps/coordinator/src/admin/retention/retention.js';
 import { SqlRecords } from '../../libs/participant/src/core/sql/sql-records.js';
+import { InboxRows } from '../../libs/participant/src/features/consumers/inbox.js';
 import { EventLinks } from '../../libs/participant/src/features/outbox/event-links.js';
 import { MessageRows } from '../../libs/participant/src/features/outbox/message-rows.js';
-import { InboxRows } from '../../libs/participant/src/features/consumers/inbox.js';
 import { SqlLockStore } from '../../libs/store/src/lock-store.js';
 
 export type Deletions = 'real' | 'omitted';

@@ -1,6 +1,5 @@
 /** What docs/guides/existing-service.md says about TypeORM's schema commands and the library's tables. */
-import { outboxMigrations, participantMigrations } from 'assent/participant';
-import { outcomeMigrations } from 'assent/participant';
+import { outboxMigrations, outcomeMigrations, participantMigrations } from 'assent/participant';
 import { Stock } from '../../examples/checkout/src/inventory/stock.entity.js';
 import { openDataSource, openOn } from '../../libs/participant/test/support/data-sources.js';
 import { describeOn, mainServers, sqlites } from '../support/databases.js';

@@ -1,8 +1,6 @@
 import { TestCoordinator } from '@assent/testing';
 import { aTransaction, ScriptedCoordinator } from '../../../test/support/coordinator/scripted-coordinator.js';
 import { captureWarnings } from '../../../test/support/warnings.js';
-import { resolveClientOptions } from './client-options.js';
-import { defaultRetryBounds } from './http/retrier.js';
 import {
   AssentClient,
   type AssentClientOptions,

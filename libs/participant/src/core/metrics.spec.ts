@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
-import { OutboxMetrics } from '../features/outbox/message-rows.js';
 import { DeliveryMetrics, OutcomeMetrics } from '../features/consumers/metrics.js';
+import { OutboxMetrics } from '../features/outbox/message-rows.js';
 import { withPromClient } from './metrics.js';
 
 it('A scrape contains all other metrics while the database and NATS do not answer', async () => {

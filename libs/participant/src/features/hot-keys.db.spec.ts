@@ -6,12 +6,12 @@ import { eventMigrations } from '../../test/support/event-instances.js';
 import { SENT } from '../../test/support/outbox-messages.js';
 import { rowsReadBy } from '../../test/support/rows-read.js';
 import { LocalTransactions } from '../index.js';
+import { HeldRows } from './consumers/held-rows.js';
 import { EventLinks } from './outbox/event-links.js';
 import { EventRows } from './outbox/event-rows.js';
 import { LockedRows } from './outbox/locked-rows.js';
 import { type MessageState, messageState } from './outbox/message.js';
 import { TransactionRows } from './outbox/transaction-relay.js';
-import { HeldRows } from './consumers/held-rows.js';
 
 const BATCH = 256;
 const FEW = 2 * BATCH;

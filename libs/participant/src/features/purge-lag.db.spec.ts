@@ -5,9 +5,9 @@ import { openDataSource, openOn } from '../../test/support/data-sources.js';
 import { outcomeMigrations } from '../bindings/nest-typeorm/outcomes.js';
 import { addPurgeLag, withPromClient } from '../core/metrics.js';
 import { LocalTransactions, outboxMigrations } from '../index.js';
+import { InboxRows } from './consumers/index.js';
 import { messageState } from './outbox/message.js';
 import { MessageRows } from './outbox/message-rows.js';
-import { InboxRows } from './consumers/index.js';
 
 const DAY_MS = 86_400_000;
 const now = () => 40 * DAY_MS;

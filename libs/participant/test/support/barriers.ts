@@ -1,8 +1,8 @@
 /** Calls barriers directly, without a service around them. Several on one database act like several processes. */
 import type { DataSource, EntityManager } from 'typeorm';
-import type { BarrierAnswer, BarrierCall, BranchWork } from '../../src/index.js';
 import type { HeldRow } from '../../src/core/barrier/index.js';
 import { SqlBarrierStore } from '../../src/core/sql/index.js';
+import type { BarrierAnswer, BarrierCall, BranchWork } from '../../src/index.js';
 import { Barrier, LocalTransactions } from '../../src/index.js';
 import { recordEffect } from './test-service.js';
 

@@ -6,7 +6,6 @@ import type { CoordinatorLink } from '../../src/core/coordinator/link.js';
 import type { Statements, Transactions } from '../../src/core/sql/index.js';
 import { type SqlStorage, sqlParts } from '../../src/databases/sql/storage.js';
 import { storageOf } from '../../src/databases/typeorm/storage.js';
-import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import {
   type DeclaredConsumer,
   type EventContext,
@@ -14,6 +13,7 @@ import {
   type OutcomesOptions,
   outcomesOptions,
 } from '../../src/features/consumers/index.js';
+import type { ServiceEvent } from '../../src/features/outbox/index.js';
 import { outboxMigrations, outcomeMigrations } from '../../src/index.js';
 import type { ParticipantSetup } from '../../src/service/options.js';
 import { type OutboxOptions, resolveOutboxOptions } from '../../src/service/outbox-options.js';

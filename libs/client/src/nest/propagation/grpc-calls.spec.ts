@@ -122,7 +122,7 @@ it.each(['stock', 'unlisted'])('lists the branches of successful calls to %s tha
   expect([...unit.branches]).toEqual(['a', 'b']);
 });
 
-it.each([undefined, { prepareClients: jest.fn() }])('calls an unlisted address unchanged in the application %j', (application) => {
+it.each([undefined, anApplication()])('calls an unlisted address unchanged, with or without an application (%#)', (application) => {
   target = 'dns:unlisted:5000';
   unit = aUnit({}, application, { settings: unit.settings });
   expect(reserve('tea', {}).parameters).toEqual(['tea', {}]);

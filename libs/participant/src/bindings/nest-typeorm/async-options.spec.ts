@@ -1,5 +1,4 @@
 /** `useClass` and `useExisting` in every `forRootAsync`. */
-import { AssentClient } from '@assent/client';
 import { AssentModule, type AssentOptionsFactory } from '@assent/client/nest';
 import { Inject, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';

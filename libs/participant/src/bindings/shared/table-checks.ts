@@ -1,13 +1,6 @@
 /** Checks tables that the application has created with its own migration tool. */
 
-import {
-  isInserted,
-  probeTables,
-  queryOwn,
-  type Statements,
-  type TableGroup,
-  Transactions,
-} from '../../core/sql/index.js';
+import { isInserted, probeTables, queryOwn, type Statements, type TableGroup, Transactions } from '../../core/sql/index.js';
 
 /** The id columns of each table group, which must be case-sensitive. */
 const ID_COLUMNS: Readonly<Record<TableGroup, readonly string[]>> = {

@@ -6,7 +6,8 @@ import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
-import { BarrierBusy, LocalTransactions, OutsideTransactionError, SqlBarrierStore } from '../../index.js';
+import { BarrierBusy, LocalTransactions, OutsideTransactionError } from '../../index.js';
+import { SqlBarrierStore } from '../sql/index.js';
 
 describeOn([sqlites, inMatrix(allServers)], 'the completion of a pending branch', (dbms) => {
   const open = openOn(dbms);

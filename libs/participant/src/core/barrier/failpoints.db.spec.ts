@@ -5,7 +5,8 @@ import { allServers, describeOn, inMatrix, sqlites } from '../../../../../test/s
 import { aCall, answer, DAY_MS, effectsOf, heldRows, NOW_MS, newBarrier } from '../../../test/support/barriers.js';
 import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { newGid } from '../../../test/support/running-service.js';
-import { Barrier, LocalTransactions, SqlBarrierStore } from '../../index.js';
+import { Barrier, LocalTransactions } from '../../index.js';
+import { SqlBarrierStore } from '../sql/index.js';
 
 class Cut extends Error {}
 

@@ -8,12 +8,12 @@ import { getDataSourceToken, TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource, type DataSourceOptions, type EntityManager, type QueryRunner } from 'typeorm';
 import { describeOn, postgres, type TestDatabase } from '../../../../../test/support/databases.js';
 import { aCall } from '../../../test/support/barriers.js';
-import { CreateOutbox1767000000000 } from '../../databases/migrations/outbox.migration.js';
 import { CreateBranchBarrier1764000000000 } from '../../databases/migrations/barrier.migration.js';
+import { CreateOutbox1767000000000 } from '../../databases/migrations/outbox.migration.js';
 import { CreateOutcomeTables1764000000100 } from '../../databases/migrations/outcomes.migration.js';
 import { statementsOn } from '../../databases/typeorm/tables.js';
-import { MessageRows } from '../../features/outbox/message-rows.js';
 import { DeadLetters, InboxRows } from '../../features/consumers/index.js';
+import { MessageRows } from '../../features/outbox/message-rows.js';
 import {
   Barrier,
   countOpenReservations,

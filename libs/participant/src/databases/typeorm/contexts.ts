@@ -1,8 +1,8 @@
 /** The context types for handlers in a service that uses TypeORM, where the transaction handle is an entity manager called `manager`. */
 
 import type { EntityManager } from 'typeorm';
-import type { Cause } from '../../features/movements/index.js';
 import type { EventContext } from '../../features/consumers/index.js';
+import type { Cause } from '../../features/movements/index.js';
 import type { CountedSnapshot } from '../../features/reconciliation/index.js';
 import type { BranchDetails } from '../../service/contract/declarations.js';
 import type { GroupDetails } from '../../service/contract/grouped.js';

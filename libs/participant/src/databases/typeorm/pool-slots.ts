@@ -41,7 +41,7 @@ export function withSlots(dialect: TypeOrmDialect, dataSource: DataSource, setti
 function slotsFor(dataSource: DataSource, { repositories, workMs, answerMs, maxWaiting }: TransactionSettings): Slots {
   const { size, limits } = poolOf(dataSource);
   const needsSpare = repositories === 'transactional' && !hasOwnPool(dataSource);
-  // Released programs may queue as much as their driver allows, such as a job that starts all its transactions at once.
+  // A program may queue as much as their driver allows, such as a job that starts all its transactions at once.
   if (!needsSpare) return new Slots(size, limits);
   // The wait allows for a connection being in use for a whole transaction.
   return new Slots(Math.max(1, size - 1), { maxWaiting, waitMs: workMs + 2 * answerMs });

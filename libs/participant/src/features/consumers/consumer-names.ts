@@ -87,7 +87,7 @@ export class ConsumerNames {
     const candidates = [consumer, ...name.formerly];
     for (const one of candidates) {
       if (inherited.has(one) || (await this.records.hasEvents(one))) return inherited.get(one) ?? one;
-      // An instance of 0.4.0 may still run under this name, and would record its next event there.
+      // Such a consumer keeps the name under which its start is stored, even if it has no events yet.
       if (name.sharesMethod && (await this.records.hasStarted(one))) return one;
     }
     // A consumer that has handled nothing lately may still hold events, and expects all since its start.

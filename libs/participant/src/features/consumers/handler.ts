@@ -134,7 +134,7 @@ export function handlerOf(service: ServiceSettings, declaration: DeclaredConsume
   const { type, method, transaction, topic, isOnlyDeclaration, handle } = declaration;
   const given = consumerNameOf(service, declaration);
   // A name from the class and method is ambiguous if the method has several declarations, but the other form includes the events. The
-  // latest comes first, because earlier releases began such a consumer anew at each renaming.
+  // latest comes first, because the inbox may have rows under each of these names.
   const byEvents = (service.formerly ?? []).map((one) => nameByEvents(one, declaration)).reverse();
   const formerly = byEvents.filter((one) => given.formerly.includes(one));
   const name = isOnlyDeclaration ? given : { ...given, formerly, sharesMethod: true };
@@ -186,9 +186,9 @@ interface ConsumerName {
    * records may then be stored under another form of that name.
    */
   readonly isDerived: boolean;
-  /** The names that the library may have given the consumer in an earlier release, or before the service was renamed. */
+  /** The other names under which the consumer may be stored, such as those from before the service was renamed. */
   readonly formerly: readonly string[];
-  /** True if the method has other declarations too. Version 0.4.0 ignores `formerly` for such a consumer, except on NATS. */
+  /** True if the method has other declarations too. */
   readonly sharesMethod?: boolean;
   /** True if the given durable consumer served the same method under a former name, so that this one resumes from its position. */
   readonly continues: (durable: string, method: string) => boolean;
@@ -225,7 +225,7 @@ function consumerNameOf(service: ServiceNames, declaration: DeclaredConsumer): C
     const continues = (durable: string, served: string) => byClass.includes(durable) || served === method;
     return { ...names, isDerived: true, formerly: others(byClass), continues };
   }
-  // Earlier releases did not prefix the name with the service.
+  // A stored durable consumer may lack the prefix of the service.
   const durables = [consumer, ...services.map((one) => durableOf(one, consumer))];
   return { ...names, isDerived: false, formerly: [], continues: (durable) => durables.includes(durable) };
 }

@@ -1,6 +1,6 @@
 /**
  * The statements on the dead letters that a holding consumer continues by itself: held events, which await a predecessor, and failed ones
- * with attempts left, which have a due time. Both have the state `waiting`, so that an earlier release still shows them after a rollback.
+ * with attempts left, which have a due time. Both are stored with the state `waiting`.
  */
 import { changedOwnRows, isInserted, queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 import { causeText, type DeadLetter, type DeadLetterKey, type NewLetter, storableText } from './letter-rows.js';

@@ -22,8 +22,8 @@ const ENDED_LETTERS: Expiry = { table: 'dead_letter', time: 'ended_at', isExpire
  * `NewestRows` stores the newest event for each transaction or key, for consumers that skip older ones. The handler's local transaction
  * inserts these rows first, so a concurrent delivery waits and then finds them, and after a rollback the event counts as unhandled.
  *
- * For service events, the `gid` column holds the id or key that the publisher chose. This matches earlier releases, so that old and new
- * instances recognize each other's rows. If another publisher's event already occupies that row, a second row is used, keyed by a digest.
+ * For service events, the `gid` column holds the id or key that the publisher chose. Stored rows are found by it, so this
+ * never changes. If another publisher's event already occupies that row, a second row is used, keyed by a digest.
  */
 export class InboxRows {
   private readonly newest: NewestRows;
@@ -115,7 +115,7 @@ export class InboxRows {
     const [row] = await queryOwn<Row[]>(statements, sql + LATEST[this.transactions.dialect.name], [consumer, gid]);
     if (row === undefined) return true;
     const isLater = Math.min(event.atMs, publishedAtMs) > Number(row.handledAtMs) + CLOCKS_DIFFER_MS;
-    // Earlier releases did not store the publisher. A row that was written before this event existed must be for a different event.
+    // A stored row may lack the publisher. A row that was written before this event existed must be for a different event.
     if (row.eventId === null) return !isLater;
     if (row.eventId !== idOf(event)) return false;
     if (isLater) this.onReused(consumer, event);

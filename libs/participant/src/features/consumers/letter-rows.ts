@@ -7,7 +7,7 @@ export interface DeadLetterKey {
   readonly consumer: string;
   /**
    * Identifies the event. It is `gid:version` for a transaction's event, `service:topic:id` for an event that a service published (`id:0`
-   * in earlier releases), and the position in the stream for any other message.
+   * in its short form), and the position in the stream for any other message.
    */
   readonly id: string;
 }

@@ -1,6 +1,6 @@
 /**
  * All SQL on the table `outcome_newest`, which holds several kinds of small records (docs/internals/events.md#records-of-a-consumer). Only
- * this file knows their keys and what their columns mean. Instances of earlier releases share the rows, so an encoding never changes. Every
+ * this file knows their keys and what their columns mean. Stored rows must stay readable, so an encoding never changes. Every
  * statement uses the primary key, unless it names another index.
  */
 import type { TransactionEvent } from '@assent/protocol/wire';
@@ -273,7 +273,7 @@ export class NewestRows {
 
   /**
    * Deletes the expired rows that no waiting dead letter needs, because its replay could then follow a newer event. The id of a service
-   * event's letter (`service:topic:id`, or `id:0` in earlier releases) does not include the key, so it protects all rows of its consumer.
+   * event's letter (`service:topic:id`, or `id:0` in its short form) does not include the key, so it protects all rows of its consumer.
    * A `_` in a gid acts as a wildcard, which at worst keeps an extra row. Index: outcome_newest_handled_at.
    */
   purge(beforeMs: number, batches: Batches): Promise<number> {

@@ -54,8 +54,8 @@ export class LockedRows {
 const MAX_CANDIDATES = 8;
 
 /**
- * Marks the starts with a lock among these sent messages as resent. No answer is stored if the caller or an older library has sent one, so
- * it counts as `waiting`. An older library has not stored the key of the lock either. Index: primary.
+ * Marks the starts with a lock among these sent messages as resent. No answer is stored if the caller has sent one, so
+ * it counts as `waiting`. A stored row may lack both the answer and the key of the lock. Index: primary.
  */
 export async function prepareResend(statements: Statements, seqs: readonly number[]): Promise<void> {
   const chosen = `kind = 'transaction' AND seq IN (${placeholders(seqs)})`;

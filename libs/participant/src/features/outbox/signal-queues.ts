@@ -39,7 +39,7 @@ export async function signalQueuesOf(
   const ranges = chains.map((chain) => ({ prefix: prefixOf(chain[0]!), lastSeq: chain.at(-1)!.seq }));
   const oldest = await rows.oldestSignals(ranges, PER_ROUND);
   return chains.flatMap((chain, at) => {
-    // The chain may also have rows of earlier releases, whose ids have no prefix.
+    // The chain may also have stored rows whose ids have no prefix.
     const queue = inOrder([...chain, ...oldest.filter(({ id }) => id.startsWith(ranges[at]!.prefix))]);
     const isDue = queue[0]!.seq === chain[0]!.seq || chain.some((signal) => !late.includes(signal));
     return isDue ? [queue] : [];
