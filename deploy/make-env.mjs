@@ -5,16 +5,25 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 
-/** Windows editors and shells may save UTF-16, in which one byte of an ASCII character is 0. The coordinator's `textOf` has the same rules. */
-function encodingOf([first, second]) {
-  if (first === 0xfe || first === 0) return 'utf-16be';
-  return first === 0xff || second === 0 ? 'utf-16le' : 'utf-8';
+/** Windows editors and shells may save UTF-16, which they begin with a byte order mark. */
+const ENCODING_BY_MARK = { fffe: 'utf-16le', feff: 'utf-16be' };
+
+function decodeOrExit() {
+  try {
+    const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    // UTF-16 without a mark is also valid UTF-8.
+    if (!text.includes('\0')) return text;
+  } catch {
+    // The message below gives the remedy.
+  }
+  console.error(`${file} cannot be decoded, and is unchanged. Save the file as UTF-8.`);
+  process.exit(1);
 }
 
 const [file] = process.argv.slice(2);
 const bytes = file !== undefined && existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
-const encoding = encodingOf(bytes);
-const former = new TextDecoder(encoding).decode(bytes);
+const encoding = ENCODING_BY_MARK[bytes.toString('hex', 0, 2)] ?? 'utf-8';
+const former = decodeOrExit();
 
 /** The first word of a variable's value in the file, without quotation marks. */
 function formerValueOf(name) {

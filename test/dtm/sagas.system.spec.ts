@@ -134,7 +134,7 @@ describe('the port for clients of dtm', () => {
     expect(await wire.get('query')).toEqual({ status: 500, body: { message: 'no gid specified' } });
     expect((await wire.get('nothing')).status).toBe(404);
     expect(await wire.post('submit', '{')).toEqual({ status: 500, body: { message: 'The body is not JSON.' } });
-    expect((await wire.post('submit', '// order\n{}')).body.message).toContain('(line 1, column 1); JSON does not allow comments');
+    expect((await wire.post('submit', '// order\n{}')).body.message).toContain('in place of a value; JSON does not allow comments');
   });
 
   it('is closed to pages of browsers', async () => {

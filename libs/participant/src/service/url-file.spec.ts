@@ -18,7 +18,6 @@ it.each([
   ['in quotes', `"${DATABASE}"\r\n`],
   ['with a byte order mark', `\ufeff${DATABASE}\n`],
   ['in UTF-16', Buffer.from(`\ufeff${DATABASE}\r\n`, 'utf16le')],
-  ['in UTF-16 without a byte order mark', Buffer.from(`'${DATABASE}'`, 'utf16le')],
 ])('reads a URL %s', (_, content) => {
   expect(databaseIn(content)).toBe(DATABASE);
 });
@@ -26,6 +25,7 @@ it.each([
 it.each([
   ['\n', 'ASSENT_DATABASE_URL_FILE names an empty file'],
   [`${DATABASE}\n# rotated in May`, 'ASSENT_DATABASE_URL_FILE names a file with more than one line'],
+  [Buffer.from(DATABASE, 'utf16le').toString(), 'ASSENT_DATABASE_URL_FILE names a file that cannot be decoded. Save the file as UTF-8'],
   [`DATABASE_URL=${DATABASE}`, 'the value in ASSENT_DATABASE_URL_FILE must start with'],
 ])('refuses %j, and names the variable', (content, message) => {
   expect(() => databaseIn(content)).toThrow(message);

@@ -26,6 +26,11 @@ describe("the key in the coordinator's keys file", () => {
     expect(await signingKeyFromFile(file, 'inventory', 0)).toBe('whsec_a');
   });
 
+  it('is not awaited in a file that cannot be decoded', async () => {
+    writeFileSync(file, '{ "inventory": "whsec_a" }', 'utf16le');
+    await expect(signingKeyFromFile(file, 'inventory', 0)).rejects.toThrow('Save the file as UTF-8');
+  });
+
   it('is reported as missing in one line with instructions', async () => {
     writeFileSync(file, '{ "payment": "whsec_b" }');
     await expect(signingKeyFromFile(file, 'inventory', 0)).rejects.toThrow(

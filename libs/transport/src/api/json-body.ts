@@ -5,6 +5,7 @@ import { ApiError } from './errors.js';
 
 /** Maximum nesting depth; the outermost object is level 1. */
 const MAX_DEPTH = 32;
+const NO_COMMENTS = '; JSON does not allow comments';
 
 /**
  * Parses a request body, and rejects one whose meaning would change when it is stored, hashed, signed or sent to participants. For example,
@@ -80,8 +81,13 @@ export function jsonTextOf(bytes: Buffer): string {
 
 /** Describes the character at which `JSON.parse` threw `error`. Returns `null` if the text is valid as far as it goes, but incomplete. */
 export function syntaxErrorIn(text: string, error: unknown): string | null {
-  const reported = error instanceof Error ? / JSON at position (\d+)(?: \(.*\))?$/.exec(error.message)?.[1] : undefined;
-  const position = reported === undefined ? misplacedValueIn(text) : Number(reported);
+  const message = error instanceof Error ? error.message : '';
+  if (message.startsWith('Unexpected end')) return null;
+  const reported = / JSON at position (\d+)(?: \(.*\))?$/.exec(message)?.[1];
+  // V8 reports no position where a value should start. Its message quotes the body, which may hold secrets.
+  if (reported === undefined)
+    return `unexpected character in place of a value${/^Unexpected token '[/#]'/.test(message) ? NO_COMMENTS : ''}`;
+  const position = Number(reported);
   if (position >= text.length) return null;
   let line = 1;
   let lineStart = 0;
@@ -89,25 +95,6 @@ export function syntaxErrorIn(text: string, error: unknown): string | null {
     line += 1;
     lineStart = at + 1;
   }
-  const hint = /^(\/[/*]|#)/.test(text.slice(position, position + 2)) ? '; JSON does not allow comments' : '';
+  const hint = /^(\/[/*]|#)/.test(text.slice(position, position + 2)) ? NO_COMMENTS : '';
   return `unexpected character at position ${position} (line ${line}, column ${position - lineStart + 1})${hint}`;
-}
-
-/** Locates an unexpected token where a value should start, for which V8 reports no position. The preceding text is valid JSON. */
-function misplacedValueIn(text: string): number {
-  const tokens = /[ \t\r\n]*([{}[\],:"]|true|false|null|-?\d[\d.eE+-]*|)/y;
-  for (let previous = ','; ; ) {
-    const token = tokens.exec(text)?.[1] ?? '';
-    const position = tokens.lastIndex - token.length;
-    const needsValue = previous === ',' || previous === ':' || (previous === '[' && token !== ']');
-    if (token === '' || (needsValue && ',:]}'.includes(token))) return position;
-    if (token === '"') tokens.lastIndex = endOfString(text, tokens.lastIndex);
-    previous = token;
-  }
-}
-
-function endOfString(text: string, start: number): number {
-  let at = start;
-  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
-  return Math.min(at + 1, text.length);
 }

@@ -11,10 +11,13 @@ describe('an answer over NATS', () => {
 
   it.each([
     ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${refusal}`)],
-    ['UTF-16', Buffer.from(refusal, 'utf16le')],
     ['UTF-16 with a byte order mark', Buffer.from(`\ufeff${refusal}`, 'utf16le')],
   ])('is read in %s', (_charset, data) => {
     expect(outcome(data)).toEqual({ kind: 'rejected', refusal: { code: 'SOLD_OUT', message: 'no tea' } });
+  });
+
+  it('is unknown in UTF-16 without a byte order mark', () => {
+    expect(outcome(Buffer.from(refusal, 'utf16le'))).toMatchObject({ kind: 'unknown' });
   });
 
   it.each(['{}', 'null'])('has the result %s only for a saga with a journal, and only if it is marked as exact', (result) => {

@@ -1,7 +1,7 @@
 /** The client by which the commands talk to a running coordinator: its address, its key, and errors as text for the user. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { readTextFile, withoutQuotes } from '@assent/runtime/environment';
+import { readTextFile, UndecodableFileError, withoutQuotes } from '@assent/runtime/environment';
 import { type Terminal, UsageError } from '../command.js';
 import { cleaned, safeJson } from '../table.js';
 
@@ -169,10 +169,19 @@ export async function refuseUnknownVariables(environment: Terminal['environment'
 
 export const KEY_FILE = '.assent/key';
 
+async function readKeyFile(): Promise<string> {
+  try {
+    return await readTextFile(KEY_FILE);
+  } catch (error) {
+    if (error instanceof UndecodableFileError) throw new UsageError(`${KEY_FILE} cannot be decoded. ${error.message}.`);
+    return '';
+  }
+}
+
 /** The API key or token of the user; `null` if there is none, because access control can be off. Throws `UsageError`. */
 export async function keyOf({ ASSENT_KEY: given = '' }: Terminal['environment']): Promise<string | null> {
   const fromVariable = withoutQuotes(given);
-  const text = fromVariable || withoutQuotes(await readTextFile(KEY_FILE).catch(() => ''));
+  const text = fromVariable || withoutQuotes(await readKeyFile());
   if (text === '') return null;
   // The file may hold the whole header, for `curl -H @.assent/key`.
   const key = text.replace(/^(?:authorization: *bearer|x-api-key:) +/i, '');

@@ -25,13 +25,13 @@ describe('A request body', () => {
   });
 
   it.each([
-    ['// order\n{}', 'position 0 (line 1, column 1); JSON does not allow comments'],
+    ['// order\n{}', 'in place of a value; JSON does not allow comments'],
     ['{\n  // order\n}', 'position 4 (line 2, column 3); JSON does not allow comments'],
-    ['{"a":"//\\"",\n"b": /* none */ 1}', 'position 18 (line 2, column 6); JSON does not allow comments'],
-    ['{"a":[[],-1e3,]}', 'position 14 (line 1, column 15).'],
-    ['{"a":}', 'position 5 (line 1, column 6).'],
-    ['{"a":True}', 'position 5 (line 1, column 6).'],
-    [`{"a":'position 3'}`, 'position 5 (line 1, column 6).'],
+    ['{"a":"//\\"",\n"b": /* none */ 1}', 'in place of a value; JSON does not allow comments'],
+    ['{"a":[[],-1e3,]}', 'in place of a value.'],
+    ['{"a":}', 'in place of a value.'],
+    ['{"a":True}', 'in place of a value.'],
+    [`{"a":'position 3'}`, 'in place of a value.'],
     ['{"a":1,}', 'position 7 (line 1, column 8).'],
     ['{"a":', 'it is incomplete, and ends at position 5.'],
     ['{"a":"b', 'it is incomplete, and ends at position 7.'],
