@@ -1,5 +1,5 @@
 /** A local transaction cannot add a TCC branch, because a conflict would repeat the try, and a rollback would not undo it. */
-import { AssentClient, outsideTransaction } from '@assent/client';
+import { AssentClient } from '@assent/client';
 import { aBranch, aTransaction, ScriptedCoordinator } from '../../../../../test/support/coordinator/scripted-coordinator.js';
 import { describeOn, postgres } from '../../../../../test/support/databases.js';
 import { keptLog, openPlainPool, type PlainPool, type Sql } from '../../../test/support/plain-pools.js';
@@ -40,7 +40,7 @@ describeOn(postgres, 'a local transaction inside a global one', (server) => {
 
   it('keeps the one branch that was added before it, although it runs twice', async () => {
     const work = jest.fn<Promise<unknown>, [Sql]>().mockImplementationOnce((tx) => tx.query(CONFLICT));
-    await order(() => assent.try('bank.hold', {}).then(() => outsideTransaction(() => shop.transaction(work, { retry: true }))));
+    await order(() => assent.try('bank.hold', {}).then(() => assent.outsideTransaction(() => shop.transaction(work, { retry: true }))));
     expect(work).toHaveBeenCalledTimes(2);
     expect(registered()).toEqual(['bank.hold']);
   });
