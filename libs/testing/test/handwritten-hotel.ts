@@ -26,6 +26,13 @@ interface Row {
   readonly end?: string;
 }
 
+/** Throws unless both the body and the start time are signed. The library parses what it verifies, and a time is valid JSON. */
+function verify(body: string, headers: Record<string, string>): void {
+  const { 'assent-begun': begun = '', 'assent-begun-signature': signature = '', 'webhook-id': id } = headers;
+  new Webhook(KEY).verify(body, headers);
+  new Webhook(KEY).verify(begun, { ...headers, 'webhook-id': `begun/${id}`, 'webhook-signature': signature });
+}
+
 const done: Answer = { status: 204 };
 const refused = (code: string): Answer => ({ status: 409, body: { code } });
 /** Long enough that other calls, or the end of the connection, arrive during the work. */
@@ -68,7 +75,7 @@ export class HandwrittenHotel {
   private async answer(request: IncomingMessage, body: string, response: ServerResponse): Promise<Answer> {
     const headers = request.headers as Record<string, string>;
     try {
-      if (this.fault !== 'believes every caller') new Webhook(KEY).verify(body, headers);
+      if (this.fault !== 'believes every caller') verify(body, headers);
     } catch {
       return { status: 401 };
     }
