@@ -23,5 +23,6 @@ it.each([
   ['Event consumer options', { ...outcomesOptions, ...handlerOptions }],
 ])('lists under "%s" each option that the library reads', (heading, table) => {
   const section = document.split('\n## ').find((one) => one.startsWith(heading)) ?? '';
-  expect(Object.keys(table).filter((name) => !section.includes(`| \`${name}\` |`))).toEqual([]);
+  const names = Object.entries(table).flatMap(([name, row]) => ('removed' in row ? [] : [name]));
+  expect(names.filter((name) => !section.includes(`| \`${name}\` |`))).toEqual([]);
 });
