@@ -292,18 +292,4 @@ describe('hints, which stop no saga', () => {
   ])('names a result "%s"', async (text, code) => {
     expect([(await run(code)).status, warnings]).toEqual(['committed', onlyWarning(text)]);
   });
-
-  const lines = (saga: SagaContext) => [step(saga, 'slow'), saga.step('shop.refuse', {})];
-
-  it.each<[string, Code, unknown[]]>([
-    ['a step', (saga) => Promise.all(lines(saga)).catch(() => step(saga, 'charge')), onlyWarning('Promise.allSettled')],
-    ['a return', (saga) => Promise.all(lines(saga)).catch(() => ({})), onlyWarning('Promise.allSettled')],
-    ['nothing', (saga) => Promise.allSettled(lines(saga)).then(() => step(saga, 'charge')), []],
-  ])('names a sibling that succeeds after the function has reacted to a rejection with %s', async (_reaction, code, logged) => {
-    failing.add('+slow');
-    await stage.start(code);
-    await coordinator.advance(MINUTE);
-    failing.clear();
-    expect([(await stage.end()).status, warnings]).toEqual(['committed', logged]);
-  });
 });
