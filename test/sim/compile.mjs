@@ -23,7 +23,7 @@ const folders = [
     'client',
     'runtime',
     'participant',
-    'client',
+    'payments',
     'transport',
   ].map((name) => `libs/${name}/src`),
   ...['memory', 'fake', 'kit', 'node', 'play'].map((name) => `libs/testing/src/${name}`),
