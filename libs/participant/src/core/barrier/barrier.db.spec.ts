@@ -12,10 +12,9 @@ import { openDataSource, openOn } from '../../../test/support/data-sources.js';
 import { Latch } from '../../../test/support/latch.js';
 import { newGid } from '../../../test/support/running-service.js';
 import { recordEffect } from '../../../test/support/test-service.js';
-import type { BarrierAnswer } from '../../index.js';
 import { Barrier, BusinessRejection, LocalTransactions } from '../../index.js';
 import { SqlBarrierRows, SqlBarrierStore } from '../sql/index.js';
-import type { BarrierStore } from './index.js';
+import type { BarrierAnswer, BarrierStore } from './index.js';
 
 const codes = (answers: readonly BarrierAnswer[]) => answers.map((given) => (given.kind === 'rejected' ? given.code : given.kind));
 
