@@ -115,7 +115,7 @@ function ParticipantTable({ items, chosen, now }: TableProps) {
                 {one.calls.inFlight}
                 {one.concurrency !== null && <span className="soft"> of {one.concurrency}</span>}
               </td>
-              <td className="right wide">{p99 === null ? <span className="soft">no calls</span> : bucketOf('call', p99)}</td>
+              <td className="right wide">{p99 === null ? <span className="soft">not measured</span> : bucketOf('call', p99)}</td>
               <td className="right">
                 {one.waiting.length === 0 && <span className="soft">none</span>}
                 {one.waiting.map(({ kind, count: number }) => (
