@@ -206,7 +206,7 @@ describeOn([coordinatorSqlite, inMatrix(coordinatorServer)], 'Access control', (
     expect((await post(`/v1/keys/${String(made.body.id)}/revoke`, { reason: 'lost' }, admin)).body.revokedBy).toBe('root');
     expect((await get('/v1/me', key)).body.code).toBe('invalid_credentials');
     const past = await post('/v1/keys', { principal: 'late', role: 'viewer', expiresAt: '2020-01-01T00:00:00Z' }, admin);
-    expect((await get('/v1/me', String(past.body.key))).status).toBe(401);
+    expect(past.body).toMatchObject({ code: 'invalid_request', pointer: '/expiresAt' });
     const refused = async (body: object) => (await post('/v1/keys', { principal: 'late', role: 'viewer', ...body }, admin)).body;
     expect(await refused({ principal: 'é' })).toMatchObject({
       code: 'invalid_request',

@@ -21,12 +21,12 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 const run = (...args: string[]) => runCommand({ ASSENT_DATABASE_URL: databaseUrl }, ...args);
 
 it('creates the first admin key, lists it without its secret, and revokes it', async () => {
-  const { lines, complaint: note } = await run('keys', 'create', 'root', 'admin');
+  const { lines, complaint: note } = await run('keys', 'create', 'root', 'admin', '--reason', 'the first admin');
   const [key = ''] = lines;
   expect(key).toMatch(/^assent_[A-Za-z0-9_-]{43}$/);
   const id = /Id (\S+),/.exec(note)?.[1] ?? '';
   const listed = (await run('keys', 'list')).lines;
-  expect(listed).toEqual([expect.stringMatching(new RegExp(`^${id} +admin +root$`))]);
+  expect(listed).toEqual([expect.stringMatching(new RegExp(`^${id} +admin +root +created by command-line at \\S+Z$`))]);
   expect(listed.join()).not.toContain(key);
   expect(await run('keys', 'revoke', id)).toMatchObject({ code: 2, complaint: expect.stringContaining('Say why') as string });
   await run('keys', 'revoke', id, 'handed', 'over');

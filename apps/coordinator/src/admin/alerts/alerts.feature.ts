@@ -3,182 +3,40 @@
  * problems raise an alert and where it is sent.
  */
 import { randomUUID } from 'node:crypto';
-import { VISIBLE_PATTERN } from '@assent/protocol';
+import type { IncomingHttpHeaders } from 'node:http';
 import { participantKeyProblem, WebhookSender } from '@assent/transport';
-import { Body, Controller, Param, Query } from '@nestjs/common';
+import { Body, Controller, Headers, Param, Query } from '@nestjs/common';
 import { Configuration } from '../../configuration/index.js';
 import { Caller, openTo, type Principal } from '../../rest/access/index.js';
-import {
-  checked,
-  idInPath,
-  pageBody,
-  type QueryText,
-  readChoice,
-  readGid,
-  readLimit,
-  readPosition,
-  reasonOnly,
-} from '../../rest/api/requests.js';
+import { checked, idInPath, pageBody, type QueryText, readChoice, readGid, readLimit, readPosition } from '../../rest/api/requests.js';
 import { isoTime } from '../../rest/api/responses.js';
 import { type Feature, Route } from '../../rest/api/route.js';
-import {
-  type BodyOf,
-  type CommentBody,
-  commentOnlySchema,
-  count,
-  flag,
-  idSchema,
-  LINE_FORMAT,
-  limitOf,
-  listOf,
-  pageOf,
-  pageQuery,
-  positionSchema,
-  type ReasonBody,
-  reasonOnlySchema,
-  requestOf,
-  text,
-  textOrNull,
-  time,
-  timeOrNull,
-} from '../../rest/api/schemas.js';
+import { type BodyOf, type CommentBody, pageOf } from '../../rest/api/schemas.js';
 import { egressPolicy } from '../../rest/egress-log.js';
 import { ApiError } from '../../rest/errors.js';
 import { EngineHandle, Log, StoreHandle } from '../../rest/handles.js';
+import { changeOnce, onceErrors, onceHeaders, removalSchema, settingDiffers } from '../../rest/setting-changes.js';
 import { openBreakersOf } from '../participants/participant.service.js';
 import { AlertSender } from './alert-sender.js';
-import type { Alert, AlertDelivery, AlertRule } from './alert-tables.js';
-import { Alerts, alertNotFound, alertResolved, tooManyRules, webhookNotAllowed } from './alerts.js';
+import type { Alert, AlertDelivery } from './alert-tables.js';
+import { Alerts, alertNotFound, alertResolved, ruleBody, tooManyRules, webhookNotAllowed } from './alerts.js';
+import {
+  acknowledgeSchema,
+  alertSchema,
+  alertsQuery,
+  type DeliveriesQuery,
+  deliveriesQuery,
+  deliverySchema,
+  MAX_LISTED,
+  ruleDefaults,
+  ruleListSchema,
+  ruleSchema,
+  STATES,
+  storedRuleSchema,
+  testSchema,
+} from './alerts.schema.js';
 import { deliveriesBefore } from './deliveries.js';
-import { formatOf, publicUrlOf, webhookFormats, wholeUrlOf, withUrls } from './slack.js';
-
-/** Maximum page size. */
-const MAX_LISTED = 100;
-
-/** States of an alert. */
-const STATES = ['open', 'acknowledged', 'resolved'] as const;
-/** What a rule can report. */
-const KINDS = ['parked', 'stuck', 'breaker_open', 'mixed'] as const;
-const SEVERITIES = ['info', 'warning', 'critical'] as const;
-const WEEK_MS = 604_800_000;
-
-/** Defaults of a rule, in milliseconds. */
-const ruleDefaults = { ageMs: 0, repeatMs: 900_000, escalateMs: 3_600_000 } as const;
-
-// The egress policy checks the host later, and logs refusals.
-const urlSchema = { type: 'string', maxLength: 1_000, pattern: VISIBLE_PATTERN, format: LINE_FORMAT } as const;
-const duration = (min: number, description: string) => ({ type: 'integer', minimum: min, maximum: WEEK_MS, description }) as const;
-
-const ruleSchema = requestOf(['name', 'kind', 'severity', 'url'], {
-  name: idSchema,
-  kind: {
-    type: 'string',
-    enum: KINDS,
-    description:
-      'Condition to report. `parked`: an operation waits for an operator. `stuck`: a transaction is unfinished. `breaker_open`: a ' +
-      'circuit breaker is open. `mixed`: a transaction finished with a mixed outcome.',
-  },
-  severity: { type: 'string', enum: SEVERITIES, description: 'Severity of the alerts.' },
-  url: { ...urlSchema, description: 'Webhook URL without whitespace. Its origin must be listed in ASSENT_WEBHOOK_ORIGINS.' },
-  format: {
-    type: 'string',
-    enum: webhookFormats,
-    description:
-      "`slack` sends both URLs the text messages of Slack's incoming webhooks, and hides their paths from viewers. Default: `json`.",
-  },
-  ageMs: duration(
-    0,
-    'How long the condition must last before an alert is raised, in milliseconds. For `stuck`, this is the age of the transaction; if the transaction was delayed or has slept, its age is counted from the end of the delay or sleep. Default: 0.',
-  ),
-  escalationUrl: {
-    ...urlSchema,
-    description: 'Second webhook URL without whitespace, called if the alert is not acknowledged within `escalateMs`.',
-  },
-  signingKey: {
-    type: 'string',
-    maxLength: 128,
-    description: 'Signing key in the Standard Webhooks format (`whsec_...`). Default: a generated key, returned only once.',
-  },
-  repeatMs: duration(1_000, `Interval of reminders until the alert is acknowledged, in milliseconds. Default: ${ruleDefaults.repeatMs}.`),
-  escalateMs: duration(1_000, `Time until \`escalationUrl\` is called, in milliseconds. Default: ${ruleDefaults.escalateMs}.`),
-  enabled: { type: 'boolean', description: 'Whether the rule raises alerts. Default: `true`.' },
-});
-
-const acknowledgeSchema = commentOnlySchema('Comment for the audit trail, such as your next steps');
-
-const testSchema = { type: 'object', additionalProperties: false, properties: {} } as const;
-
-const shownFields = {
-  name: text,
-  kind: { type: 'string', enum: KINDS },
-  severity: { type: 'string', enum: SEVERITIES },
-  url: text,
-  escalationUrl: textOrNull,
-  format: { type: 'string', enum: webhookFormats },
-  ageMs: count,
-  repeatMs: count,
-  escalateMs: count,
-  enabled: flag,
-  createdBy: text,
-  createdAt: time,
-} as const;
-
-const storedRuleSchema = {
-  type: 'object',
-  properties: {
-    ...shownFields,
-    signingKey: { ...text, description: 'Key that signs the webhook requests. Only in the response to the request that stored the rule.' },
-  },
-} as const;
-
-const ruleListSchema = listOf({ title: 'EscalationRule', type: 'object', properties: shownFields });
-
-const alertSchema = {
-  title: 'Alert',
-  type: 'object',
-  properties: {
-    id: text,
-    rule: text,
-    severity: text,
-    detail: text,
-    subject: { ...text, description: 'Gid of the transaction, or `participant@node` of the circuit breaker.' },
-    state: { type: 'string', enum: STATES },
-    escalated: flag,
-    deliveries: count,
-    openedAt: time,
-    nextAt: timeOrNull,
-    acknowledgedBy: textOrNull,
-    acknowledgedAt: timeOrNull,
-    comment: textOrNull,
-    resolvedAt: timeOrNull,
-  },
-} as const;
-
-const deliverySchema = {
-  title: 'Delivery',
-  type: 'object',
-  properties: {
-    id: text,
-    alert: text,
-    rule: text,
-    url: text,
-    at: time,
-    durationMs: count,
-    attempt: count,
-    status: { type: ['integer', 'null'], description: 'HTTP status, or `null` if there was no response.' },
-    problem: { ...text, description: 'Why the delivery failed. Empty on success.' },
-  },
-} as const;
-
-const deliveriesQuery = { before: positionSchema, limit: limitOf(MAX_LISTED) } as const;
-
-type DeliveriesQuery = QueryText<keyof typeof deliveriesQuery>;
-
-const alertsQuery = {
-  state: { type: 'string', enum: STATES, description: 'Only alerts in this state.' },
-  gid: { type: 'string', description: 'Only alerts about this transaction.' },
-  ...pageQuery(MAX_LISTED),
-} as const;
+import { publicUrlOf } from './slack.js';
 
 @Controller()
 class AlertController {
@@ -196,7 +54,7 @@ class AlertController {
   })
   async rules(@Caller() by: Principal): Promise<object> {
     const rules = await this.service.tables.rules();
-    return { items: rules.map((rule) => ruleBody(rule, by)) };
+    return { items: rules.map((rule) => ruleBody(rule, by.role)) };
   }
 
   @Route('POST /v1/escalation-rules', {
@@ -215,6 +73,7 @@ class AlertController {
   "repeatMs": 900000, "escalationUrl": "https://hooks.pager.example/boss", "escalateMs": 3600000 }'`,
     access: openTo.admins,
     body: ruleSchema,
+    headers: onceHeaders,
     answers: [
       {
         status: 200,
@@ -224,14 +83,25 @@ class AlertController {
         schema: storedRuleSchema,
       },
     ],
-    errors: [webhookNotAllowed, tooManyRules],
+    errors: [webhookNotAllowed, tooManyRules, settingDiffers, ...onceErrors],
   })
-  async put(@Body(checked(ruleSchema)) body: BodyOf<typeof ruleSchema>, @Caller() by: Principal): Promise<object> {
-    const { signingKey = null, escalationUrl = null, enabled = true, format, ...rule } = body;
+  async put(
+    @Body(checked(ruleSchema)) body: BodyOf<typeof ruleSchema>,
+    @Caller() by: Principal,
+    @Headers() headers: IncomingHttpHeaders,
+  ): Promise<object> {
+    const { signingKey = null, escalationUrl = null, enabled = true, format, reason, expected, ...rule } = body;
     const problem = signingKey === null ? null : participantKeyProblem(signingKey);
     if (problem !== null) throw new ApiError('invalid_request', problem, { pointer: '/signingKey' });
-    const put = await this.service.put({ ...ruleDefaults, ...rule, signingKey, escalationUrl, enabled }, by.name, format);
-    return { ...ruleBody(put, by), signingKey: put.signingKey };
+    const requested = { ...ruleDefaults, ...rule, signingKey, escalationUrl, enabled };
+    const put = await changeOnce(this.store, {
+      by,
+      headers,
+      content: { putEscalationRule: body },
+      change: (auditId) => this.service.put(requested, by.name, format, { reason, expected, auditId }),
+      repeat: () => this.service.rule(rule.name),
+    });
+    return { ...ruleBody(put, by.role), signingKey: put.signingKey };
   }
 
   @Route('POST /v1/escalation-rules/{rule}/remove', {
@@ -239,12 +109,16 @@ class AlertController {
     summary: 'Deletes an escalation rule and resolves its alerts',
     example: `curl -s localhost:4100/v1/escalation-rules/parked/remove -H 'content-type: application/json' -d '{ "reason": "pager replaced" }'`,
     access: openTo.admins,
-    body: reasonOnlySchema,
+    body: removalSchema,
     answers: [{ status: 200, meaning: 'The rule is deleted. Returns the remaining escalation rules.', schema: ruleListSchema }],
-    errors: [alertNotFound],
+    errors: [alertNotFound, settingDiffers],
   })
-  async remove(@Param('rule', idInPath) name: string, @Body(reasonOnly) { reason }: ReasonBody, @Caller() by: Principal): Promise<object> {
-    await this.service.remove(name, by.name, reason);
+  async remove(
+    @Param('rule', idInPath) name: string,
+    @Body(checked(removalSchema)) body: BodyOf<typeof removalSchema>,
+    @Caller() by: Principal,
+  ): Promise<object> {
+    await this.service.remove(name, by.name, body.reason, body.expected);
     return this.rules(by);
   }
 
@@ -342,11 +216,6 @@ class AlertController {
     const read = (count: number) => deliveriesBefore(this.store.dataSource, of, before, count);
     return pageBody(readLimit(limit, MAX_LISTED), read, ({ delivery }) => deliveryBody(delivery));
   }
-}
-
-function ruleBody({ signingKey: _signingKey, createdAtMs, ...rule }: AlertRule, { role }: Principal): object {
-  const urls = withUrls(rule, role === 'viewer' ? publicUrlOf : wholeUrlOf);
-  return { ...rule, ...urls, format: formatOf(rule.url), createdAt: isoTime(createdAtMs) };
 }
 
 /** `openKey` is left out: it only keeps the database from storing two open alerts about the same subject. */

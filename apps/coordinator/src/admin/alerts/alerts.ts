@@ -5,13 +5,16 @@
 import { inTransaction } from '@assent/store';
 import { makeParticipantKey, WebhookSender } from '@assent/transport';
 import { Injectable } from '@nestjs/common';
+import type { Role } from '../../rest/access/index.js';
+import { isoTime } from '../../rest/api/responses.js';
 import { auditEntry, recordAudit } from '../../rest/audit-log.js';
 import { ApiError, type ErrorDefinition } from '../../rest/errors.js';
 import { StoreHandle, WallClock } from '../../rest/handles.js';
 import { newGid } from '../../rest/ids.js';
+import { changeEntry, requireExpected, type SettingChange } from '../../rest/setting-changes.js';
 import { type Alert, type AlertDelivery, type AlertRule, AlertTables, MAX_ALERT_RULES } from './alert-tables.js';
 import { deliver, testMessageOf } from './deliveries.js';
-import { publicUrlOf, storedUrlsOf, type WebhookFormat, withUrls } from './slack.js';
+import { formatOf, publicUrlOf, storedUrlsOf, type WebhookFormat, wholeUrlOf, withUrls } from './slack.js';
 
 export const webhookNotAllowed: ErrorDefinition = {
   code: 'webhook_not_allowed',
@@ -60,16 +63,24 @@ export class Alerts {
     return this.store.table(AlertTables);
   }
 
+  /** Throws `ApiError` `escalation_not_found`. */
+  async rule(name: string): Promise<AlertRule> {
+    const rule = await this.tables.rule(name);
+    if (rule === null) throw new ApiError(alertNotFound, 'There is no escalation rule with this name.');
+    return rule;
+  }
+
   /**
    * Creates a rule, or replaces the one with the same name. Alerts of a disabled rule are resolved, because they are no longer checked.
-   * Throws `ApiError` `webhook_not_allowed` and `too_many_rules`.
+   * Throws `ApiError` `webhook_not_allowed`, `too_many_rules` and `setting_differs`.
    */
-  async put(requested: RequestedRule, by: string, format: WebhookFormat = 'json'): Promise<AlertRule> {
+  async put(requested: RequestedRule, by: string, format: WebhookFormat = 'json', change: SettingChange = {}): Promise<AlertRule> {
     for (const [field, url] of [['url', requested.url] as const, ['escalationUrl', requested.escalationUrl] as const]) {
       const problem = url === null ? null : this.sender.checkUrl(url);
       if (problem !== null) throw new ApiError(webhookNotAllowed, problem.detail, { pointer: `/${field}` });
     }
     const make = (before: AlertRule | null): AlertRule => {
+      requireExpectedRule(change, requested.name, before);
       const signingKey = requested.signingKey ?? before?.signingKey ?? makeParticipantKey();
       return { ...requested, ...storedUrlsOf(requested, format), signingKey, createdBy: by, createdAtMs: this.clock.nowMs() };
     };
@@ -80,14 +91,15 @@ export class Alerts {
       }
       if (!rule.enabled) await this.tables.resolveAll(manager, rule.name, rule.createdAtMs);
       const { signingKey: _signingKey, ...shown } = rule;
-      await recordAudit(manager, auditEntry(by, 'escalation_rule_put', '', '', { ...shown, ...withUrls(rule, publicUrlOf) }));
+      await recordAudit(manager, changeEntry(change, by, 'escalation_rule_put', { ...shown, ...withUrls(rule, publicUrlOf) }));
       return rule;
     });
   }
 
-  /** Deletes a rule and resolves its alerts. Throws `ApiError` `escalation_not_found`. */
-  async remove(name: string, by: string, reason: string): Promise<void> {
+  /** Deletes a rule and resolves its alerts. Throws `ApiError` `escalation_not_found` and `setting_differs`. */
+  async remove(name: string, by: string, reason: string, expected?: SettingChange['expected']): Promise<void> {
     await inTransaction(this.store.dataSource, async (manager) => {
+      requireExpectedRule({ expected }, name, await this.tables.lockedRule(manager, name));
       if (!(await this.tables.dropRule(manager, name))) throw new ApiError(alertNotFound, 'There is no escalation rule with this name.');
       await this.tables.resolveAll(manager, name, this.clock.nowMs());
       await recordAudit(manager, auditEntry(by, 'escalation_rule_removed', '', reason, { rule: name }));
@@ -108,8 +120,7 @@ export class Alerts {
 
   /** Sends a test message to the URL of the rule, and logs the delivery. Throws `ApiError` `escalation_not_found`. */
   async test(name: string, by: string): Promise<AlertDelivery> {
-    const rule = await this.tables.rule(name);
-    if (rule === null) throw new ApiError(alertNotFound, 'There is no escalation rule with this name.');
+    const rule = await this.rule(name);
     const id = newGid();
     const atMs = this.clock.nowMs();
     const webhook = { url: rule.url, key: rule.signingKey, id, body: testMessageOf(rule, atMs) };
@@ -118,4 +129,14 @@ export class Alerts {
     await inTransaction(this.store.dataSource, (manager) => recordAudit(manager, entry));
     return delivery;
   }
+}
+
+/** A rule as the API shows it to this role. */
+export function ruleBody({ signingKey: _signingKey, createdAtMs, ...rule }: AlertRule, reader: Role): object {
+  const urls = withUrls(rule, reader === 'viewer' ? publicUrlOf : wholeUrlOf);
+  return { ...rule, ...urls, format: formatOf(rule.url), createdAt: isoTime(createdAtMs) };
+}
+
+function requireExpectedRule(change: SettingChange, name: string, present: AlertRule | null): void {
+  requireExpected(change, present && ruleBody(present, 'admin'), `The escalation rule "${name}"`);
 }

@@ -1,21 +1,12 @@
 /** `/v1/approvals` manages actions that await a second person's approval. `/v1/approval-rules` manages which actions need approval. */
+import type { IncomingHttpHeaders } from 'node:http';
 import { readExactly } from '@assent/protocol';
-import { Body, Controller, Param, Query, Res } from '@nestjs/common';
+import { Body, Controller, Headers, Param, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { Configuration } from '../../configuration/index.js';
 import { Caller, mayReadPayloads, openTo, type Principal, type Role, roles } from '../../rest/access/index.js';
 import { withMaskedTransaction } from '../../rest/api/masking.js';
-import {
-  checked,
-  idInPath,
-  pageBody,
-  type QueryText,
-  readChoice,
-  readGid,
-  readLimit,
-  readPosition,
-  reasonOnly,
-} from '../../rest/api/requests.js';
+import { checked, idInPath, pageBody, type QueryText, readChoice, readGid, readLimit, readPosition } from '../../rest/api/requests.js';
 import { transactionSchema } from '../../rest/api/response-schemas.js';
 import { isoTime } from '../../rest/api/responses.js';
 import { engineErrors, type Feature, Route } from '../../rest/api/route.js';
@@ -30,14 +21,17 @@ import {
   pageOf,
   pageQuery,
   partialObject,
-  type ReasonBody,
-  reasonOnlySchema,
+  reasonSchema,
   requestOf,
   text,
   textOrNull,
   time,
   timeOrNull,
 } from '../../rest/api/schemas.js';
+import { StoreHandle } from '../../rest/handles.js';
+import { runOnce } from '../../rest/idempotency.js';
+import { readIdempotencyKey } from '../../rest/operator-requests.js';
+import { changeOnce, expectedSchema, onceErrors, onceHeaders, removalSchema, settingDiffers } from '../../rest/setting-changes.js';
 import {
   type ApprovalRequest,
   ApprovalRequests,
@@ -47,6 +41,8 @@ import {
   ownRequest,
   type RequestedAction,
   requesterGone,
+  requireExpectedRule,
+  ruleBody,
 } from '../actions/approval-rules.js';
 import { actionNames, actionRefusals, shownParameters } from '../actions/catalogue.js';
 import { Approvals, approvalRequestedBody, DatabaseClock, DEFAULT_TTL_MS, type RequestWithEffect } from './approvals.js';
@@ -80,6 +76,8 @@ const ruleSchema = requestOf(['action', 'role'], {
     maximum: WEEK_MS,
     description: `Time after which a pending request expires, in milliseconds. Default: ${DEFAULT_TTL_MS} (8 hours).`,
   },
+  reason: reasonSchema,
+  expected: expectedSchema,
 });
 
 /** What the action would do. Which of these fields it has depends on the action. */
@@ -172,6 +170,7 @@ class ApprovalController {
     private readonly approvals: Approvals,
     private readonly approvalRules: ApprovalRules,
     private readonly configuration: Configuration,
+    private readonly store: StoreHandle,
   ) {}
 
   @Route('GET /v1/approvals', {
@@ -254,7 +253,7 @@ class ApprovalController {
   })
   async rules(): Promise<object> {
     const rules = await this.approvalRules.rules();
-    return { items: rules.map(({ createdAtMs, ...rule }) => ({ ...rule, createdAt: isoTime(createdAtMs) })) };
+    return { items: rules.map(ruleBody) };
   }
 
   @Route('POST /v1/approval-rules', {
@@ -266,14 +265,21 @@ class ApprovalController {
     example: `curl -s localhost:4100/v1/approval-rules -H 'content-type: application/json' -d '{ "action": "force", "role": "operator" }'`,
     access: openTo.admins,
     body: ruleSchema,
+    headers: onceHeaders,
     answers: [{ status: 200, meaning: 'All rules, including this one.', schema: ruleListSchema }],
+    errors: [settingDiffers, ...onceErrors],
   })
-  async demand(
-    @Body(checked(ruleSchema)) { action, role, ttlMs = DEFAULT_TTL_MS }: BodyOf<typeof ruleSchema>,
+  demand(
+    @Body(checked(ruleSchema)) body: BodyOf<typeof ruleSchema>,
     @Caller() by: Principal,
+    @Headers() headers: IncomingHttpHeaders,
   ): Promise<object> {
-    await this.approvalRules.putRule(action, role, ttlMs, by.name);
-    return this.rules();
+    const { action, role, ttlMs = DEFAULT_TTL_MS, reason, expected } = body;
+    const change = async (auditId: string) => {
+      await this.approvalRules.putRule(action, role, ttlMs, by.name, { reason, expected, auditId });
+      return this.rules();
+    };
+    return changeOnce(this.store, { by, headers, content: { demandApproval: body }, change, repeat: () => this.rules() });
   }
 
   @Route('POST /v1/approval-rules/{action}/{role}/remove', {
@@ -281,23 +287,36 @@ class ApprovalController {
     summary: 'Deletes an approval rule after a second admin approves',
     example: `curl -s localhost:4100/v1/approval-rules/force/operator/remove -H 'content-type: application/json' -d '{ "reason": "the second admin is on leave" }'`,
     access: openTo.admins,
-    body: reasonOnlySchema,
+    body: removalSchema,
+    headers: onceHeaders,
     answers: [
       { status: 202, meaning: 'A second admin must approve the deletion of the approval rule.', schema: ruleRemovalSchema },
       { status: 200, meaning: 'Access control is off, so the rule is deleted now. Returns the remaining rules.', schema: ruleListSchema },
     ],
-    errors: [approvalNotFound, 'too_many_approvals'],
+    errors: [approvalNotFound, 'too_many_approvals', settingDiffers, ...onceErrors],
   })
   async remove(
     @Param('action', idInPath) action: string,
     @Param('role', idInPath) role: string,
-    @Body(reasonOnly) { reason }: ReasonBody,
+    @Body(checked(removalSchema)) body: BodyOf<typeof removalSchema>,
     @Caller() by: Principal,
+    @Headers() headers: IncomingHttpHeaders,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<object> {
-    const request = await this.approvals.requestRemoval({ action, role }, by, reason);
-    reply.code(request === null ? 200 : 202);
-    return request === null ? this.rules() : approvalRequestedBody(request);
+    const rule = { action, role };
+    const answer = await runOnce(this.store, {
+      principal: by.name,
+      key: readIdempotencyKey(headers),
+      content: { demandNoApproval: rule, body },
+      work: async (id) => {
+        requireExpectedRule(body, rule, await this.approvalRules.rule(rule));
+        const request = await this.approvals.requestRemoval(rule, by, body.reason, id);
+        return request === null ? { status: 200, body: await this.rules() } : { status: 202, body: approvalRequestedBody(request) };
+      },
+      recordedResult: (id) => this.approvals.recorded(id),
+    });
+    reply.code(answer.status);
+    return answer.body;
   }
 
   private effectBody(now: RequestWithEffect['now'], reader: Role): object | null {

@@ -9,16 +9,7 @@
  */
 import { ApprovalRequestEntity, databaseNow, inTransaction } from '@assent/store';
 import { Inject, Injectable } from '@nestjs/common';
-import {
-  AccessControl,
-  ApiKeyTable,
-  COMMAND_LINE,
-  COORDINATOR,
-  LOCAL_PRINCIPAL,
-  type Principal,
-  personOf,
-  type Role,
-} from '../../rest/access/index.js';
+import { AccessControl, ApiKeyTable, COORDINATOR, LOCAL_PRINCIPAL, type Principal, personOf, type Role } from '../../rest/access/index.js';
 import { isoTime, writeBody } from '../../rest/api/responses.js';
 import { auditEntry, type NewAuditRow, recordAudit } from '../../rest/audit-log.js';
 import { ApiError } from '../../rest/errors.js';
@@ -43,6 +34,8 @@ import {
   RuleRemoval,
   requesterGone,
 } from '../actions/approval-rules.js';
+import { checkApproval } from '../actions/safeguards.js';
+import { peopleOf } from './key-creators.js';
 
 export interface RequestWithEffect {
   readonly request: ApprovalRequest;
@@ -87,7 +80,7 @@ export class Approvals implements ApprovalRequests {
   constructor(
     private readonly store: StoreHandle,
     private readonly rules: ApprovalRules,
-    @Inject(ActionService) private readonly actions: ActionRunner,
+    @Inject(ActionService) private readonly actions: ActionRunner & Pick<ActionService, 'currentPreview'>,
     @Inject(REPAIR) private readonly repairs: ActionRunner,
     private readonly clock: DatabaseClock,
     private readonly access: AccessControl,
@@ -195,9 +188,9 @@ export class Approvals implements ApprovalRequests {
    * Requests the approval of a second admin for the deletion of a rule. With access control off there is no second admin: the rule is
    * deleted at once, and the result is `null`. Throws `ApiError` `approval_not_found` and `too_many_approvals`.
    */
-  async requestRemoval(rule: RuleKey, by: Principal, reason: string): Promise<ApprovalRequest | null> {
+  async requestRemoval(rule: RuleKey, by: Principal, reason: string, id?: string): Promise<ApprovalRequest | null> {
     const requested = { gid: '', action: REMOVE_RULE, reason, version: null, parameters: rule };
-    if (by.name !== LOCAL_PRINCIPAL.name) return this.request(requested, { ttlMs: DEFAULT_TTL_MS }, by);
+    if (by.name !== LOCAL_PRINCIPAL.name) return this.request(requested, { ttlMs: DEFAULT_TTL_MS }, by, id);
     await this.removal.preview(requested);
     await this.rules.deleteRule(rule, { requestedBy: by, approvedBy: null }, reason);
     return null;
@@ -231,22 +224,28 @@ export class Approvals implements ApprovalRequests {
 
   /**
    * Throws `own_request` if one person could be both requester and approver, because that person created API keys for them. An admin who
-   * created the key of the requester may approve only actions that an admin can run alone.
+   * created the key of the requester may approve only what an admin could run alone.
    */
-  private async requireTwoPeople({ action, requestedBy, requestedAtMs }: ApprovalRequest, by: Principal): Promise<void> {
+  private async requireTwoPeople(request: ApprovalRequest, by: Principal): Promise<void> {
+    const { requestedBy, requestedAtMs } = request;
     const requester = personOf(requestedBy);
     if (requester === personOf(by.name)) throw new ApiError(ownRequest, 'You made this request yourself. Another person must approve it.');
     const keys = this.store.table(ApiKeyTable);
     const approvers = await peopleOf(by.name, requestedAtMs, keys);
-    // All rules that may apply: `force` is for actions with `"force": true`, and `abort` also for others that abort the transaction.
-    const bindsAdmins = action === REMOVE_RULE || (await this.rules.requiresApproval([action, 'force', 'abort'], 'admin'));
-    const requesters = bindsAdmins ? await peopleOf(requestedBy, requestedAtMs, keys) : [requester];
+    const requesters = (await this.bindsAdmins(actionIn(request), by)) ? await peopleOf(requestedBy, requestedAtMs, keys) : [requester];
     const both = [...requesters].find((person) => approvers.has(person));
     if (both === undefined) return;
     throw new ApiError(
       ownRequest,
       `"${both}" created a key used by the requester or the approver, and could act as both. Another person must approve the request.`,
     );
+  }
+
+  /** True if an admin would also need an approval for this very request. */
+  private async bindsAdmins(requested: RequestedAction, by: Principal): Promise<boolean> {
+    if (requested.action === REMOVE_RULE) return true;
+    const { required } = await checkApproval(this.rules, requested, 'admin', () => this.actions.currentPreview(requested, by));
+    return required !== null;
   }
 
   /**
@@ -372,28 +371,4 @@ const MAX_KEPT_LENGTH = 65_536;
 function storedText(shown: object): string {
   const text = writeBody({ ...shown, payloads: undefined });
   return text.length <= MAX_KEPT_LENGTH ? text : writeBody({ ...shown, payloads: undefined, transaction: undefined });
-}
-
-/** Creators of API keys that are not one person: the command line, and all callers while access control is off. */
-const NO_PERSON: ReadonlySet<string> = new Set([COMMAND_LINE, LOCAL_PRINCIPAL.name]);
-
-/** How long a revoked key still counts as usable, because node clocks differ and a node accepts the key for a few more seconds. */
-const STILL_USED_MS = 3_600_000;
-
-/**
- * Returns everyone who could have acted as this principal since the request was made (`sinceMs`): the principal, the creators of its keys,
- * their keys' creators, and so on. Keys revoked since then count too, because a person could use a key and then revoke it.
- */
-async function peopleOf(principal: string, sinceMs: number, keys: Pick<ApiKeyTable, 'creatorsOf'>): Promise<ReadonlySet<string>> {
-  const people = new Set([personOf(principal)]);
-  const unchecked = [principal];
-  for (let name = unchecked.pop(); name !== undefined; name = unchecked.pop()) {
-    // A creator's keys count no matter when they were revoked, because any of them may have been used to create the principal's key.
-    for (const creator of await keys.creatorsOf(name, name === principal ? sinceMs - STILL_USED_MS : 0)) {
-      if (NO_PERSON.has(creator) || people.has(personOf(creator))) continue;
-      people.add(personOf(creator));
-      unchecked.push(creator);
-    }
-  }
-  return people;
 }

@@ -7,6 +7,7 @@ import { auditEntry, recordAudit } from '../../rest/audit-log.js';
 import { ApiError, type ErrorDefinition } from '../../rest/errors.js';
 import { StoreHandle, WallClock } from '../../rest/handles.js';
 import { newGid } from '../../rest/ids.js';
+import { changeEntry, type SettingChange } from '../../rest/setting-changes.js';
 
 export const keyNotFound: ErrorDefinition = {
   code: 'key_not_found',
@@ -42,13 +43,19 @@ export class KeyAdministration {
   }
 
   /**
-   * Throws `ApiError` `invalid_request` for a reserved name, and `principal_conflict` if the principal has another role or a configured
-   * key, or there are too many keys. `expiresAtMs`: `null` if the key does not expire.
+   * Throws `ApiError` `invalid_request` for a reserved name or a past expiry, and `principal_conflict` if the principal has another role or a
+   * configured key, or there are too many keys. `expiresAtMs`: `null` if the key does not expire.
    */
-  async make(requested: Pick<ListedKey, 'principal' | 'role' | 'createdBy' | 'expiresAtMs'>): Promise<CreatedKey> {
+  async make(
+    requested: Pick<ListedKey, 'principal' | 'role' | 'createdBy' | 'expiresAtMs'>,
+    change: SettingChange = {},
+  ): Promise<CreatedKey> {
     const { principal, role, createdBy, expiresAtMs } = requested;
     if (isReservedName(principal)) {
       throw new ApiError('invalid_request', `"${principal}" is a reserved name.`, { pointer: '/principal' });
+    }
+    if (expiresAtMs !== null && expiresAtMs <= this.clock.nowMs()) {
+      throw new ApiError('invalid_request', '"/expiresAt" must be in the future.', { pointer: '/expiresAt' });
     }
     if (this.apiKeys.isConfigured(principal))
       throw new ApiError(principalConflict, `The key of "${principal}" is configured in ASSENT_API_KEYS.`);
@@ -63,11 +70,17 @@ export class KeyAdministration {
       await this.table.insert(manager, { ...row, hash: hashOfKey(key) });
       await recordAudit(
         manager,
-        auditEntry(createdBy, 'key_made', '', '', { key: row.id, principal, role, expiresAt: isoTime(expiresAtMs) }),
+        changeEntry(change, createdBy, 'key_made', { key: row.id, principal, role, expiresAt: isoTime(expiresAtMs) }),
       );
     });
     await this.apiKeys.refresh();
     return { ...row, key };
+  }
+
+  /** Returns a key that is known to exist. Keys are never deleted. */
+  async get(id: string): Promise<ListedKey> {
+    const { hash: _hash, ...listed } = await this.store.dataSource.manager.findOneByOrFail(ApiKeyEntity, { id });
+    return listed;
   }
 
   list(afterId: string, limit: number): Promise<readonly ListedKey[]> {

@@ -1,5 +1,6 @@
 /** `/v1/keys`: admins create, list and revoke API keys. Also provides `AccessControl`, `ApiKeys` and `Ownership` to the other features. */
-import { Body, Controller, Param, Query } from '@nestjs/common';
+import type { IncomingHttpHeaders } from 'node:http';
+import { Body, Controller, Headers, Param, Query } from '@nestjs/common';
 import { Configuration } from '../../configuration/index.js';
 import { AccessControl, ApiKeys, Caller, type ListedKey, Ownership, openTo, type Principal, roles } from '../../rest/access/index.js';
 import { checked, idInPath, momentOf, pageBody, type QueryText, readLimit, readPosition, reasonOnly } from '../../rest/api/requests.js';
@@ -12,8 +13,10 @@ import {
   momentSchema,
   pageOf,
   pageQuery,
+  partialObject,
   type ReasonBody,
   reasonOnlySchema,
+  reasonSchema,
   requestOf,
   text,
   textOrNull,
@@ -21,7 +24,8 @@ import {
   timeOrNull,
 } from '../../rest/api/schemas.js';
 import { ApiError } from '../../rest/errors.js';
-import { Log, WallClock } from '../../rest/handles.js';
+import { Log, StoreHandle, WallClock } from '../../rest/handles.js';
+import { changeOnce, onceErrors, onceHeaders } from '../../rest/setting-changes.js';
 import { KeyAdministration, keyNotFound, principalConflict } from './key-administration.js';
 
 /** Maximum page size. */
@@ -33,7 +37,8 @@ const makeKeySchema = requestOf(['principal', 'role'], {
     description: `Owner of the key: ${LEGAL_ID}. All keys of a principal have the same role. \`local\`, \`assent\`, \`command-line\` and \`unknown\` are reserved.`,
   },
   role: { type: 'string', enum: [...roles], description: 'Role of the principal.' },
-  expiresAt: { ...momentSchema, description: 'Expiry time, such as 2026-11-22T08:00:00Z. Default: the key does not expire.' },
+  expiresAt: { ...momentSchema, description: 'Expiry time in the future, such as 2030-11-22T08:00:00Z. Default: the key does not expire.' },
+  reason: reasonSchema,
 });
 
 const keyFields = {
@@ -51,22 +56,31 @@ const keySchema = { title: 'ApiKey', type: 'object', properties: keyFields } as 
 
 const madeKeySchema = {
   title: 'NewApiKey',
-  type: 'object',
-  properties: { ...keyFields, key: { type: 'string', description: 'The secret key, returned only once.' } },
+  ...partialObject(['key'], {
+    ...keyFields,
+    key: { type: 'string', description: 'The secret key, returned only once. A retry does not get it.' },
+  }),
 } as const;
 
 const keysQuery = pageQuery(MAX_LISTED);
 
 @Controller()
 class KeysController {
-  constructor(private readonly keys: KeyAdministration) {}
+  constructor(
+    private readonly keys: KeyAdministration,
+    private readonly store: StoreHandle,
+  ) {}
 
   @Route('POST /v1/keys', {
     name: 'makeKey',
     summary: 'Creates an API key',
     example: `curl -s localhost:4100/v1/keys -H 'content-type: application/json' -d '{ "principal": "grafana", "role": "viewer" }'`,
+    notes:
+      'A retry with the same `Idempotency-Key` returns the existing API key without its secret, which is never stored. If you have not ' +
+      'received the secret, revoke that API key and create another.',
     access: openTo.admins,
     body: makeKeySchema,
+    headers: onceHeaders,
     answers: [
       {
         status: 201,
@@ -74,14 +88,20 @@ class KeysController {
         schema: madeKeySchema,
       },
     ],
-    errors: [principalConflict],
+    errors: [principalConflict, ...onceErrors],
   })
-  async make(
-    @Body(checked(makeKeySchema)) { principal, role, expiresAt }: BodyOf<typeof makeKeySchema>,
+  make(
+    @Body(checked(makeKeySchema)) body: BodyOf<typeof makeKeySchema>,
     @Caller() by: Principal,
+    @Headers() headers: IncomingHttpHeaders,
   ): Promise<object> {
-    const made = await this.keys.make({ principal, role, expiresAtMs: readExpiry(expiresAt), createdBy: by.name });
-    return { ...keyBody(made), key: made.key };
+    const { principal, role, expiresAt, reason } = body;
+    const change = async (auditId: string): Promise<object> => {
+      const made = await this.keys.make({ principal, role, expiresAtMs: readExpiry(expiresAt), createdBy: by.name }, { reason, auditId });
+      return { ...keyBody(made), key: made.key };
+    };
+    const repeat = async ({ key: id }: { readonly key: string }) => keyBody(await this.keys.get(id));
+    return changeOnce(this.store, { by, headers, content: { makeKey: body }, change, repeat });
   }
 
   @Route('GET /v1/keys', {

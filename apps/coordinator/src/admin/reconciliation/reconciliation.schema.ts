@@ -35,6 +35,7 @@ export const FINDING_STATES = ['open', 'accepted', 'closed'] as const;
 const participantName = { ...idSchema, description: 'Name of a participant.' } as const;
 
 export const beginSchema = requestOf([], {
+  reason: reasonSchema,
   participant: { ...participantName, description: 'Compare only this participant. Default: all, except those in ASSENT_RECONCILE_EXCEPT.' },
   from: {
     ...momentSchema,

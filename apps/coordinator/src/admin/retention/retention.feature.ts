@@ -8,7 +8,7 @@ import { Caller, openTo, type Principal } from '../../rest/access/index.js';
 import { checked } from '../../rest/api/requests.js';
 import { isoTime } from '../../rest/api/responses.js';
 import { type Feature, Route } from '../../rest/api/route.js';
-import { type BodyOf, count, partialObject, timeOrNull } from '../../rest/api/schemas.js';
+import { type BodyOf, count, partialObject, reasonSchema, timeOrNull } from '../../rest/api/schemas.js';
 import { auditEntry, recordAudit } from '../../rest/audit-log.js';
 import { Observers, StoreHandle } from '../../rest/handles.js';
 import { RetentionTask } from './retention-task.js';
@@ -19,6 +19,7 @@ const retentionSchema = {
   type: 'object',
   additionalProperties: false,
   properties: {
+    reason: reasonSchema,
     dryRun: { type: 'boolean', description: 'Return the number of expired records without deleting them.' },
     trustClock: {
       type: 'boolean',
@@ -110,13 +111,12 @@ class RetentionController {
     ],
   })
   async run(
-    @Body(checked(retentionSchema)) { dryRun, trustClock }: BodyOf<typeof retentionSchema>,
+    @Body(checked(retentionSchema)) { reason = '', dryRun, trustClock }: BodyOf<typeof retentionSchema>,
     @Caller() by: Principal,
   ): Promise<object> {
     const clock = trustClock === true ? 'confirmed' : 'checked';
     if (dryRun === true) return { outcome: 'dry_run', purged: await this.task.preview(clock) };
-    // The audit record has neither a gid nor a reason.
-    const entry = auditEntry(by.name, 'retention-run', '', '', trustClock === true ? { trustClock } : {});
+    const entry = auditEntry(by.name, 'retention-run', '', reason, trustClock === true ? { trustClock } : {});
     await inTransaction(this.store.dataSource, (manager) => recordAudit(manager, entry));
     const purged = await this.task.round(clock);
     return { outcome: purged === null ? 'elsewhere' : 'done', purged };
