@@ -13,7 +13,7 @@ describeInBrowser('The screens of the console', () => {
   }, START_WITHIN_MS);
   afterAll(() => stage.stop());
 
-  it('ask who the user is in an accessible dialog', async () => {
+  it('ask who the user is in an accessible form', async () => {
     const { page, context } = await stage.seat(windowFor(390));
     await page.goto(stage.assent.url);
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();

@@ -1,6 +1,7 @@
 /** What a person decides in the console applies to what it has shown, or is refused. */
 import type { Page } from 'playwright-core';
 import { until } from '../support/until.js';
+import { isDryRun } from './support/dialogs.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 describeInBrowser('A decision in the console', () => {
@@ -68,15 +69,14 @@ describeInBrowser('A decision in the console', () => {
     await page.getByLabel('Reason').fill('the customer called');
     const versionOf = async () => Number(/\d+/.exec(((await stage.shown(gid)) as unknown as { version: number }).version.toString())![0]);
     // The step is polled between the decision and its arrival.
-    await page.route(
-      '**/actions/pause',
-      async (route) => {
-        const before = await versionOf();
-        await until('the version has changed', async () => (await versionOf()) > before);
-        await route.continue();
-      },
-      { times: 1 },
-    );
+    let isOvertaken = false;
+    await page.route('**/actions/pause', async (route) => {
+      if (isOvertaken || isDryRun(route.request())) return route.continue();
+      isOvertaken = true;
+      const before = await versionOf();
+      await until('the version has changed', async () => (await versionOf()) > before);
+      await route.continue();
+    });
     await page.getByRole('dialog').getByRole('button', { name: 'Pause', exact: true }).click();
     await until('it is paused', async () => (await stage.shown(gid)).paused);
     await context.close();

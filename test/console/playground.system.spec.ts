@@ -74,6 +74,24 @@ describeInBrowser('The playground', () => {
     await page.close();
   });
 
+  it('places one order for a double click, however slow, and repeats a lost one under its gid', async () => {
+    const page = await browser.newPage();
+    page.setDefaultTimeout(ENDS_WITHIN_MS);
+    const gids: string[] = [];
+    await page.route('**/v1/transactions', (route) => {
+      const { name, gid } = route.request().postDataJSON() as { readonly name: string; readonly gid: string };
+      return name === 'playground' && gids.push(gid) === 1 ? route.abort() : route.continue();
+    });
+    await page.goto(`${url}/console/playground`);
+    const order = page.getByRole('button', { name: 'Order' });
+    await order.click();
+    await page.getByText('No response').waitFor();
+    await order.dblclick({ delay: 100 });
+    await page.getByText('committed', { exact: true }).first().waitFor();
+    expect(gids).toEqual([gids[0], gids[0]]);
+    await page.close();
+  });
+
   async function expectAccessibleAt(width: number): Promise<void> {
     const page = await browser.newPage(windowFor(width));
     page.setDefaultTimeout(ENDS_WITHIN_MS);

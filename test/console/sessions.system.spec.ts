@@ -21,17 +21,26 @@ describeInBrowser('A session of the console', () => {
     await keys.getByRole('button', { name: 'Add…' }).click();
     await admin.page.getByLabel('Principal').fill('temp');
     await admin.page.getByLabel('Role').selectOption('operator');
-    await admin.page.getByRole('button', { name: 'Add', exact: true }).click();
+    await admin.page.getByLabel('Reason').fill('a stand-in');
+    // The second click must not close the dialog that shows the key.
+    await admin.page.getByRole('button', { name: 'Add', exact: true }).dblclick({ delay: 100 });
     const key = await admin.page.getByLabel('Key of temp').inputValue();
     await admin.page.getByRole('button', { name: 'Close' }).click();
 
     const { page, context } = await stage.signedIn(key);
+    await page.goto(`${stage.assent.url}/console/transactions/${await stage.parked('order-1')}`);
+    await page.getByRole('button', { name: 'Show values…' }).click();
+    await page.getByRole('button', { name: 'Show', exact: true }).click();
+    await page.getByText('"amount": 1').waitFor();
     await keys.getByRole('row', { name: 'temp' }).getByRole('button', { name: 'Revoke…' }).click();
     await admin.page.getByLabel('Reason').fill('has left');
     await admin.page.getByRole('button', { name: 'Revoke', exact: true }).click();
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
-    // The page stays below.
-    await page.getByText('Needs attention', { exact: true }).waitFor();
+    expect(await page.locator('body').textContent()).not.toMatch(/amount|order-1/);
+    await page.getByLabel('API key').fill(stage.keys.eve);
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'order-1' }).waitFor();
+    expect(await page.getByRole('dialog').count()).toBe(0);
     expect(admin.complaints).toEqual([]);
     await admin.context.close();
     await context.close();
@@ -49,6 +58,29 @@ describeInBrowser('A session of the console', () => {
     await page.getByText('The browser did not keep the session').waitFor();
     await page.keyboard.press('Enter');
     await page.getByRole('heading', { name: 'Needs attention' }).waitFor();
+    await context.close();
+  });
+
+  it('is hidden at once by a sign-out during an outage, and ends when the coordinator is back', async () => {
+    const { page } = await stage.visit(stage.keys.ada);
+    await stage.restart(async () => {
+      await page.getByRole('button', { name: 'ada operator' }).click();
+      await page.getByRole('button', { name: 'Sign out' }).click();
+      await page.getByRole('alert').getByText('The coordinator does not respond').waitFor();
+      expect(await page.locator('#root').textContent()).toMatch(/^Signing outYou are still signed in/);
+    });
+    await page.getByLabel('API key').waitFor();
+    expect(await page.context().cookies()).toEqual([]);
+  });
+
+  it('begins with a link only once', async () => {
+    const { body } = await stage.post('/console/codes', {});
+    const { page, context } = await stage.seat();
+    for (const text of ['Needs attention', 'This link was used or has expired']) {
+      await page.goto('about:blank');
+      await page.goto(`${stage.assent.url}/console/#code=${String(body.code)}`);
+      await page.getByText(text).first().waitFor();
+    }
     await context.close();
   });
 

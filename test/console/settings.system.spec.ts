@@ -14,11 +14,11 @@ describeInBrowser('The screen Settings', () => {
     await page.getByText('No action needs a second person.').waitFor();
     await stage.post('/v1/approval-rules', { action: 'abort', role: 'operator' });
     await stage.post('/v1/keys', { principal: 'night-shift', role: 'operator' });
-    await stage.post('/v1/keys', { principal: 'trainee', role: 'viewer', expiresAt: '2020-01-01T00:00:00Z' });
+    await stage.post('/v1/keys', { principal: 'trainee', role: 'viewer', expiresAt: new Date(Date.now() + 5_000).toISOString() });
     await stage.post('/v1/policies/brief/versions', { reason: 'tests', deadlineMs: 7_200_000 });
     await page.getByText('abort by operator').waitFor();
     await page.getByRole('row', { name: 'night-shift' }).waitFor();
-    await page.getByRole('row', { name: 'trainee' }).getByText('expired 2020-01-01').waitFor();
+    await page.getByRole('row', { name: 'trainee' }).getByText('expired').waitFor();
     await page.getByRole('columnheader', { name: 'v2' }).waitFor();
     expect(complaints).toEqual([]);
   });

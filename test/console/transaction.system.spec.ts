@@ -52,6 +52,7 @@ describeInBrowser('A transaction in the console', () => {
     await tabTo(page, page.getByLabel('Reason'));
     await keyboard.type('paid back by hand');
     await tabTo(page, page.getByRole('button', { name: 'Resolve charge' }));
+    await page.getByRole('button', { name: 'Resolve charge', disabled: false }).waitFor();
     await keyboard.press('Enter');
     await page.getByRole('dialog').getByText('No response').waitFor();
     await keyboard.press('Enter');

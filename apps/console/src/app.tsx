@@ -1,13 +1,13 @@
 /** The root component of the operator console: the layout shared by all screens, and the routes that map URLs to screens. */
 import { type ComponentType, lazy, Suspense } from 'react';
 import { Link, Route, Router, Switch } from 'wouter';
-import { useOutage } from './data/live.js';
+import { useOutage, useReloadForOtherUser } from './data/live.js';
 import { consoleUrl, session } from './data/server.js';
 import { useShared } from './data/shared-value.js';
 import { LostConnection } from './frame/lost-connection.js';
 import { usePageTop } from './frame/page-top.js';
 import { Shortcuts } from './frame/shortcuts.js';
-import { SignIn } from './frame/sign-in.js';
+import { SignIn, SigningOut } from './frame/sign-in.js';
 import { TopBar } from './frame/top-bar.js';
 import type * as OnDemand from './on-demand.js';
 import { ConfirmDialogHost } from './parts/open-dialog.js';
@@ -28,7 +28,9 @@ const [SettingsScreen, PlaygroundScreen] = [onDemand('SettingsScreen'), onDemand
 const ParticipantsScreen = onDemand('ParticipantsScreen');
 
 export function App() {
-  const isRefused = useShared(session) === 'refused';
+  const state = useShared(session);
+  if (state === 'refused') return <SignIn />;
+  if (state === 'ending') return <SigningOut />;
   return (
     <Router base={consoleUrl.pathname.replace(/\/$/, '')}>
       <a className="skip" href="#main">
@@ -39,7 +41,6 @@ export function App() {
       <Screens />
       <ConfirmDialogHost />
       <Shortcuts />
-      {isRefused && <SignIn />}
     </Router>
   );
 }
@@ -47,6 +48,7 @@ export function App() {
 function Screens() {
   const isLost = useOutage() !== null;
   usePageTop();
+  useReloadForOtherUser();
   return (
     <main id="main" tabIndex={-1} className={isLost ? 'stale' : undefined}>
       <Suspense>

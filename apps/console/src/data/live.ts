@@ -1,5 +1,6 @@
 /** React hooks that poll the REST API while the page is visible, and that detect when the coordinator stops responding. */
 import { keepPreviousData, QueryCache, QueryClient, type UseQueryResult, useQuery } from '@tanstack/react-query';
+import { useEffect, useRef } from 'react';
 import { NoAnswer, request, ServerProblem, session } from './server.js';
 import { SharedValue, useShared } from './shared-value.js';
 import type { Me } from './types.js';
@@ -57,6 +58,9 @@ export const queryClient = new QueryClient({
   },
 });
 
+// The data of a session ends with it.
+session.subscribe(() => session.get() !== 'accepted' && queryClient.clear());
+
 /** Returns the current outage (its start time and reason), or `null` while the page is live. */
 export function useOutage(): Outage | null {
   return useShared(longest);
@@ -64,10 +68,20 @@ export function useOutage(): Outage | null {
 
 /** Returns the signed-in user, or `undefined` until the coordinator has responded. */
 export function useMe(): Me | undefined {
-  return useLive<Me>(ME, 60_000).data;
+  return useLive<Me>(ME, 10_000).data;
 }
 
 const ME = 'v1/me';
+
+/** Another tab or a proxy can replace the user without any refused request. The page then starts afresh, without the first user's data. */
+export function useReloadForOtherUser(): void {
+  const me = useMe();
+  const first = useRef(me);
+  useEffect(() => {
+    first.current ??= me;
+    if (me !== undefined && (me.name !== first.current?.name || me.role !== first.current.role)) location.reload();
+  }, [me]);
+}
 
 /**
  * Polls `path` every `everyMs` milliseconds. With `null`, it loads once, and reloads only after this user makes a change or returns to the

@@ -9,8 +9,10 @@ import { SharedValue } from './shared-value.js';
 export const consoleUrl = new URL('..', import.meta.url);
 const coordinatorUrl = new URL('..', consoleUrl);
 
-/** The request timeout, in milliseconds. Even a busy coordinator responds sooner. */
-const ANSWER_WITHIN_MS = 10_000;
+/** The timeout of a read, in milliseconds. Even a busy coordinator responds sooner. */
+const READ_WITHIN_MS = 10_000;
+/** The timeout of other requests, in milliseconds. The coordinator may itself wait for a participant, or ten seconds for a webhook. */
+const CHANGE_WITHIN_MS = 30_000;
 
 /** An error reported by the coordinator (RFC 9457), or one detected by the console itself, in which case `code` is empty. */
 export class ServerProblem extends Error {
@@ -19,6 +21,8 @@ export class ServerProblem extends Error {
     readonly code: string,
     readonly title: string,
     readonly detail: string,
+    /** The JSON pointer to the field of the request that was refused, if any. */
+    readonly pointer = '',
   ) {
     super(detail === '' ? title : detail);
   }
@@ -41,8 +45,14 @@ interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Whether the user is signed in. It is `unknown` until the coordinator has accepted or rejected this browser's session. */
-export const session = new SharedValue<'unknown' | 'accepted' | 'refused'>('unknown');
+/**
+ * Whether the user is signed in. It is `unknown` until the coordinator has accepted or rejected this browser's session, and `ending` until
+ * it has confirmed a sign-out.
+ */
+export const session = new SharedValue<'unknown' | 'accepted' | 'ending' | 'refused'>('unknown');
+
+/** Why the session is `refused`, or `null` if the user has never had one or has signed out. */
+export const sessionRefusal = new SharedValue<Error | null>(null);
 
 /**
  * Sends a request to a path such as `v1/transactions`, and returns the JSON body, or `null` if there is none. Throws `ServerProblem` or
@@ -63,31 +73,48 @@ export async function requestText(
   if (version !== undefined) headers['if-match'] = `"${version}"`;
   if (idempotencyKey !== undefined) headers['idempotency-key'] = idempotencyKey;
   if (maxAgeS > 0) headers['cache-control'] = `max-age=${maxAgeS}`;
-  const limit = AbortSignal.timeout(ANSWER_WITHIN_MS);
+  const limit = AbortSignal.timeout(method === 'GET' ? READ_WITHIN_MS : CHANGE_WITHIN_MS);
   const init = { method, headers, signal: signal === undefined ? limit : AbortSignal.any([signal, limit]) };
   const { answer, text } = await send(path, { ...init, body: body && JSON.stringify(body) });
   if (answer.ok) {
-    // A successful sign-in request does not prove that there is a session, because the browser may have dropped the cookie.
-    if (path !== SESSION_PATH) session.set('accepted');
+    // A late response must not revive a session that has ended. The browser may drop the cookie of a successful sign-in request.
+    if (session.get() === 'unknown' && path !== SESSION_PATH) session.set('accepted');
     return isJson(answer) ? text : '';
   }
-  if (answer.status === 401 && path !== SESSION_PATH) session.set('refused');
-  throw errorOf(answer, isJson(answer) && text !== '' ? JSON.parse(text) : null);
+  const error = errorOf(answer, isJson(answer) && text !== '' ? JSON.parse(text) : null);
+  const isSessionOpen = session.get() === 'unknown' || session.get() === 'accepted';
+  if (isSessionOpen && error instanceof ServerProblem && error.status === 401) refuseSession(explained(error));
+  throw error;
 }
 
 const SESSION_PATH = 'console/session';
 
+function refuseSession(why: Error | null): void {
+  sessionRefusal.set(why);
+  session.set('refused');
+}
+
+/** Returns what the sign-in form says about a 401, or `null` if the request simply had no credential. */
+function explained(error: ServerProblem): Error | null {
+  if (error.code === 'unauthenticated') return null;
+  if (error.code === '') return error;
+  return new ServerProblem(401, error.code, 'You are not signed in', `${error.detail} If a proxy signs you in, reload the page.`);
+}
+
 /** Exchanges an API key for a session cookie. `text` is the key itself, or the header line that the demo writes to `.assent/key`. */
 export async function signIn(text: string): Promise<void> {
   const key = text.trim().replace(/^[a-z-]+: *(?:bearer +)?/i, '');
+  if (!/^[\w-]{1,200}$/.test(key))
+    throw new ServerProblem(400, '', 'This is not an API key', 'A key starts with "assent_". A token must be added by a proxy.');
   await request(SESSION_PATH, { body: { key } });
-  // Verify the session, because browsers drop the cookie on sites without HTTPS, except on localhost.
   await request('v1/me').catch((error: unknown) => {
-    const isDropped = error instanceof ServerProblem && error.status === 401;
-    throw isDropped
+    if (!(error instanceof ServerProblem) || error.status !== 401 || error.code === '') throw error;
+    // Browsers drop the cookie on sites without HTTPS, except on localhost. A credential in a header takes precedence over the cookie.
+    throw error.code === 'unauthenticated'
       ? new ServerProblem(401, '', 'The browser did not keep the session', 'Open the console by HTTPS, or at localhost.')
-      : error;
+      : new ServerProblem(401, '', 'A proxy replaces your key with its own token', `${error.detail} Sign in to the proxy again.`);
   });
+  session.set('accepted');
 }
 
 /** Signs in with the code in the page URL (`#code=...`), if there is one. `npm start` prints such a URL. */
@@ -95,18 +122,25 @@ export async function signInByAddress(): Promise<void> {
   const [, code] = /^#code=([\w-]+)$/.exec(location.hash) ?? [];
   if (code === undefined) return;
   history.replaceState(null, '', location.pathname + location.search);
-  // If the code has expired, fall back to the sign-in dialog.
-  await signIn(code).catch(() => session.set('refused'));
+  const used = new ServerProblem(401, '', 'This link was used or has expired', 'Sign in with an API key instead.');
+  await signIn(code).catch((error: Error) =>
+    refuseSession(error instanceof ServerProblem && error.code === 'invalid_credentials' ? used : error),
+  );
 }
 
-export async function signOut(): Promise<void> {
+/** Removes all data from the page at once. `deleteSession` completes the sign-out. */
+export function signOut(): void {
+  session.set('ending');
+}
+
+export async function deleteSession(): Promise<void> {
   await request(SESSION_PATH, { method: 'DELETE' });
-  session.set('refused');
+  refuseSession(null);
 }
 
 async function send(path: string, init: RequestInit): Promise<{ readonly answer: Response; readonly text: string }> {
   try {
-    const answer = await fetch(new URL(path, coordinatorUrl), init);
+    const answer = await fetch(new URL(path, coordinatorUrl), { ...init, redirect: 'manual' });
     learnServerTime(answer.headers.get('date'));
     return { answer, text: await answer.text() };
   } catch (error) {
@@ -120,8 +154,12 @@ function isJson({ headers }: Response): boolean {
   return /\bjson\b/.test(headers.get('content-type') ?? '');
 }
 
-function errorOf({ status }: Response, content: unknown): Error {
-  if (content === null || typeof content !== 'object') return new NoAnswer(`A proxy responded with status ${status}.`);
-  const { code = '', title = `Status ${status}`, detail = '' } = content as { code?: string; title?: string; detail?: string };
-  return new ServerProblem(status, code, title, detail);
+function errorOf({ status, type }: Response, content: unknown): Error {
+  const problem = (typeof content === 'object' ? content : null) as Partial<Record<'code' | 'title' | 'detail' | 'pointer', string>> | null;
+  // The API never redirects, and its own refusals have a code.
+  if (type === 'opaqueredirect' || (status === 401 && problem?.code === undefined))
+    return new ServerProblem(401, '', 'A proxy asks you to sign in again', 'Reload the page.');
+  if (problem === null) return new NoAnswer(`A proxy responded with status ${status}.`);
+  const { code = '', title = `Status ${status}`, detail = '', pointer } = problem;
+  return new ServerProblem(status, code, title, detail, pointer);
 }

@@ -37,7 +37,7 @@ export function UserMenu() {
           List of shortcuts <kbd>?</kbd>
         </button>
         {me?.authentication === 'key' && (
-          <button type="button" className="plain" popoverTarget="user-menu" popoverTargetAction="hide" onClick={() => void signOut()}>
+          <button type="button" className="plain" popoverTarget="user-menu" popoverTargetAction="hide" onClick={signOut}>
             Sign out
           </button>
         )}

@@ -5,8 +5,11 @@ import { ServerProblem } from '../data/server.js';
 import type { Safety } from '../data/types.js';
 import { type Effect, Effects } from './effects.js';
 import { fieldText } from './field-text.js';
+import { inFormWords } from './form-words.js';
 import { Icon } from './icon.js';
 import { Failure } from './panels.js';
+import { usePreview } from './preview.js';
+import { ignoreSecondClick, useSending } from './sending.js';
 
 /** A change that the user has to confirm. */
 export interface Change {
@@ -19,13 +22,11 @@ export interface Change {
   /** The text of the button that sends the change, such as "Resolve charge". */
   readonly verb: string;
   readonly safety: Safety;
-  /** Set if the coordinator accepts no reason for this change, so that the dialog does not ask for one. */
-  readonly withoutReason?: true;
   /** The reason with which the dialog opens. */
   readonly defaultReason?: string;
-  /** Form fields for the parameters of the change. */
+  /** Form fields for the parameters of the change. Name them as in the request, so that a refusal can use their labels. */
   readonly fields?: ReactNode;
-  /** Previews the change with a dry run, and is called again when a field changes. Rejects if the coordinator would reject the change. */
+  /** Previews the change with a dry run, or rejects with its refusal. `send` is called only with values whose preview has succeeded. */
   readonly preview?: (values: FormData) => Promise<Previewed>;
   /** Returns the equivalent curl command. */
   readonly curl?: (values: FormData) => string;
@@ -42,54 +43,58 @@ export interface Previewed {
   readonly names?: Partial<Pick<Change, 'title' | 'verb' | 'consequence' | 'undo' | 'safety' | 'fields'>>;
 }
 
-export function ConfirmDialog({ change: asked, close }: { readonly change: Change; readonly close: () => void }) {
-  const [names, setNames] = useState<Previewed['names']>(undefined);
-  const change = names === undefined ? asked : { ...asked, ...names };
+export function ConfirmDialog({ change, close }: { readonly change: Change; readonly close: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
+  const form = useRef<HTMLFormElement>(null);
   const titleId = useId();
-  const idempotencyKey = useRef(newIdempotencyKey());
-  const [state, setState] = useState<{ readonly isSending: boolean; readonly error: Error | null; readonly note: ReactNode }>(idle);
+  const preview = usePreview(form, change.preview);
+  const { isSending, error, setError, send } = useSending();
+  const [note, setNote] = useState<ReactNode>(null);
   useEffect(() => dialog.current?.showModal(), []);
-  const submit = async (event: FormEvent<HTMLFormElement>) => {
-    event.preventDefault();
-    if (state.isSending) return;
-    const values = valuesOf(event.currentTarget);
-    setState({ ...idle, isSending: true });
-    try {
-      const note = await change.send(values, idempotencyKey.current);
-      await refresh();
-      if (note === undefined || note === null) dialog.current?.close();
-      else setState({ ...idle, note });
-    } catch (error) {
-      setState({ ...idle, error: error as Error });
-      // Nothing was changed. Use a new key, because the coordinator rejects a key that is reused with different parameters.
-      if (isRefusal(error)) idempotencyKey.current = newIdempotencyKey();
-      // The transaction has changed since the user opened the dialog.
-      if (error instanceof ServerProblem && error.status === 412) await refresh();
-    }
+  const apply = async (values: FormData, idempotencyKey: string) => {
+    if (values.get('reason') === '') throw new ServerProblem(400, '', 'Give a reason', 'The audit log keeps it with your name.');
+    const result = await change.send(values, idempotencyKey).catch((failure: unknown) => {
+      // Even a request without a response may have changed something, and after a 412 the preview is outdated.
+      void refresh();
+      if (failure instanceof ServerProblem && failure.status === 412) void preview.load();
+      throw failure;
+    });
+    await refresh();
+    if (result === undefined || result === null) dialog.current?.close();
+    else setNote(result);
   };
+  const submit = (event: FormEvent<HTMLFormElement>) => {
+    event.preventDefault();
+    const values = valuesOf(event.currentTarget);
+    if (preview.isCurrent()) void send((idempotencyKey) => apply(values, idempotencyKey));
+    // The coordinator may accept by now what it has refused for the preview.
+    else if (!preview.isLoading) void preview.load();
+  };
+  const shown = { ...change, ...preview.names };
+  const failure = error ?? preview.error;
   return (
-    <dialog ref={dialog} aria-labelledby={titleId} onClose={close}>
-      <form onSubmit={(event) => void submit(event)}>
-        <h2 id={titleId}>{change.subject === undefined ? change.title : `${change.title}: ${change.subject}`}</h2>
-        {state.note === null ? <ChangeForm change={change} setNames={setNames} {...state} /> : <ResultNote note={state.note} />}
+    // Closing would not stop a request, but would hide its result.
+    <dialog ref={dialog} aria-labelledby={titleId} onClose={close} onCancel={(event) => isSending && event.preventDefault()}>
+      <form ref={form} onSubmit={submit} onChange={() => setError(null)} onClickCapture={ignoreSecondClick}>
+        <h2 id={titleId}>{shown.subject === undefined ? shown.title : `${shown.title}: ${shown.subject}`}</h2>
+        {note === null ? (
+          <>
+            <ChangeForm change={shown} effects={preview.effects} />
+            <Footer change={shown} activity={isSending ? 'sending' : preview.isLoading && 'previewing'}>
+              {failure !== undefined && <Failure error={inFormWords(failure, form.current)} />}
+            </Footer>
+          </>
+        ) : (
+          <ResultNote note={note} />
+        )}
       </form>
     </dialog>
   );
 }
 
-const idle = { isSending: false, error: null, note: null };
-
-interface ChangeFormProps extends Pick<PreviewProps, 'setNames'> {
-  readonly change: Change;
-  readonly isSending: boolean;
-  readonly error: Error | null;
-}
-
-function ChangeForm({ change, setNames, isSending, error }: ChangeFormProps) {
-  const { consequence, undo, verb, safety, withoutReason, fields, preview, curl } = change;
+function ChangeForm({ change, effects }: { readonly change: Change; readonly effects: readonly Effect[] }) {
+  const { consequence, undo, fields, curl, defaultReason } = change;
   const [effect, ...warnings] = consequence.split(/ (?=Warning: )/);
-  const [isRefused, setRefused] = useState(false);
   return (
     <>
       <p>{effect}</p>
@@ -99,36 +104,54 @@ function ChangeForm({ change, setNames, isSending, error }: ChangeFormProps) {
         </p>
       ))}
       {fields}
-      {preview !== undefined && <Preview preview={preview} setNames={setNames} setRefused={setRefused} />}
+      {change.preview !== undefined && (
+        <div aria-live="polite">
+          <Effects effects={effects} />
+        </div>
+      )}
       <p className="undo">
         <Icon shape="undo" />
         <span>
           <b>Undo</b> {undo}
         </span>
       </p>
-      {withoutReason !== true && (
-        <label className="field">
-          Reason
-          <textarea name="reason" rows={2} required maxLength={500} defaultValue={change.defaultReason} />
-          <small>Kept in the audit log with your name.</small>
-        </label>
-      )}
+      <label className="field">
+        Reason
+        <textarea name="reason" rows={2} required maxLength={500} defaultValue={defaultReason} />
+        <small>Kept in the audit log with your name.</small>
+      </label>
       {curl !== undefined && <Curl curl={curl} />}
-      {error !== null && <Failure error={error} />}
-      <footer>
-        <button type="button" className="button" onClick={closeDialog}>
-          Cancel
-        </button>
-        {/* Never disabled: it would lose the focus, and the coordinator may accept by now what it refused for the preview. */}
-        <button
-          type="submit"
-          className={`button ${isRefused ? '' : safety === 'final' ? 'final' : 'main'}`}
-          aria-disabled={isSending || undefined}
-        >
-          {verb}
-        </button>
-      </footer>
     </>
+  );
+}
+
+const ACTIVITIES = { previewing: 'Waiting for the preview…', sending: 'Sending…' };
+
+interface FooterProps {
+  readonly change: Change;
+  readonly activity: keyof typeof ACTIVITIES | undefined;
+  /** The error, which is visible here however long the dialog is. */
+  readonly children: ReactNode;
+}
+
+/** The buttons are never `disabled`, because they would lose the focus. */
+function Footer({ change: { verb, safety }, activity, children }: FooterProps) {
+  const isSending = activity === 'sending';
+  return (
+    <footer>
+      {children}
+      <small aria-live="polite">{activity !== undefined && ACTIVITIES[activity]}</small>
+      <button type="button" className="button" aria-disabled={isSending || undefined} onClick={isSending ? undefined : closeDialog}>
+        Cancel
+      </button>
+      <button
+        type="submit"
+        className={`button ${safety === 'final' ? 'final' : 'main'}`}
+        aria-disabled={activity !== undefined || undefined}
+      >
+        {verb}
+      </button>
+    </footer>
   );
 }
 
@@ -149,53 +172,6 @@ function ResultNote({ note }: { readonly note: ReactNode }) {
   );
 }
 
-interface PreviewProps {
-  readonly preview: NonNullable<Change['preview']>;
-  readonly setNames: (names: Previewed['names']) => void;
-  readonly setRefused: (isRefused: boolean) => void;
-}
-
-/** Shows what the coordinator would change, given the current values of the form. */
-function Preview({ preview, setNames, setRefused }: PreviewProps) {
-  const container = useRef<HTMLDivElement>(null);
-  const [seen, setSeen] = useState<{ readonly effects: readonly Effect[]; readonly error: Error | null }>({ effects: [], error: null });
-  useEffect(() => {
-    const form = container.current?.closest('form');
-    if (form === null || form === undefined) return undefined;
-    // Identifies the latest request, so that late responses to earlier ones are ignored.
-    let latest = {};
-    const update = () => {
-      const request = {};
-      latest = request;
-      const show = ({ effects, names }: Previewed, error: Error | null) => {
-        if (latest !== request) return;
-        setNames(names);
-        setSeen({ effects, error });
-        setRefused(error !== null && isRefusal(error));
-      };
-      // Wait until all required fields are filled in, except the reason, which the preview does not need.
-      const isReady = [...form.elements].every(
-        (field) => (field as HTMLInputElement).name === 'reason' || (field as HTMLInputElement).validity?.valid !== false,
-      );
-      if (isReady)
-        preview(new FormData(form)).then(
-          (previewed) => show(previewed, null),
-          (error: Error) => show({ effects: [] }, error),
-        );
-    };
-    const changed = ({ target }: Event) => (target as HTMLInputElement).name !== 'reason' && update();
-    update();
-    form.addEventListener('change', changed);
-    return () => form.removeEventListener('change', changed);
-  }, [preview, setNames, setRefused]);
-  return (
-    <div ref={container} aria-live="polite">
-      {seen.error !== null && <Failure error={seen.error} />}
-      <Effects effects={seen.effects} />
-    </div>
-  );
-}
-
 /** A collapsed section that builds the curl command from the form's values when the user expands it. */
 function Curl({ curl }: { readonly curl: (values: FormData) => string }) {
   const [text, setText] = useState('');
@@ -212,23 +188,13 @@ function Curl({ curl }: { readonly curl: (values: FormData) => string }) {
   );
 }
 
-/** True if the coordinator definitely rejected the change. False if the change may have happened, or may still happen. */
-function isRefusal(error: unknown): boolean {
-  return error instanceof ServerProblem && error.status < 500 && error.code !== 'idempotency_in_progress';
-}
-
 /** Returns the form's values with the reason joined into one line, because the coordinator does not accept line breaks in it. */
 function valuesOf(form: HTMLFormElement): FormData {
   const values = new FormData(form);
-  if (values.has('reason')) values.set('reason', fieldText(values, 'reason').replaceAll(/\s+/g, ' ').trim());
+  values.set('reason', fieldText(values, 'reason').replaceAll(/\s+/g, ' ').trim());
   return values;
 }
 
 function closeDialog({ currentTarget }: { readonly currentTarget: HTMLElement }): void {
   currentTarget.closest('dialog')?.close();
-}
-
-/** Returns 128 random bits. `crypto.randomUUID` is not used, because browsers provide it only on HTTPS and localhost. */
-function newIdempotencyKey(): string {
-  return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }

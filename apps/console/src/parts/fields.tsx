@@ -45,12 +45,19 @@ export function NameField(props: FormattedFieldProps) {
 }
 
 /** Describes `PERIOD_PATTERN` to the user. */
-export const PERIOD_FORMAT = 'A number with ms, s, min, h or d';
+export const PERIOD_FORMAT = 'A number without commas, followed by ms, s, min, h or d';
 
 /** An input field for a duration, such as `30 s`. */
 export function PeriodField(props: FormattedFieldProps) {
   return <TextField {...props} pattern={PERIOD_PATTERN} format={PERIOD_FORMAT} />;
 }
+
+/** The attributes of an input for a whole number. With `type="number"`, browsers drop a comma unnoticed, so that "2,5" becomes 25. */
+export const WHOLE_NUMBER = {
+  inputMode: 'numeric',
+  pattern: String.raw`\s*\d+\s*`,
+  title: 'A whole number without separators, such as 2000',
+} as const;
 
 interface ChoiceFieldProps extends FieldProps {
   /** The label of each choice, keyed by its value. */

@@ -1,12 +1,42 @@
-/** Previews what the action of an approval request would do now, so that the approver can judge it. */
+/** Shows the parameters of an approval request and what its action would do now, so that the approver can judge it. */
 import { useState } from 'react';
 import { useLive } from '../../data/live.js';
-import type { ApprovalDetail, ApprovalPreview } from '../../data/types.js';
-import { branchEffect } from '../../parts/action-words.js';
+import { request, ServerProblem } from '../../data/server.js';
+import type { Approval, ApprovalDetail, ApprovalPreview } from '../../data/types.js';
+import type { Previewed } from '../../parts/confirm.js';
 import { type Effect, Effects, pauseWords } from '../../parts/effects.js';
 import { indentedJson } from '../../parts/json.js';
-import { Answer } from '../../parts/panels.js';
+import { Answer, Fact } from '../../parts/panels.js';
 import { count, IsolatedText } from '../../parts/text.js';
+
+/** Every parameter of a request. The coordinator leaves out payloads and results for viewers. */
+export function RequestParameters({ approval: { parameters } }: { readonly approval: Approval }) {
+  const given = Object.entries(parameters);
+  if (given.length === 0) return null;
+  return (
+    <dl className="facts beside parameters">
+      {given.map(([name, value]) => (
+        <Fact key={name} term={name}>
+          <pre>{indentedJson(JSON.stringify(value))}</pre>
+        </Fact>
+      ))}
+    </dl>
+  );
+}
+
+/** The preview for the dialog in which a request is approved. */
+export async function previewOfApproval(id: string): Promise<Previewed> {
+  const { now } = await request<ApprovalDetail>(pathOf(id));
+  if (now === null) return { effects: [] };
+  if ('problem' in now) throw new ServerProblem(409, now.problem.code, 'It would be rejected now', now.problem.detail);
+  const { consequence, undo } = now.preview;
+  return {
+    effects: effectsOf(now.preview),
+    names: { ...(consequence !== undefined && { consequence }), ...(undo !== undefined && { undo }) },
+  };
+}
+
+const pathOf = (id: string) => `v1/approvals/${encodeURIComponent(id)}`;
 
 export function RequestPreview({ id, isOpen }: { readonly id: string; readonly isOpen: boolean }) {
   const [isRead, read] = useState(isOpen);
@@ -20,14 +50,14 @@ export function RequestPreview({ id, isOpen }: { readonly id: string; readonly i
 
 /** Loads an approval request, with a preview of its current effect. */
 export function useApproval(id: string) {
-  return useLive<ApprovalDetail>(`v1/approvals/${encodeURIComponent(id)}`, 10_000);
+  return useLive<ApprovalDetail>(pathOf(id), 10_000);
 }
 
 function Preview({ id }: { readonly id: string }) {
   const detail = useApproval(id);
   return (
     <Answer query={detail}>
-      {({ now, action, parameters }) => {
+      {({ now }) => {
         if (now === null) return <p>The request is no longer pending.</p>;
         if ('problem' in now)
           return (
@@ -39,13 +69,7 @@ function Preview({ id }: { readonly id: string }) {
         return (
           <div className="preview">
             {now.preview.consequence !== undefined && <p>{now.preview.consequence}</p>}
-            <Effects effects={effectsOf(now.preview, branchEffect({ action, parameters }))} />
-            {'result' in parameters && (
-              <details open>
-                <summary>Result</summary>
-                <pre>{indentedJson(JSON.stringify(parameters.result))}</pre>
-              </details>
-            )}
+            <Effects effects={effectsOf(now.preview)} />
             {now.preview.undo !== undefined && (
               <p>
                 <b>Undo</b> {now.preview.undo}
@@ -66,8 +90,8 @@ function Preview({ id }: { readonly id: string }) {
 }
 
 /** Lists a preview's effects. `participants` is set only for a repair of findings, and `rule` only for removing an approval rule. */
-function effectsOf({ before, transaction, participants, rule }: ApprovalPreview, ofBranch: Effect | null): readonly Effect[] {
-  const effects: Effect[] = ofBranch === null ? [] : [ofBranch];
+function effectsOf({ before, transaction, participants, rule }: ApprovalPreview): readonly Effect[] {
+  const effects: Effect[] = [];
   if (before !== undefined && transaction !== undefined && transaction !== null) {
     if (before.status !== transaction.status) effects.push({ what: 'Transaction', before: before.status, after: transaction.status });
     if (before.paused !== transaction.paused) effects.push({ what: 'Calls', before: pauseWords(before), after: pauseWords(transaction) });

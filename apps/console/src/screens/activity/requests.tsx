@@ -13,7 +13,7 @@ import { Answer, Empty, Panel, Pill } from '../../parts/panels.js';
 import { sendReason } from '../../parts/send-reason.js';
 import { Id, IsolatedText, Since, shortId, Until } from '../../parts/text.js';
 import type { Sign } from '../../parts/tones.js';
-import { RequestPreview, useApproval } from './request-preview.js';
+import { previewOfApproval, RequestParameters, RequestPreview, useApproval } from './request-preview.js';
 
 const STATES: Readonly<Record<Approval['state'], Sign>> = {
   pending: { tone: 'run', shape: 'wait', word: 'pending' },
@@ -92,6 +92,7 @@ function ApprovalRequest({ approval, isLinked }: { readonly approval: Approval; 
           )
         )}
       </p>
+      <RequestParameters approval={approval} />
       {state === 'pending' && <RequestPreview id={id} isOpen={isLinked || !isOwn} />}
       {state === 'pending' && <Decisions approval={approval} isOwn={isOwn} />}
     </article>
@@ -117,12 +118,19 @@ function decisionOn(approval: Approval, path: 'approve' | 'reject', verb: string
   const subject = gid === '' ? '' : ` for ${preview?.transaction?.key ?? shortId(gid)}`;
   return {
     title: `${verb}: ${requestWords(approval)}${subject}`,
-    consequence: isApproval
-      ? `The coordinator runs the action immediately. ${requestedBy} gave this reason: “${reason}”.`
-      : 'The action is not run. It can be requested again.',
+    consequence: isApproval ? 'The coordinator runs the action immediately.' : 'The action is not run. It can be requested again.',
     undo: isApproval ? 'Possible only if the action itself can be undone.' : 'Request it again.',
     verb,
     safety: isApproval ? 'final' : 'reversible',
+    fields: (
+      <>
+        <p>
+          <IsolatedText>{requestedBy}</IsolatedText> gave this reason: “<IsolatedText>{reason}</IsolatedText>”
+        </p>
+        <RequestParameters approval={approval} />
+      </>
+    ),
+    ...(isApproval && { preview: () => previewOfApproval(id) }),
     send: sendReason(`v1/approvals/${id}/${path}`, 'comment'),
   };
 }

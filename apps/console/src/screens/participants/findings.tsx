@@ -123,9 +123,8 @@ function compare(participant: string): Change {
     undo: 'Not needed.',
     verb: 'Compare now',
     safety: 'harmless',
-    withoutReason: true,
-    send: async () => {
-      await request('v1/reconciliations', { body: { participant } });
+    send: async (values, idempotencyKey) => {
+      await request('v1/reconciliations', { body: { participant, reason: fieldText(values, 'reason') }, idempotencyKey });
       return <p>The comparison has started. Findings appear here when it ends.</p>;
     },
   };

@@ -1,24 +1,29 @@
 /** The playground's order form, which starts a transaction. The user can choose a fault for each branch. */
-import { type FormEvent, useState } from 'react';
+import { type FormEvent } from 'react';
 import { request } from '../../data/server.js';
 import { fieldText } from '../../parts/field-text.js';
+import { WHOLE_NUMBER } from '../../parts/fields.js';
 import { Failure, Panel } from '../../parts/panels.js';
+import { ignoreSecondClick, useSending } from '../../parts/sending.js';
 import { type BranchId, bodyOf, branches, type Fault, faults, type Order } from './order.js';
 
-const MAX_PIECES = 100;
+const PIECES = { ...WHOLE_NUMBER, pattern: String.raw`\s*([1-9]\d?|100)\s*`, title: 'A whole number from 1 to 100' };
 
 /** `refusal` is the reason why the user may not place orders, or `null`. `onOrdered` receives the gid of the new transaction. */
 export function OrderForm({ refusal, onOrdered }: { readonly refusal: string | null; readonly onOrdered: (gid: string) => void }) {
-  const [error, setError] = useState<Error | null>(null);
+  const { isSending, error, send } = useSending();
   const submit = (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault();
-    setError(null);
     const body = bodyOf(orderIn(new FormData(event.currentTarget)));
-    request<{ readonly gid: string }>('v1/transactions', { body }).then(({ gid }) => onOrdered(gid), setError);
+    // A start is idempotent by its gid.
+    void send(async (gid) => {
+      await request('v1/transactions', { body: { ...body, gid } });
+      onOrdered(gid);
+    });
   };
   return (
     <Panel title="Order">
-      <form className="order" onSubmit={submit}>
+      <form className="order" onSubmit={submit} onClickCapture={ignoreSecondClick}>
         <label className="field">
           Pattern
           <select name="pattern">
@@ -28,7 +33,7 @@ export function OrderForm({ refusal, onOrdered }: { readonly refusal: string | n
         </label>
         <label className="field">
           Pieces, at 1.00 each
-          <input name="pieces" type="number" min={1} max={MAX_PIECES} defaultValue={2} required />
+          <input name="pieces" defaultValue={2} required {...PIECES} />
         </label>
         {branches.map((id) => (
           <label key={id} className="field">
@@ -44,7 +49,7 @@ export function OrderForm({ refusal, onOrdered }: { readonly refusal: string | n
         ))}
         {error !== null && <Failure error={error} />}
         {refusal !== null && <small>{refusal}</small>}
-        <button type="submit" className="button main" disabled={refusal !== null}>
+        <button type="submit" className="button main" disabled={refusal !== null} aria-disabled={isSending || undefined}>
           Order
         </button>
       </form>

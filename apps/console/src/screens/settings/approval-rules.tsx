@@ -28,7 +28,12 @@ export function ApprovalRules({ refusal }: { readonly refusal: string | null }) 
                     A second person approves within {formatPeriod(rule.ttlMs)}. Set by {rule.createdBy}.
                   </small>
                 </p>
-                {refusal === null && <ChangeButton change={remove(rule)} disabledBecause={null} />}
+                {refusal === null && (
+                  <span className="do">
+                    <ChangeButton change={changeTime(rule)} disabledBecause={null} />
+                    <ChangeButton change={remove(rule)} disabledBecause={null} />
+                  </span>
+                )}
               </div>
             ))}
           </>
@@ -44,31 +49,48 @@ const add: Change = {
   undo: 'Remove the rule, which a second admin must approve.',
   verb: 'Add',
   safety: 'reversible',
-  withoutReason: true,
   fields: (
     <>
       <ChoiceField label="Action" name="action" choices={APPROVABLE_ACTIONS} />
       <ChoiceField label="Requested by" name="role" choices={{ operator: 'operators', admin: 'admins' }} />
-      <PeriodField label="Time to approve" name="ttl" value="8 h" />
+      <PeriodField label="Time to approve" name="ttlMs" value="8 h" />
     </>
   ),
-  send: async (values) => {
-    const body = { action: fieldText(values, 'action'), role: fieldText(values, 'role'), ttlMs: parsePeriod(fieldText(values, 'ttl')) };
-    await request('v1/approval-rules', { body });
-    return null;
-  },
+  send: (values, idempotencyKey) => save(null, values, idempotencyKey),
 };
 
-function remove({ action, role }: ApprovalRule): Change {
+function changeTime(rule: ApprovalRule): Change {
+  return {
+    title: `Change the rule: ${actionWords(rule.action)} by ${rule.role}`,
+    consequence: 'New requests expire after this time. Pending requests keep theirs.',
+    undo: 'Change the rule again.',
+    verb: 'Change',
+    safety: 'reversible',
+    fields: <PeriodField label="Time to approve" name="ttlMs" value={formatPeriod(rule.ttlMs)} />,
+    send: (values, idempotencyKey) => save(rule, values, idempotencyKey),
+  };
+}
+
+/** `expected` is the rule that the dialog changes, or `null` if it adds one. */
+async function save(expected: ApprovalRule | null, values: FormData, idempotencyKey: string): Promise<null> {
+  const { action, role } = expected ?? { action: fieldText(values, 'action'), role: fieldText(values, 'role') };
+  const body = { action, role, ttlMs: parsePeriod(fieldText(values, 'ttlMs')), expected, reason: fieldText(values, 'reason') };
+  await request('v1/approval-rules', { body, idempotencyKey });
+  return null;
+}
+
+function remove(rule: ApprovalRule): Change {
+  const { action, role } = rule;
   return {
     title: `Remove the rule: ${actionWords(action)} by ${role}`,
     consequence: 'The action no longer needs approval. A second admin must approve the removal.',
     undo: 'Add the rule again.',
     verb: 'Remove',
     safety: 'reversible',
-    send: async (values) => {
+    send: async (values, idempotencyKey) => {
       const path = `v1/approval-rules/${action}/${role}/remove`;
-      const { approval } = await request<{ readonly approval?: string }>(path, { body: { reason: fieldText(values, 'reason') } });
+      const body = { expected: rule, reason: fieldText(values, 'reason') };
+      const { approval } = await request<{ readonly approval?: string }>(path, { body, idempotencyKey });
       return approval === undefined ? null : <ApprovalNote approval={approval} />;
     },
   };

@@ -12,7 +12,7 @@ import { Answer, Empty, Loading, Panel } from '../../parts/panels.js';
 import { Secret } from '../../parts/secret.js';
 import { sendReason } from '../../parts/send-reason.js';
 import { Table } from '../../parts/table.js';
-import { IsolatedText, Moment } from '../../parts/text.js';
+import { Id, IsolatedText, Moment, shortId } from '../../parts/text.js';
 
 const ROLES = {
   viewer: 'viewer: reads everything but payloads',
@@ -56,23 +56,32 @@ function KeyTable() {
 
 function KeyRows({ keys }: { readonly keys: readonly ApiKey[] }) {
   return (
-    <Table label="API keys" columns={{ Principal: '', Role: '', Created: '', Expires: '', Actions: 'unseen' }}>
+    <Table label="API keys" columns={{ Principal: '', Role: '', 'Created (UTC)': '', Expires: '', Actions: 'unseen' }}>
       {keys.map((key) => (
-        <tr key={key.id}>
+        <tr key={key.id} className="tall">
           <td>
             <b>
               <IsolatedText>{key.principal}</IsolatedText>
             </b>
+            <small>
+              <Id>{key.id}</Id>
+            </small>
           </td>
           <td>{key.role}</td>
-          <td>{key.createdAt.slice(0, 10)}</td>
+          <td>
+            <time dateTime={key.createdAt}>{key.createdAt.slice(0, 19).replace('T', ' ')}</time>
+            <small>
+              by <IsolatedText>{key.createdBy}</IsolatedText>
+            </small>
+          </td>
           <td>{key.expiresAt === null ? 'never' : <Expiry at={key.expiresAt} />}</td>
           <td className="right">
             {key.revokedAt === null ? (
               <ChangeButton change={revoke(key)} disabledBecause={null} />
             ) : (
               <span className="soft">
-                revoked by {key.revokedBy}, {key.revokedAt.slice(0, 10)}
+                revoked {key.revokedAt.slice(0, 10)}
+                <small>by {key.revokedBy}</small>
               </span>
             )}
           </td>
@@ -102,7 +111,6 @@ const add: Change = {
   undo: 'Revoke the key.',
   verb: 'Add',
   safety: 'reversible',
-  withoutReason: true,
   fields: (
     <>
       <NameField label="Principal" name="principal" help="The person or service that will use it." />
@@ -110,22 +118,31 @@ const add: Change = {
       <TextField label="Expires (UTC)" name="expiresAt" type="datetime-local" isOptional />
     </>
   ),
-  send: async (values) => {
+  send: async (values, idempotencyKey) => {
     const expiresAt = fieldText(values, 'expiresAt');
     const body = {
       principal: fieldText(values, 'principal'),
       role: fieldText(values, 'role'),
       ...(expiresAt === '' ? {} : { expiresAt: `${expiresAt}Z` }),
+      reason: fieldText(values, 'reason'),
     };
-    const { key } = await request<{ readonly key: string }>('v1/keys', { body });
-    return <Secret label={`Key of ${body.principal}`} value={key} />;
+    const { id, key } = await request<{ readonly id: string; readonly key?: string }>('v1/keys', { body, idempotencyKey });
+    if (key !== undefined) return <Secret label={`Key of ${body.principal}`} value={key} />;
+    return (
+      <p>
+        <b>
+          Your first attempt has created the key <Id>{id}</Id>.
+        </b>{' '}
+        Its secret was lost with the response, so revoke it and add another.
+      </p>
+    );
   },
 };
 
 function revoke({ id, principal }: ApiKey): Change {
   return {
     title: `Revoke the key of ${principal}`,
-    consequence: 'Requests with this key are rejected within seconds, and its sessions end.',
+    consequence: `Requests with the key ${shortId(id)} are rejected within seconds, and its sessions end.`,
     undo: 'Not possible. Add a new key.',
     verb: 'Revoke',
     safety: 'final',

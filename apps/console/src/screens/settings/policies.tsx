@@ -9,7 +9,7 @@ import type { Change } from '../../parts/confirm.js';
 import { fieldText } from '../../parts/field-text.js';
 import { NameField } from '../../parts/fields.js';
 import { Answer, Panel } from '../../parts/panels.js';
-import { sendReason } from '../../parts/send-reason.js';
+import { sendRemoval } from '../../parts/send-reason.js';
 import { Scroll, Table } from '../../parts/table.js';
 import { changedFields, fieldNames, POLICY_FIELDS, PolicyFields, shownValue } from './policy-fields.js';
 
@@ -22,6 +22,9 @@ const SHOWN = [
   ['onExhausted', 'When used up'],
   ['endAttempts', 'Attempts after it'],
 ] as const;
+
+/** The coordinator refuses to retire these. The list mirrors its `DEFAULT_POLICIES`. */
+const DEFAULTS = ['standard', 'patient', 'xa'];
 
 const COLUMNS = { Name: '', ...Object.fromEntries(SHOWN.map(([, title]) => [title, 'right'])), Actions: 'unseen' };
 
@@ -77,10 +80,10 @@ function PolicyRow({ policy, isChosen, isFixed }: RowProps) {
         </td>
       ))}
       <td className="right">
-        {!isFixed && !retired && (
+        {!isFixed && (
           <span className="do">
+            {!retired && !DEFAULTS.includes(name) && <ChangeButton change={retire(policy)} disabledBecause={null} />}
             <ChangeButton change={addVersion(policy)} disabledBecause={null} />
-            <ChangeButton change={retire(policy)} disabledBecause={null} />
           </span>
         )}
       </td>
@@ -140,39 +143,40 @@ function create(standard: Policy): Change {
         <PolicyFields present={standard} />
       </>
     ),
-    send: async (values) => {
+    send: async (values, idempotencyKey) => {
       const { name: _name, version: _version, retired: _retired, ...fields } = standard;
       const body = { ...fields, ...changedFields(values), name: fieldText(values, 'name'), reason: fieldText(values, 'reason') };
-      await request('v1/policies', { body });
+      await request('v1/policies', { body, idempotencyKey });
       return null;
     },
   };
 }
 
 function addVersion(policy: Policy): Change {
-  const { name, version } = policy;
+  const { name, version, retired } = policy;
   return {
     title: `New version of ${name}`,
-    consequence: `New transactions use version ${version + 1}. Running transactions keep their version.`,
+    consequence: `${retired ? 'The policy is reinstated. ' : ''}New transactions use version ${version + 1}. Running transactions keep their version.`,
     undo: 'Add a version with the previous values.',
     verb: 'New version',
     safety: 'reversible',
     fields: <PolicyFields present={policy} />,
-    send: async (values) => {
-      const body = { ...changedFields(values), reason: fieldText(values, 'reason') };
-      await request(`v1/policies/${encodeURIComponent(name)}/versions`, { body });
+    send: async (values, idempotencyKey) => {
+      const body = { ...changedFields(values), expected: policy, reason: fieldText(values, 'reason') };
+      await request(`v1/policies/${encodeURIComponent(name)}/versions`, { body, idempotencyKey });
       return null;
     },
   };
 }
 
-function retire({ name }: Policy): Change {
+function retire(policy: Policy): Change {
+  const { name } = policy;
   return {
     title: `Retire ${name}`,
     consequence: 'New transactions that request this policy are rejected. Running transactions keep it.',
-    undo: 'Not possible. Add a policy with another name.',
+    undo: 'Add a version, which reinstates the policy.',
     verb: 'Retire',
-    safety: 'final',
-    send: sendReason(`v1/policies/${encodeURIComponent(name)}/retire`),
+    safety: 'reversible',
+    send: sendRemoval(`v1/policies/${encodeURIComponent(name)}/retire`, policy),
   };
 }

@@ -1,9 +1,8 @@
 /** The fields of a policy: their labels, the formatting of their values, and the form for a new version, which shows the current values. */
 import type { Policy } from '../../data/types.js';
 import { fieldText } from '../../parts/field-text.js';
-import { PERIOD_FORMAT } from '../../parts/fields.js';
+import { PERIOD_FORMAT, WHOLE_NUMBER } from '../../parts/fields.js';
 import { formatPeriod, PERIOD_PATTERN, parsePeriod } from '../../parts/period.js';
-import { count } from '../../parts/text.js';
 
 /** The editable fields of a policy. */
 type FieldName = Exclude<keyof Policy, 'name' | 'version' | 'retired'>;
@@ -32,7 +31,7 @@ export function shownValue(policy: Policy, name: FieldName): string {
   const value = policy[name];
   if (value === null) return 'none';
   if (typeof value === 'string') return value;
-  return NUMBERS.has(name) ? count(value) : formatPeriod(value);
+  return NUMBERS.has(name) ? String(value) : formatPeriod(value);
 }
 
 export function PolicyFields({ present }: { readonly present: Policy }) {
@@ -72,9 +71,15 @@ function PolicyField({ name, present }: { readonly name: FieldName; readonly pre
         <option>{present === 'abort' ? 'park' : 'abort'}</option>
       </select>
     );
-  const pattern = NUMBERS.has(name) ? String.raw`[\d,]+(\.\d+)?` : name === 'deadlineMs' ? `none|${PERIOD_PATTERN}` : PERIOD_PATTERN;
-  const hint = NUMBERS.has(name) ? 'A number' : PERIOD_FORMAT;
-  return <input name={name} aria-label={label} placeholder={present} pattern={pattern} title={hint} autoComplete="off" />;
+  return <input name={name} aria-label={label} placeholder={present} autoComplete="off" {...formatOf(name)} />;
+}
+
+/** No format has commas, which separate decimals in some countries and thousands in others. */
+function formatOf(name: FieldName): { readonly pattern: string; readonly title: string } {
+  if (name === 'forwardAttempts' || name === 'endAttempts') return WHOLE_NUMBER;
+  if (NUMBERS.has(name)) return { pattern: String.raw`\s*\d+(\.\d+)?\s*`, title: 'A number without commas, such as 0.5' };
+  if (name === 'deadlineMs') return { pattern: String.raw`\s*none\s*|${PERIOD_PATTERN}`, title: `${PERIOD_FORMAT}, or "none"` };
+  return { pattern: PERIOD_PATTERN, title: PERIOD_FORMAT };
 }
 
 /** The values that the user has changed, as the REST API expects them. */
@@ -85,6 +90,6 @@ export function changedFields(values: FormData): object {
 
 function parsedValue(name: FieldName, text: string): string | number | null {
   if (name === 'onExhausted') return text;
-  if (NUMBERS.has(name)) return Number(text.replaceAll(',', ''));
+  if (NUMBERS.has(name)) return Number(text);
   return text === 'none' ? null : parsePeriod(text);
 }

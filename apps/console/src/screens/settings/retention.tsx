@@ -4,6 +4,7 @@ import { request } from '../../data/server.js';
 import type { Retention } from '../../data/types.js';
 import { ChangeButton } from '../../parts/change-button.js';
 import type { Change } from '../../parts/confirm.js';
+import { fieldText } from '../../parts/field-text.js';
 import { Answer, Fact, Panel } from '../../parts/panels.js';
 import { count, Moment } from '../../parts/text.js';
 
@@ -14,7 +15,7 @@ export function RetentionPeriods({ refusal }: { readonly refusal: string | null 
     <Panel title="Retention">
       <Answer query={retention}>
         {({ keepFinishedDays, retentionDays, keepAuditDays, keepJobsDays, wouldPurge, heldUntil }) => {
-          const expired = wouldPurge.emptied + wouldPurge.deleted + wouldPurge.audit + wouldPurge.jobs;
+          const expired = recordsIn(wouldPurge);
           return (
             <>
               <dl className="facts beside">
@@ -35,7 +36,7 @@ export function RetentionPeriods({ refusal }: { readonly refusal: string | null 
               </dl>
               {refusal === null && expired > 0 && (
                 <p className="hint">
-                  <ChangeButton change={purge(expired)} disabledBecause={null} />
+                  <ChangeButton change={purge} disabledBecause={null} />
                 </p>
               )}
             </>
@@ -46,18 +47,20 @@ export function RetentionPeriods({ refusal }: { readonly refusal: string | null 
   );
 }
 
-function purge(expired: number): Change {
-  return {
-    title: 'Delete expired records now',
-    consequence: `${count(expired)} records are deleted at once instead of within the hour.`,
-    undo: 'Not possible.',
-    verb: 'Delete now',
-    safety: 'final',
-    withoutReason: true,
-    send: async () => {
-      // `false` is also the default.
-      await request('v1/retention/run', { body: { dryRun: false } });
-      return null;
-    },
-  };
-}
+const recordsIn = ({ emptied, deleted, audit, jobs }: Retention['wouldPurge']) => emptied + deleted + audit + jobs;
+
+const purge: Change = {
+  title: 'Delete expired records now',
+  consequence: 'The expired records are deleted at once instead of within the hour.',
+  undo: 'Not possible.',
+  verb: 'Delete now',
+  safety: 'final',
+  preview: async () => {
+    const { wouldPurge } = await request<Retention>('v1/retention');
+    return { effects: [{ what: `${count(recordsIn(wouldPurge))} records`, before: 'expired', after: 'deleted' }] };
+  },
+  send: async (values) => {
+    const { outcome } = await request<{ readonly outcome: string }>('v1/retention/run', { body: { reason: fieldText(values, 'reason') } });
+    return outcome === 'elsewhere' ? <p>Another node is already deleting them.</p> : null;
+  },
+};

@@ -18,6 +18,13 @@ import { ParameterFields, parametersOf } from './parameters.js';
 /** The maximum number of attempts to send an action after version conflicts that were caused only by calls and their retries. */
 const MAX_VERSIONS = 20;
 
+const NOW_FINAL = new ServerProblem(
+  412,
+  '',
+  'The effect has changed',
+  'Nothing was done. Read the new preview, and press again if you still want it.',
+);
+
 const NEW_SAGA: Effect = { what: 'New saga', before: 'none', after: 'started' };
 
 /**
@@ -36,6 +43,11 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
   const isForAnyVersion = ['pause', 'retry', 'abort'].includes(choice.name) && shown.branches.some(({ kind }) => kind === 'child');
   // Reloaded after a version conflict, so that the user can confirm the action for the new version.
   let tx = shown;
+  let shownSafety = choice.safety;
+  const dryRun = async (values: FormData) => ({
+    ...choice,
+    ...(await request<ActionAnswer>(path, { body: { ...bodyOf(values), reason: 'preview', dryRun: true } })),
+  });
   return {
     title: choice.title,
     ...textsOf(choice),
@@ -48,14 +60,8 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
       </>
     ),
     preview: async (values) => {
-      const body = { ...bodyOf(values), reason: 'preview', dryRun: true };
-      const {
-        transaction,
-        consequence,
-        undo,
-        safety,
-        needsApproval = false,
-      } = { ...choice, ...(await request<ActionAnswer>(path, { body })) };
+      const { transaction, consequence, undo, safety, needsApproval = false } = await dryRun(values);
+      shownSafety = safety;
       return {
         effects: transaction === undefined ? [] : [...effectsOf(tx, transaction), ...(choice.name === 'rerun' ? [NEW_SAGA] : [])],
         names: { ...textsOf({ consequence, approval: needsApproval }), undo, safety },
@@ -63,6 +69,9 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
     },
     curl: (values) => curlOf(path, bodyOf(values), tx.version),
     send: async (values, idempotencyKey) => {
+      // A deadline can pass while the user types the reason, which changes no version. A refusal is left to the request itself.
+      const present = shownSafety === 'reversible' ? await dryRun(values).catch(() => null) : null;
+      if (present?.safety === 'final') throw NOW_FINAL;
       const before = tx;
       for (let attempt = 1; ; attempt += 1) {
         try {

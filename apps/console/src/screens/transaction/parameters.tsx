@@ -5,6 +5,7 @@ import { ServerProblem } from '../../data/server.js';
 import type { ActionChoice, Page, Policy, Transaction, Wait } from '../../data/types.js';
 import { branchName } from '../../parts/branch-name.js';
 import { fieldList, fieldText } from '../../parts/field-text.js';
+import { ChoiceField, WHOLE_NUMBER } from '../../parts/fields.js';
 import { roundedNumber } from '../../parts/json.js';
 import { EveryDoubt } from './doubts.js';
 import { OutcomeField, RepairAdvice, type Target } from './resolution.js';
@@ -26,13 +27,14 @@ export function ParameterFields({ choice, tx }: { readonly choice: ActionChoice;
   // The field for the branch also sets `op`: each choice is a branch with an operation. Without `targets` there is nothing to choose.
   const names = Object.keys(properties).filter((name) => name !== 'op' && !(name === 'branch' && choice.targets === undefined));
   const { targets = [], forceTargets = [] } = choice;
-  const [target, choose] = useState<Target | undefined>(targets[0]);
+  const [target, choose] = useState<Target | undefined>(targets.length === 1 ? targets[0] : undefined);
   const needsForce = forceTargets.some(({ branch }) => branch === target?.branch);
   return names.map((name) => {
     const isRequired = required.includes(name);
     if (name === 'branch') return <TargetField key={name} targets={targets} isRequired={isRequired} tx={tx} choose={choose} />;
     if (name === 'accept') return <EveryDoubt key={name} doubts={choice.doubts ?? []} />;
     if (name !== 'outcome') return <Field key={name} name={name} schema={properties[name]!} isRequired={isRequired} tx={tx} />;
+    if (targets.length > 1 && target === undefined) return null;
     // The key clears the answer when the question changes.
     return (
       <Fragment key={`outcome of ${target?.branch}`}>
@@ -78,10 +80,10 @@ function Field({ name, schema, isRequired, tx }: FieldProps) {
       {title}
       <input
         name={name}
-        type={type === 'integer' ? 'number' : 'text'}
         required={isRequired}
         pattern={pattern?.replaceAll('-]', String.raw`\-]`)}
         defaultValue={offered.length === 1 ? offered[0] : undefined}
+        {...(type === 'integer' && WHOLE_NUMBER)}
       />
       {offered.length > 1 && <small>The saga waits for: {offered.join(', ')}</small>}
       <small>{description}</small>
@@ -91,16 +93,7 @@ function Field({ name, schema, isRequired, tx }: FieldProps) {
 
 function SleepField({ sleeps }: { readonly sleeps: readonly Wait[] }) {
   if (sleeps.length < 2) return null;
-  return (
-    <label className="field">
-      Sleep
-      <select name="sleep">
-        {sleeps.map(({ id }) => (
-          <option key={id}>{id}</option>
-        ))}
-      </select>
-    </label>
-  );
+  return <ChoiceField label="Sleep" name="sleep" choices={Object.fromEntries(sleeps.map(({ id }) => [id, id]))} />;
 }
 
 interface TargetFieldProps extends Pick<FieldProps, 'isRequired' | 'tx'> {
@@ -120,6 +113,7 @@ function TargetField({ targets, isRequired, tx, choose }: TargetFieldProps) {
         onChange={({ currentTarget }) => choose(targets.find((one) => optionOf(one) === currentTarget.value))}
       >
         {!isRequired && <option value="">all</option>}
+        {isRequired && targets.length > 1 && <option value="">Choose…</option>}
         {targets.map(({ branch, op }) => (
           <option key={optionOf({ branch, op })} value={optionOf({ branch, op })}>
             {op === undefined ? branchName(tx, branch) : `${branchName(tx, branch)}: ${op}`}
@@ -132,18 +126,8 @@ function TargetField({ targets, isRequired, tx, choose }: TargetFieldProps) {
 
 function PolicyField() {
   const policies = useLive<Page<Policy>>('v1/policies', null).data?.items ?? [];
-  return (
-    <label className="field">
-      Policy
-      <select name="policy" required>
-        {policies
-          .filter(({ retired }) => !retired)
-          .map(({ name, version }) => (
-            <option key={`${name} ${version}`}>{`${name} v${version}`}</option>
-          ))}
-      </select>
-    </label>
-  );
+  const usable = policies.filter(({ retired }) => !retired).map(({ name, version }) => `${name} v${version}`);
+  return <ChoiceField label="Policy" name="policy" choices={Object.fromEntries(usable.map((policy) => [policy, policy]))} />;
 }
 
 /** Converts the form's values to the action's parameters. Throws `ServerProblem` for invalid JSON, or a number that would be rounded. */
