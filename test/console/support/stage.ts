@@ -39,7 +39,7 @@ export class Stage {
   private shared: Seat | undefined;
 
   private constructor(
-    private readonly folder: TestFolder,
+    readonly folder: TestFolder,
     private readonly browser: Browser,
     readonly payment: ScriptedParticipant,
     private running: TestCoordinator,
