@@ -40,7 +40,7 @@ describeInBrowser('A change of a setting', () => {
   }
 
   const withReason = async (reason: string) =>
-    ((await read(stage, '/v1/audit')).items as { readonly reason: string }[]).filter((entry) => entry.reason === reason);
+    ((await read(stage, '/v1/audit')).items as unknown as { readonly reason: string }[]).filter((entry) => entry.reason === reason);
 
   it('is refused in every dialog if another admin has changed the setting since it opened', async () => {
     const refused: string[] = [];

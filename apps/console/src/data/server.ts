@@ -155,7 +155,7 @@ function isJson({ headers }: Response): boolean {
 }
 
 function errorOf({ status, type }: Response, content: unknown): Error {
-  const problem = (typeof content === 'object' ? content : null) as Partial<Record<'code' | 'title' | 'detail' | 'pointer', string>> | null;
+  const problem: Partial<Record<'code' | 'title' | 'detail' | 'pointer', string>> | null = typeof content === 'object' ? content : null;
   // The API never redirects, and its own refusals have a code.
   if (type === 'opaqueredirect' || (status === 401 && problem?.code === undefined))
     return new ServerProblem(401, '', 'A proxy asks you to sign in again', 'Reload the page.');

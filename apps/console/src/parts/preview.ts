@@ -1,19 +1,24 @@
 /** Keeps the preview of a confirmation dialog in step with its form, so that a change is sent only after its effect was shown. */
 import { type RefObject, useCallback, useEffect, useRef, useState } from 'react';
-import type { Change, Previewed } from './confirm.js';
+import type { Effect } from './effects.js';
 
 /** How long the user must pause while typing before the preview is requested, in milliseconds. */
 const TYPING_MS = 400;
 
-interface Shown extends Previewed {
+/** Runs the dry run of a change. `Names` are the texts and fields of the dialog that depend on its result. */
+type Preview<Names> = (values: FormData) => Promise<Pick<Shown<Names>, 'effects' | 'names'>>;
+
+interface Shown<Names> {
+  readonly effects: readonly Effect[];
+  readonly names?: Names | undefined;
   /** The values of the form that the preview is for, if it has succeeded. */
   readonly of?: string;
   readonly isLoading?: true;
   readonly error?: Error;
 }
 
-export function usePreview(form: RefObject<HTMLFormElement | null>, preview: Change['preview']) {
-  const [shown, show] = useState<Shown>({ effects: [] });
+export function usePreview<Names>(form: RefObject<HTMLFormElement | null>, preview: Preview<Names> | undefined) {
+  const [shown, show] = useState<Shown<Names>>({ effects: [] });
   // The latest request, so that earlier ones are abandoned.
   const latest = useRef({});
   const load = useCallback(
@@ -45,7 +50,7 @@ export function usePreview(form: RefObject<HTMLFormElement | null>, preview: Cha
   return { ...shown, isCurrent, load };
 }
 
-async function previewOf(form: HTMLFormElement, preview: NonNullable<Change['preview']>): Promise<Shown> {
+async function previewOf<Names>(form: HTMLFormElement, preview: Preview<Names>): Promise<Shown<Names>> {
   if (!isComplete(form)) return { effects: [] };
   const of = parametersIn(form);
   return preview(new FormData(form)).then(

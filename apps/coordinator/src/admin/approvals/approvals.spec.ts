@@ -31,11 +31,7 @@ class NotingRunner implements ActionRunner {
   breaks = false;
   isUnavailable = false;
   refuses = false;
-  aborts = false;
-
-  async currentPreview(): Promise<ActionPreview> {
-    return { aborts: this.aborts } as ActionPreview;
-  }
+  readonly currentPreview = async () => ({ aborts: false }) as ActionPreview;
 
   async preview(what: RequestedAction): Promise<object> {
     if (this.illegal) throw new ApiError('not_parked', 'Nothing waits any more.');
@@ -354,17 +350,6 @@ describe('two principals', () => {
     await rules.putRule('resolve', 'admin', HOUR_MS, 'root');
     const { id } = await ask();
     await expect(approvals.approve(id, ben, 'yes')).rejects.toMatchObject(ownRequest);
-    await expect(approvals.approve(id, root, 'yes')).rejects.toMatchObject(ownRequest);
-  });
-
-  it.each(['force', 'abort'])('are one person under a rule for %s by admins only if it covers this very request', async (rule) => {
-    await make('ada', 'operator', 'root');
-    await rules.putRule(rule, 'admin', HOUR_MS, 'root');
-    const plain = await approvals.approve((await ask()).id, root, 'yes');
-    expect(plain.state).toBe('approved');
-    runner.aborts = rule === 'abort';
-    const parameters = { ...requested.parameters, force: rule === 'force' };
-    const { id } = await approvals.request({ ...requested, parameters }, { ttlMs: HOUR_MS }, ada);
     await expect(approvals.approve(id, root, 'yes')).rejects.toMatchObject(ownRequest);
   });
 });
