@@ -203,8 +203,7 @@ export function barrierSuite(open: OpenDatabase, { start, busy }: Wire): void {
   });
 
   it('distinguishes ids that differ only in case', async () => {
-    const lower = `${gid}-a`;
-    const upper = `${gid}-A`;
+    const [lower, upper] = [`${gid}-a`, `${gid}-A`];
     for (const id of [lower, upper]) expect((await service.call({ gid: id, op: 'try' })).status).toBe(204);
     expect((await service.call({ gid: lower, op: 'cancel' })).status).toBe(204);
     expect((await service.call({ gid: upper, op: 'confirm' })).status).toBe(204);
