@@ -31,6 +31,8 @@ export function bodyOf({ pattern, pieces, faults: chosen }: Order): object {
   return {
     name: 'playground',
     pattern,
+    // Under the default policy of sagas, the user would watch a late response for 30 seconds.
+    policy: 'standard',
     branches: branches.map((id) => ({ id, contract, payload: { ...amounts[id], fault: chosen[id] } })),
   };
 }
