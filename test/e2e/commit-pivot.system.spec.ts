@@ -123,13 +123,13 @@ it.each([
   expect(service.heard(gid)).toEqual(expect.arrayContaining(['order.check seal-try', `order.reserve ${op}`]));
 });
 
-it('needs no confirm from its service after a resolution, and accepts a second one', async () => {
+it('needs no confirm from its service after a resolution, and refuses a second one', async () => {
   const { gid, post, untilStatus } = await orderWithPivot();
   const resolve = () => post('actions/resolve', { reason, branch: '_commit', op: 'try', outcome: 'succeeded', force: true }, as('root'));
   await resolve();
   await untilStatus('committed');
 
-  expect(await resolve()).toMatchObject({ status: 200 });
+  expect(await resolve()).toMatchObject({ status: 409 });
   const ofPivot = service.heard(gid).filter((call) => call.startsWith('order.check') && call !== 'order.check try');
   expect(ofPivot).toEqual(['order.check seal-try']);
 });

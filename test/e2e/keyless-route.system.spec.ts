@@ -82,7 +82,7 @@ describe('a service without keys fails to start, and learns the remedy,', () => 
   it.each(['development', 'production'])('with a coordinator that the environment configures for %s', async (mode) => {
     const coordinator = await startCoordinator(station.folder, { ASSENT_MODE: mode, ASSENT_HTTP_PORT: String(station.port) });
     try {
-      await expect(station.startService('shop')).rejects.toThrow(/answers 404.* Run a current "npx assent dev"/);
+      await expect(station.startService('shop')).rejects.toThrow(/answers 404.* Run "npx assent dev"/);
       expect(await begin('shop.note')).toMatchObject({ body: { code: 'unknown_participant' } });
     } finally {
       await coordinator.stop();

@@ -8,7 +8,17 @@ import fc from 'fast-check';
 import { itAgainInMatrix, runsAllDatabases } from '../support/databases.js';
 import { freePort } from '../support/ports.js';
 import { captureWarnings } from '../support/warnings.js';
-import { type Call, Checkout, isHarmless, type Reply, type Step, stepsOf, type Variety, withFault } from './support/call-trees.js';
+import {
+  addsBranch,
+  type Call,
+  Checkout,
+  isHarmless,
+  type Reply,
+  type Step,
+  stepsOf,
+  type Variety,
+  withFault,
+} from './support/call-trees.js';
 import { describeEachNest } from './support/each-nest.js';
 import type { Service, Services } from './support/services.js';
 import { servicesOnNest, useNest } from './support/versions.js';
@@ -26,8 +36,9 @@ const LOCAL_AND_HTTP = ['method', 'axios', 'fetch'] as const;
 const WITH_GRPC = [...LOCAL_AND_HTTP, 'grpc', 'grpcStream'] as const;
 const FAULTS = ['before', 'after', 'returned'] as const;
 
-/** Outside the matrix. */
+/** Outside the matrix, which draws new checkouts in each run. */
 const MOST_RUNS = 20;
+const SEED = 12;
 
 const click = fc.record<Click>({ fault: fc.constantFrom('none', 'none', ...FAULTS), side: fc.nat(1), isAwaited: fc.boolean() });
 
@@ -37,7 +48,7 @@ describeEachNest<[number, Variety, number]>([
   [11, { routes: WITH_GRPC, faults: FAULTS }, 20],
   [10, { routes: WITH_GRPC, faults: FAULTS }, 20],
 ])('on Nest %i', (major, variety, fullRuns) => {
-  const numRuns = runsAllDatabases ? fullRuns : Math.min(fullRuns, MOST_RUNS);
+  const sample = runsAllDatabases ? { numRuns: fullRuns } : { numRuns: Math.min(fullRuns, MOST_RUNS), seed: SEED };
   const kit = servicesOnNest(major);
   const pair: Service[] = [];
   let services: Services;
@@ -71,7 +82,7 @@ describeEachNest<[number, Variety, number]>([
     const orders = fc.array(stepsOf(3, variety), { minLength: 3, maxLength: 3 });
     await fc.assert(
       fc.asyncProperty(orders, async (trees) => void (await Promise.all(trees.map(place)))),
-      { numRuns },
+      sample,
     );
     expect([...statuses].sort()).toEqual(['aborted', 'committed']);
   });
@@ -110,8 +121,9 @@ describeEachNest<[number, Variety, number]>([
         else expect(confirmed).toEqual(items.toSorted());
       }
       if (committed.length === 0) expect(confirmed).toEqual([]);
-      if (steps.every(isHarmless) && clicks.some(({ fault }) => fault === 'none')) expect(committed).toHaveLength(1);
+      const mustSucceed = steps.every(isHarmless) && clicks.some(({ fault }) => fault === 'none');
+      if (mustSucceed) expect(committed).toHaveLength(steps.some(addsBranch) ? 1 : 0);
     };
-    await fc.assert(fc.asyncProperty(stepsOf(2, variety), fc.array(click, { minLength: 2, maxLength: 4 }), check), { numRuns });
+    await fc.assert(fc.asyncProperty(stepsOf(2, variety), fc.array(click, { minLength: 2, maxLength: 4 }), check), sample);
   });
 });

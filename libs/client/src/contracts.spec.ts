@@ -70,6 +70,7 @@ export async function dates(assent: AssentClient<Orders>, saga: SagaContext<Orde
   await assent.try('mail.send', order);
   await saga.step('mail.send', step);
   assent.message('placed').deliver('mail.send', order);
+  await saga.continueWith(step);
   await assent.handle('order.approve').signal('g1', 'approved', { at: new Date() });
   await assent.handle('order.approve').signal('g1', 'approved', signal);
   await assent.signal({ saga: 'order.approve', key: 'a' }, 'approved', signal);

@@ -61,6 +61,13 @@ export function isHarmless(step: Step): boolean {
   return onError === 'retry' && via !== 'method' && !isHidden && steps.every((inner) => inner === 'try');
 }
 
+/** True if a harmless step adds a branch. A keyed order without one is aborted, so that its key stays free. */
+export function addsBranch(step: Step): boolean {
+  if (typeof step === 'string') return true;
+  const isGivenUp = step.fault !== 'none' && step.onError === 'catch';
+  return !isGivenUp && step.steps.some(addsBranch);
+}
+
 export class Checkout {
   /** The calls whose caller took a failure for a success. */
   readonly misread: string[] = [];

@@ -100,9 +100,9 @@ async function insertLines(manager: EntityManager, { id, lines }: Order): Promis
   await manager.query(`INSERT INTO returned_line (order_id, sku, quantity, returned) VALUES ${values}`, rows.flat());
 }
 
-/** Sums the quantities by SKU, because an order may have several lines with the same SKU. */
+/** Sums the quantities by SKU, because an order may have several lines with the same SKU. Sorted lines cannot deadlock. */
 function unitsOf(lines: readonly OrderLine[]): Map<string, number> {
   const units = new Map<string, number>();
-  for (const { sku, quantity } of lines) units.set(sku, (units.get(sku) ?? 0) + quantity);
+  for (const { sku, quantity } of lines.toSorted((a, b) => a.sku.localeCompare(b.sku))) units.set(sku, (units.get(sku) ?? 0) + quantity);
   return units;
 }

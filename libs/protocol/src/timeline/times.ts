@@ -18,7 +18,6 @@ export function durationInWords(ms: number): string {
 
 /** The time of day in UTC, with the date if it differs from the date of `besideMs`. */
 export function timeInWords(atMs: EpochMs, besideMs: EpochMs): string {
-  // oxlint-disable-next-line no-restricted-globals -- With an argument, `Date` does not read the clock.
   const [date, time] = new Date(atMs).toISOString().slice(0, -'.000Z'.length).split('T') as [string, string];
   return Math.floor(atMs / DAY_MS) === Math.floor(besideMs / DAY_MS) ? time : `${date} ${time}`;
 }

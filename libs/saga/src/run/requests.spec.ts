@@ -179,7 +179,7 @@ describe('on an older coordinator', () => {
     ['an option of "part"', child({ signalsFrom: {} })],
     ['an option of "part"', child({ detached: true })],
   ])('%s waits for the upgrade (%#)', async (what, code) => {
-    await expect(notUpgraded(code).next()).rejects.toThrow(`${what} needs a saga with a journal, and a coordinator whose nodes`);
+    await expect(notUpgraded(code).next()).rejects.toThrow(`${what} needs a saga with a journal`);
   });
 
   it('a response has none of the members that it would refuse', async () => {

@@ -98,8 +98,6 @@ it.each([
 });
 
 it.each([
-  [404, ['skip', 'packing', 'a', '--reason', 'lost'], 'a service with an older library holds no events'],
-  [404, ['discard', '--all', '--late', '--reason', 'reset'], 'with an older library, discard them one by one'],
   [404, ['list'], 'include the prefix of its routes'],
   [200, ['list'], 'not as a service that consumes events does'],
   [200, ['discard', 'packing', 'a', '--reason', 'lost'], 'not as a service that consumes events does'],

@@ -19,7 +19,7 @@ export async function printHistory(terminal: Terminal, gid: string, options: Res
   const { json } = await api.postOnce(`${path}/payloads`, { branch: '_initiator', reason: options.reason }, {});
   // Inserted as text, so that large numbers keep their digits.
   const history = memberText(json, 'history');
-  if (history === undefined) throw new Error('This coordinator is too old to export histories.');
+  if (history === undefined) throw new Error(`The coordinator has sent no history of ${gid}.`);
   terminal.print(`${JSON.stringify({ gid, saga: code.contract, begunAt: createdAt, status }).slice(0, -1)},"history":${history}}`);
 }
 
