@@ -71,9 +71,9 @@ describe.each(programs)('the program of %s', (prefix, readFrom) => {
     }
   };
 
-  it('reads or ignores all variables that released builds have offered', () => {
+  it('reads or ignores all variables that the last release has offered', () => {
     const offered = [...read('test/compat/promises.txt').matchAll(/^variable (\w+)$/gm)].map(([, name = '']) => name);
-    expect(offered.length).toBeGreaterThan(90);
+    expect(offered.length).toBeGreaterThan(80);
     expect(problems(Object.fromEntries(offered.map((name) => [name, 'x'])))).not.toContain('is unknown');
   });
 
