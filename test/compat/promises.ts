@@ -118,8 +118,7 @@ function commandsOf(page: string): (readonly [string, ReadonlySet<string>])[] {
 }
 
 /** The libraries that programs import, as `tsconfig.json` names them. The package does not export `pool`, `schema`, `propagation` and `memory`. */
-const LIBRARIES =
-  /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation|testing\/memory)$)(client|participant|testing)(\/|$)/;
+const LIBRARIES = /^@assent\/(?!(?:participant\/(?:pool|schema)|client\/propagation|testing\/memory)$)(client|participant|testing)(\/|$)/;
 
 /** A program of the libraries of a checkout, and of further files. */
 export function programOf(compiler: typeof ts, root: string, files: readonly string[]): ts.Program {

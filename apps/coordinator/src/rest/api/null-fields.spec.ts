@@ -13,7 +13,7 @@ describe('null for an optional field', () => {
     const properties = schema.properties as Readonly<Record<string, SchemaObject>>;
     const required = (schema.required ?? []) as readonly string[];
     const everyFieldNull = Object.fromEntries(Object.keys(properties).map((name) => [name, null]));
-    const meansSomething = Object.keys(properties).filter((name) => name === 'deadlineMs' && route !== 'begin');
+    const meansSomething = Object.keys(properties).filter((name) => name === 'expected' || (name === 'deadlineMs' && route !== 'begin'));
     const left = Object.keys(withoutNulls(schema, everyFieldNull) as object);
     expect(left.toSorted()).toEqual([...required, ...meansSomething].toSorted());
   });

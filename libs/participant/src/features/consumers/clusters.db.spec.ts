@@ -12,6 +12,8 @@ import { DeadLetters } from './letter-rows.js';
 
 const EVENTS = 40;
 const consumer = 'books';
+/** A consumer's transaction runs again after it has lost a conflict. */
+const LIKE_A_HANDLER = { retry: true };
 
 describeOn(galera, 'a consumer with two instances at different nodes', () => {
   let database: ClusterDatabase;
@@ -44,7 +46,7 @@ describeOn(galera, 'a consumer with two instances at different nodes', () => {
       return transactions.run(async (manager) => {
         const isNew = await new InboxRows(transactions, Date.now).enter(statementsOn(manager), consumer, event, Date.now());
         if (isNew) await recordEffect(manager, gid, consumer, 'handled');
-      });
+      }, LIKE_A_HANDLER);
     });
     expect(found).toEqual(Array(EVENTS).fill(1));
   });
@@ -63,7 +65,7 @@ describeOn(galera, 'a consumer with two instances at different nodes', () => {
         if ((await letters.lock(statementsOn(manager), { consumer, id }))?.state !== 'waiting') return;
         await recordEffect(manager, id, consumer, 'replayed');
         await letters.end(statementsOn(manager), { consumer, id }, 'replayed', 'handled', 2);
-      });
+      }, LIKE_A_HANDLER);
     });
     expect(found).toEqual(Array(EVENTS).fill(1));
   });
