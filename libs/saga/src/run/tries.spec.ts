@@ -121,7 +121,7 @@ describe('without the offer', () => {
     replay(declared, readHistory(historyOf(tx).replace(',"canTry":true', ''), given), given);
 
   it('a new try fails the call', async () => {
-    await expect(call(new Exchange((saga) => hold(saga)))).rejects.toThrow(/^saga.try needs .* upgraded/);
+    await expect(call(new Exchange((saga) => hold(saga)))).rejects.toThrow(/^saga.try needs a saga with a journal/);
   });
 
   it('the function does not get past a recorded try', async () => {
