@@ -59,7 +59,8 @@ describe('the selection of scenarios', () => {
 
   it('contains all but the slow cleanup and order by default, and that of another server only if one is given', () => {
     const orders = ['readme', 'release', 'tags', 'postgres', 'serializable', 'tcc', 'saga', 'costs'].map((name) => `order-${name}`);
-    const own = names(scenarios).filter((name) => !['target', 'baseline', 'cleanup', ...orders].includes(name));
+    const baselines = ['baseline', 'baseline-express', 'baseline-fastify'];
+    const own = names(scenarios).filter((name) => !['target', 'cleanup', ...baselines, ...orders].includes(name));
     expect(names(chosenScenarios([], readOptions([])))).toEqual(own);
     expect(names(chosenScenarios([], readOptions(['--target', 'assent', '--wire', 'dtm']))).sort()).toEqual([...own, 'target'].sort());
   });

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { fullSettings, quickSettings, type Settings } from './settings.js';
 
 export const help = `Usage: npm run bench -- [options]
-  --scenario NAME   Run only this scenario (repeatable); "order" and "order-readme" stand for order-tcc and order-saga
+  --scenario NAME   Run only this scenario (repeatable); "order" stands for order-tcc and order-saga
   --page            Run the smaller scenarios that docs/reference/performance.md shows for the chosen server
   --list            List the scenarios
   --download        Only download and build dtm, Restate and DBOS, so that later runs need no network
@@ -79,7 +79,7 @@ export function readOptions(args: readonly string[]): Options {
     },
   });
   const base = values.quick ? quickSettings : fullSettings;
-  const named = values.scenario.flatMap((name) => (name === 'order' || name === 'order-readme' ? ['order-tcc', 'order-saga'] : [name]));
+  const named = values.scenario.flatMap((name) => (name === 'order' ? ['order-tcc', 'order-saga'] : [name]));
   const roundMs = wholeNumber('--round-ms', values['round-ms']);
   return {
     scenarios: [...named, ...(values.page ? (pageScenarios[values.server ?? 'mariadb'] ?? []) : [])],

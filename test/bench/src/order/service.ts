@@ -5,6 +5,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { type INestApplication, Module, type ModuleMetadata, type Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
+import type { NestExpressApplication } from '@nestjs/platform-express';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { isMysql } from '../../../support/chosen-server.js';
@@ -35,6 +36,20 @@ subscribe('undici:request:create', (message) => {
   if (String(request.origin).replace(/\/$/, '') === coordinatorUrl) requests += 1;
 });
 
+/** Fastify's default. With Node's five seconds, each round would begin by reconnecting. */
+const KEEP_ALIVE_MS = 72_000;
+
+const createOn = {
+  fastify: (module: Type) => NestFactory.create(module, new FastifyAdapter({ forceCloseConnections: true }), { logger: ['error'] }),
+  async express(module: Type) {
+    const app = await NestFactory.create<NestExpressApplication>(module, { logger: ['error'], forceCloseConnections: true });
+    // Only Assent's calls bypass Express, so these would cost the other products more.
+    app.disable('etag').disable('x-powered-by');
+    app.getHttpServer().keepAliveTimeout = KEEP_ALIVE_MS;
+    return app;
+  },
+};
+
 async function start(setup: Setup): Promise<INestApplication> {
   const mysqlType = isMysql ? 'mysql' : 'mariadb';
   const type = setup.databaseUrl.startsWith('postgres') ? 'postgres' : mysqlType;
@@ -45,7 +60,7 @@ async function start(setup: Setup): Promise<INestApplication> {
   @Module({ imports: [database, ...imports], ...members })
   class Service {}
 
-  const app = await NestFactory.create(Service, new FastifyAdapter({ forceCloseConnections: true }), { logger: ['error'] });
+  const app = await createOn[setup.platform](Service);
   await app.listen(setup.port, '127.0.0.1');
   return app;
 }

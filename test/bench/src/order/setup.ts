@@ -5,6 +5,7 @@ import type { Order, Role } from './business.js';
 export interface Setup {
   readonly role: Role;
   readonly port: number;
+  readonly platform: Platform;
   readonly databaseUrl: string;
   /** For DBOS, this is its database. */
   readonly coordinatorUrl: string;
@@ -21,9 +22,12 @@ export interface Setup {
   readonly handlers?: readonly Handlers[];
   /** The folder in which the library of Restate or DBOS is installed. */
   readonly packages?: string;
-  /** Where the service listens for Assent's coordinator or for Restate. */
+  /** Where the service listens for Restate, or with `listen` for Assent's coordinator. */
   readonly endpointPort: number;
 }
+
+/** On Express, Assent's services are set up as in the README, without `listen`. On Fastify, they have that option. */
+export type Platform = 'express' | 'fastify';
 
 /** With `movements`, stock and money share commits. With `grouped`, the order's own row does so too. */
 export type Handlers = 'handwritten' | 'movements' | 'grouped';

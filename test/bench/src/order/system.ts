@@ -108,12 +108,15 @@ export class OrderSystem {
     this.network = network;
 
     const serviceUrls = await byRole((role) => network(services[role].url));
-    const endpointUrls = await byRole((role) => network(`http://127.0.0.1:${services[role].endpointPort}`));
+    const { library, platform = 'fastify' } = product;
+    const sharesPort = library === 'assent' && platform === 'express';
+    const endpointUrls = sharesPort ? serviceUrls : await byRole((role) => network(`http://127.0.0.1:${services[role].endpointPort}`));
     while (nodes.length < wanted.nodes) nodes.push(await product.startNode(await network(this.storeUrl), endpointUrls));
     for (const role of roles) {
       const node = nodes[role === 'inventory' ? wanted.ofInventory : 0]!;
       const setup: Setup = {
         role,
+        platform,
         port: services[role].port,
         endpointPort: services[role].endpointPort,
         databaseUrl: await network(this.databases[role].url),

@@ -35,15 +35,12 @@ export const orderBars: readonly Bar[] = [
       ),
     ),
   ),
-  ...Object.entries({ newest: 'checkout', newest_saga: 'saga function', newest_tries: 'saga of three tries' }).flatMap(([entrant, title]) =>
-    [64, 1].map((inFlight) =>
-      throughputBar(
-        `${title} as in the README, ${inFlight} in flight, against the baseline`,
-        `order-release.${inFlight}.${entrant}.change`,
-        1 - NOISE,
-      ),
+  ...Object.entries({ checkout: 'checkout', steps: 'saga function', tries: 'saga of three tries' }).flatMap(([order, title]) =>
+    Object.entries({ 'spread.64': '64 in flight', 'spread.1': 'alone', 'delayed.1': 'alone and delayed' }).map(([load, how]) =>
+      throughputBar(`${title} on Fastify, ${how}, against the baseline`, `baseline-fastify.${order}.${load}.newest.ratio`, 1 - NOISE),
     ),
   ),
+  throughputBar('saga function on Express, 64 in flight, against the baseline', 'baseline-express.steps.spread.64.newest.ratio', 1.1),
   throughputBar('checkout with three tags, against without', 'order-tags.64.tagged.ratio', 0.95),
   throughputBar('customers served of 100 who each hold one row for 400 ms', 'order-release.burst.newest.served', 60),
   limitBar("a node's peak memory under those orders, against the baseline", 'baseline-order.peak_memory_ratio', 1.1),

@@ -1,5 +1,4 @@
-/** What a release, and tags, change for the README's checkout. */
-import { ratiosOf } from '../contest.js';
+/** The README's checkout in a burst, and with tags. */
 import { ALONE, compare, type Entrant, type Entrants, SHORT, warmUpAll } from '../order/comparison.js';
 import { assentProduct } from '../order/products.js';
 import { startAll } from '../order/system.js';
@@ -11,7 +10,7 @@ const BURST_ORDERS = 100;
 
 export const orderOfRelease: Scenario = {
   name: 'order-release',
-  title: 'that checkout, also in a burst, and the sagas, against the build of --baseline',
+  title: 'that checkout in a burst, against the build of --baseline',
   async run(bench) {
     const { ground, baseline, settings, figures, say } = bench;
     if (baseline === null) return say('skipped: it requires --baseline DIR');
@@ -23,23 +22,8 @@ export const orderOfRelease: Scenario = {
       earlier: [earlier, '/checkout'],
       newest: [newest, '/checkout'],
     };
-    const sagas: Entrants = {
-      earlier_saga: [earlier, '/saga/handwritten'],
-      newest_saga: [newest, '/saga/handwritten'],
-      earlier_tries: [earlier, '/saga/tries?wait=decided'],
-      newest_tries: [newest, '/saga/tries?wait=decided'],
-    };
-    const references = { newest: 'earlier', newest_saga: 'earlier_saga', newest_tries: 'earlier_tries' };
 
-    await warmUpAll(bench, { ...checkouts, ...sagas });
-    for (const load of [SHORT, ALONE]) {
-      const results = {
-        ...(await compare(bench, 'order-release', checkouts, load)),
-        ...(await compare(bench, 'order-release', sagas, load)),
-      };
-      for (const [name, reference] of Object.entries(references))
-        figures.add(`order-release.${load.inFlight}.${name}.change`, 'ratio', ratiosOf(results[name]!, results[reference]!));
-    }
+    await warmUpAll(bench, checkouts);
     for (const name of ['newest', 'earlier']) {
       const served = await rush(checkouts[name]!, settings.isQuick ? 3 : BURST_ORDERS);
       figures.add(`order-release.burst.${name}.served`, 'count', served);
