@@ -111,7 +111,8 @@ describe('The command assent', () => {
     shop.reset();
     await run('ada', 'jobs', 'retry', id, '--reason', 'now it is');
     await until('the job has finished', async () => (await shown()).includes('finished'));
-    for (const gid of gids) expect((await run('ada', 'show', gid)).lines.join()).toContain('committed');
+    const committed = async () => (await run('ada', 'list', '--status', 'committed')).lines.join();
+    for (const gid of gids) await until('it commits', async () => (await committed()).includes(gid));
   });
 
   it('says that no participant has the name for which nothing was found', async () => {

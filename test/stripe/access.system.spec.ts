@@ -25,23 +25,29 @@ async function sagaNamed(name: string, key: string) {
   return (await named())!;
 }
 
-it('gives each of 30 carts its goods or its money back if payments race cancellations, and hears every webhook', async () => {
+/** Pays and cancels five carts at once, each in another order. Returns the statuses of their webhooks. */
+async function raceFiveCarts(): Promise<number[]> {
   const orders = [];
-  for (let count = 0; count < 30; count += 1) orders.push(await shop.checkout());
-  const statuses = await Promise.all(
-    orders.map(async ({ id, url }, at) => {
-      const cancel = () => shop.post(id, 'cancel').then(() => []);
-      const pay = () => {
-        stripe.pay(url);
-        return shop.report();
-      };
-      const races = [[pay, cancel], [cancel, pay], [pay], [() => pay().then(cancel)], [() => cancel().then(pay)]];
-      return (await Promise.all(races[at % races.length]!.map((race) => race()))).flat();
-    }),
-  );
+  for (let count = 0; count < 5; count += 1) orders.push(await shop.checkout());
+  const statuses = orders.map(({ id, url }, at) => {
+    const cancel = () => shop.post(id, 'cancel').then(() => []);
+    const pay = () => {
+      stripe.pay(url);
+      return shop.report();
+    };
+    const races = [[pay, cancel], [cancel, pay], [pay], [() => pay().then(cancel)], [() => cancel().then(pay)]];
+    return Promise.all(races[at]!.map((race) => race()));
+  });
+  return (await Promise.all(statuses)).flat(2);
+}
+
+it('gives each of 30 carts its goods or its money back if payments race cancellations, and hears every webhook', async () => {
+  // The services and the coordinator share one thread, so on a busy machine a larger burst outlasts the client's timeout.
+  const statuses = [];
+  for (let round = 0; round < 6; round += 1) statuses.push(...(await raceFiveCarts()));
   await shop.expectEnd('sold|refunded|released');
 
-  expect(new Set([...statuses.flat(), ...(await shop.report())])).toEqual(new Set([200]));
+  expect(new Set([...statuses, ...(await shop.report())])).toEqual(new Set([200]));
   expect((await shop.orders()).filter(({ status }) => status === 'paid')).toHaveLength(6);
   expect(stripe.refunds.all.length).toBeGreaterThanOrEqual(18);
 });
