@@ -64,8 +64,8 @@ describe('with a running coordinator', () => {
   });
 
   it.each([
-    [undefined, null],
-    [true, '1'],
+    [undefined, '1'],
+    [false, null],
   ])('with batches: %p, the automatic port offers the format %p', async (batches, format) => {
     await station.startService('batcher', { options: { batches } });
     const { baseUrl } = await read('/v1/participants/batcher');

@@ -33,9 +33,7 @@ async function serve(module: DynamicModule): Promise<INestApplication> {
 
 async function startSupplier(name: 'flight' | 'hotel', offers: readonly Offer[]) {
   const key = `whsec_${randomBytes(32).toString('base64')}`;
-  const app = await serve(
-    supplierModule({ participant: { name, keys: key, batches: true }, database: sqliteOptions(`${name}.sqlite`), offers }),
-  );
+  const app = await serve(supplierModule({ participant: { name, keys: key }, database: sqliteOptions(`${name}.sqlite`), offers }));
   return { key, url: await app.getUrl() };
 }
 
