@@ -58,9 +58,9 @@ describe('the selection of scenarios', () => {
   const names = (chosen: readonly { readonly name: string }[]) => chosen.map(({ name }) => name);
 
   it('contains all but the slow cleanup and order by default, and that of another server only if one is given', () => {
-    const orders = ['readme', 'release', 'tags', 'postgres', 'serializable', 'tcc', 'saga', 'costs'].map((name) => `order-${name}`);
-    const baselines = ['baseline', 'baseline-express', 'baseline-fastify'];
-    const own = names(scenarios).filter((name) => !['target', 'cleanup', ...baselines, ...orders].includes(name));
+    const orders = ['release', 'tags', 'postgres', 'serializable', 'tcc', 'saga', 'costs'].map((name) => `order-${name}`);
+    const ofReadme = ['readme-checkout', 'readme-sagas', 'baseline-express', 'baseline-fastify'];
+    const own = names(scenarios).filter((name) => !['target', 'baseline', 'cleanup', ...ofReadme, ...orders].includes(name));
     expect(names(chosenScenarios([], readOptions([])))).toEqual(own);
     expect(names(chosenScenarios([], readOptions(['--target', 'assent', '--wire', 'dtm']))).sort()).toEqual([...own, 'target'].sort());
   });

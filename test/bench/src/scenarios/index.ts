@@ -15,7 +15,7 @@ import { mongodb } from './mongodb.js';
 import { baselineOrder, orderBySaga, orderByTcc, orderCosts } from './order.js';
 import { orderOverload } from './order-overload.js';
 import { orderOnPostgres, orderUnderSerializable } from './order-postgres.js';
-import { baselineOnExpress, baselineOnFastify, orderAsInReadme } from './order-readme.js';
+import { baselineOnExpress, baselineOnFastify, readmeCheckout, readmeSagas } from './order-readme.js';
 import { orderOfRelease, orderWithTags } from './order-release.js';
 import { otherCode } from './other-code.js';
 import { overload } from './overload.js';
@@ -29,7 +29,8 @@ import { target } from './target.js';
 export type { Bench, Scenario } from './scenario.js';
 
 export const scenarios: readonly Scenario[] = [
-  orderAsInReadme,
+  readmeCheckout,
+  readmeSagas,
   baselineOnExpress,
   baselineOnFastify,
   orderOfRelease,
@@ -71,7 +72,7 @@ export function chosenScenarios(names: readonly string[], given: Pick<Options, '
   if (names.length > 0) return scenarios.filter(({ name }) => names.includes(name));
   const slowest = [cleanup, orderOfRelease, orderWithTags, orderByTcc, orderBySaga, orderCosts];
   const onPostgres = [orderOnPostgres, orderUnderSerializable];
-  const ofReadme = [orderAsInReadme, baselineOnExpress, baselineOnFastify];
+  const ofReadme = [readmeCheckout, readmeSagas, baselineOnExpress, baselineOnFastify];
   const skipped = [...slowest, ...ofReadme, ...onPostgres, given.target === null && target, given.baseline === null && baseline];
   return scenarios.filter((scenario) => !skipped.includes(scenario));
 }

@@ -12,54 +12,74 @@ const paths = { checkout: '/checkout', tries: '/saga/tries?wait=decided', steps:
 /** Entrants that take turns, by the name of their stage. Their ratios are against the fastest of `references`. */
 type Groups = Readonly<Record<string, { readonly entrants: Entrants; readonly references: string[] }>>;
 
-export const orderAsInReadme: Scenario = {
-  name: 'order-readme',
-  title: "the README's checkout and sagas on Express, against dtm (needs Go), Restate and no coordinator",
+export const readmeCheckout: Scenario = {
+  name: 'readme-checkout',
+  title: "the README's checkout on Express, against dtm (needs Go) and no coordinator",
   async run(bench) {
     const { ground } = bench;
-    const { assent, dtm, restate, none } = await startAll(ground, {
+    const { assent, dtm, none } = await startAll(ground, {
       dtm: onExpress(dtmProduct(ground)),
-      restate: onExpress(await restateProduct(ground)),
       assent: onExpress(assentProduct(ground)),
       none: onExpress(noCoordinator),
     });
-    const checkouts: Entrants = {
+    const entrants: Entrants = {
       dtm: [dtm, '/tcc'],
       checkout: [assent, paths.checkout],
       dtm_decided: [dtm, '/tcc?wait=decided'],
       none: [none, '/tcc'],
       plain: [none, '/saga'],
     };
-    const sagas: Entrants = { tries: [assent, paths.tries], restate: [restate, '/saga'], steps: [assent, paths.steps] };
-    await compareColumns(bench, {
-      'order-readme.tcc': { entrants: checkouts, references: ['dtm', 'dtm_decided'] },
-      'order-readme.saga': { entrants: sagas, references: ['restate'] },
-    });
+    await compareColumns(bench, { 'readme-checkout': { entrants, references: ['dtm', 'dtm_decided'] } });
   },
 };
 
-export const baselineOnExpress = againstBaseline('express', 'on Express');
-export const baselineOnFastify = againstBaseline('fastify', 'on Fastify with listen');
+export const readmeSagas: Scenario = {
+  name: 'readme-sagas',
+  title: "the README's sagas on Express, against Restate",
+  async run(bench) {
+    const { ground } = bench;
+    const { assent, restate } = await startAll(ground, {
+      restate: onExpress(await restateProduct(ground)),
+      assent: onExpress(assentProduct(ground)),
+    });
+    const entrants: Entrants = { tries: [assent, paths.tries], restate: [restate, '/saga'], steps: [assent, paths.steps] };
+    await compareColumns(bench, { 'readme-sagas': { entrants, references: ['restate'] } });
+  },
+};
 
-function againstBaseline(platform: Platform, where: string): Scenario {
-  const name = `baseline-${platform}`;
-  return {
-    name,
-    title: `the README's checkout and sagas ${where}, against the build of --baseline`,
-    async run(bench) {
-      const { ground, baseline, say } = bench;
-      if (baseline === null) return say('skipped: it requires --baseline DIR');
-      const { earlier, newest } = await startAll(ground, {
-        earlier: { ...assentProduct(ground, { build: buildOfBaseline(bench) }), platform },
-        newest: { ...assentProduct(ground), platform },
-      });
-      const groupAt = (path: string): Groups[string] => ({
-        entrants: { earlier: [earlier, path], newest: [newest, path] },
-        references: ['earlier'],
-      });
-      await compareColumns(bench, Object.fromEntries(Object.entries(paths).map(([order, path]) => [`${name}.${order}`, groupAt(path)])));
-    },
-  };
+export const baselineOnExpress: Scenario = {
+  name: 'baseline-express',
+  title: 'those sagas on Express under load, against the build of --baseline',
+  async run(bench) {
+    if (bench.baseline === null) return bench.say('skipped: it requires --baseline DIR');
+    const entrantsAt = await startBothBuilds(bench, 'express');
+    for (const order of ['steps', 'tries'] as const) {
+      await warmUpAll(bench, entrantsAt(paths[order]));
+      await compare(bench, `baseline-express.${order}.spread`, entrantsAt(paths[order]), SHORT);
+    }
+  },
+};
+
+export const baselineOnFastify: Scenario = {
+  name: 'baseline-fastify',
+  title: 'that checkout and those sagas on Fastify with listen, against the build of --baseline',
+  async run(bench) {
+    if (bench.baseline === null) return bench.say('skipped: it requires --baseline DIR');
+    const entrantsAt = await startBothBuilds(bench, 'fastify');
+    const groupAt = (path: string) => ({ entrants: entrantsAt(path), references: ['earlier'] });
+    const groups = Object.entries(paths).map(([order, path]) => [`baseline-fastify.${order}`, groupAt(path)] as const);
+    await compareColumns(bench, Object.fromEntries(groups));
+  },
+};
+
+/** Returns a function that makes the two entrants for a route. */
+async function startBothBuilds(bench: Bench, platform: Platform): Promise<(path: string) => Entrants> {
+  const { ground } = bench;
+  const { earlier, newest } = await startAll(ground, {
+    earlier: { ...assentProduct(ground, { build: buildOfBaseline(bench) }), platform },
+    newest: { ...assentProduct(ground), platform },
+  });
+  return (path) => ({ earlier: [earlier, path], newest: [newest, path] });
 }
 
 /** Measures each group under load, alone, and alone with a millisecond for each round trip. */
