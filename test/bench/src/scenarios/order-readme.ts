@@ -9,8 +9,13 @@ import type { Bench, Scenario } from './scenario.js';
 
 const paths = { checkout: '/checkout', tries: '/saga/tries?wait=decided', steps: '/saga/handwritten' };
 
-/** Entrants that take turns, by the name of their stage. Their ratios are against the fastest of `references`. */
-type Groups = Readonly<Record<string, { readonly entrants: Entrants; readonly references: string[] }>>;
+/** Entrants that take turns. Their ratios are against the fastest of `references`. */
+interface Group {
+  readonly entrants: Entrants;
+  /** These join only for a lone order on loopback. */
+  readonly onlyAlone?: Entrants;
+  readonly references: string[];
+}
 
 export const readmeCheckout: Scenario = {
   name: 'readme-checkout',
@@ -26,10 +31,10 @@ export const readmeCheckout: Scenario = {
       dtm: [dtm, '/tcc'],
       checkout: [assent, paths.checkout],
       dtm_decided: [dtm, '/tcc?wait=decided'],
-      none: [none, '/tcc'],
-      plain: [none, '/saga'],
     };
-    await compareColumns(bench, { 'readme-checkout': { entrants, references: ['dtm', 'dtm_decided'] } });
+    const onlyAlone: Entrants = { none: [none, '/tcc'], plain: [none, '/saga'] };
+    await warmUpAll(bench, onlyAlone);
+    await compareColumns(bench, { 'readme-checkout': { entrants, onlyAlone, references: ['dtm', 'dtm_decided'] } });
   },
 };
 
@@ -83,13 +88,14 @@ async function startBothBuilds(bench: Bench, platform: Platform): Promise<(path:
 }
 
 /** Measures each group under load, alone, and alone with a millisecond for each round trip. */
-async function compareColumns(bench: Bench, groups: Groups): Promise<void> {
+async function compareColumns(bench: Bench, groups: Readonly<Record<string, Group>>): Promise<void> {
   const stages = Object.entries(groups);
   const named = stages.flatMap(([stage, { entrants }]) => Object.entries(entrants).map(([name, entrant]) => [stage + name, entrant]));
   const all: Entrants = Object.fromEntries(named);
   await warmUpAll(bench, all);
-  for (const load of [SHORT, ALONE]) {
-    for (const [stage, { entrants, references }] of stages) await compare(bench, `${stage}.spread`, entrants, load, references);
+  for (const [stage, { entrants, onlyAlone, references }] of stages) {
+    await compare(bench, `${stage}.spread`, entrants, SHORT, references);
+    await compare(bench, `${stage}.spread`, { ...entrants, ...onlyAlone }, ALONE, references);
   }
 
   const delayed = await startDelayedNetwork(bench.ground);
