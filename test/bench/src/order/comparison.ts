@@ -29,14 +29,14 @@ const QUICK_COUNT = 10;
 const WARM_UP = { rounds: 4, ordersOfInstallation: 500, minOrdersOfEntrant: 150 };
 const MAX_ROUND_MS = 120_000;
 
-export async function warmUpAll({ settings, say }: Bench, entrants: Entrants): Promise<void> {
+export async function warmUpAll({ settings, say }: Bench, entrants: Entrants, rounds = WARM_UP.rounds): Promise<void> {
   if (settings.isQuick) return;
   say('warming up');
   const countAt = (system: OrderSystem) => {
     const sharing = Object.values(entrants).filter(([other]) => other === system).length;
     return Math.max(WARM_UP.minOrdersOfEntrant, WARM_UP.ordersOfInstallation / sharing);
   };
-  await runRounds(entrants, BUSY, WARM_UP.rounds, countAt);
+  await runRounds(entrants, BUSY, rounds, countAt);
 }
 
 /** Adds the times and costs of each entrant, and its throughput against the fastest of `references`, by default the first entrant. */

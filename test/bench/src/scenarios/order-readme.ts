@@ -9,6 +9,9 @@ import type { Bench, Scenario } from './scenario.js';
 
 const paths = { checkout: '/checkout', tries: '/saga/tries?wait=decided', steps: '/saga/handwritten' };
 
+/** The rounds of a warm-up that only lone orders follow. */
+const SHORT_WARM_UP = 2;
+
 /** Entrants that take turns. Their ratios are against the fastest of `references`. */
 interface Group {
   readonly entrants: Entrants;
@@ -27,14 +30,10 @@ export const readmeCheckout: Scenario = {
       assent: onExpress(assentProduct(ground)),
       none: onExpress(noCoordinator),
     });
-    const entrants: Entrants = {
-      dtm: [dtm, '/tcc'],
-      checkout: [assent, paths.checkout],
-      dtm_decided: [dtm, '/tcc?wait=decided'],
-    };
+    const entrants: Entrants = { checkout: [assent, paths.checkout], dtm: [dtm, '/tcc?wait=decided'] };
     const onlyAlone: Entrants = { none: [none, '/tcc'], plain: [none, '/saga'] };
-    await warmUpAll(bench, onlyAlone);
-    await compareColumns(bench, { 'readme-checkout': { entrants, onlyAlone, references: ['dtm', 'dtm_decided'] } });
+    await warmUpAll(bench, onlyAlone, SHORT_WARM_UP);
+    await compareColumns(bench, { 'readme-checkout': { entrants, onlyAlone, references: ['dtm'] } });
   },
 };
 
@@ -101,6 +100,6 @@ async function compareColumns(bench: Bench, groups: Readonly<Record<string, Grou
   const delayed = await startDelayedNetwork(bench.ground);
   const systems = new Set<OrderSystem>(Object.values(all).map(([system]) => system));
   for (const system of systems) await system.arrange(delayed, 'one_node');
-  await warmUpAll(bench, all);
+  await warmUpAll(bench, all, SHORT_WARM_UP);
   for (const [stage, { entrants, references }] of stages) await compare(bench, `${stage}.delayed`, entrants, ALONE, references);
 }
