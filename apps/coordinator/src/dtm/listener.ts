@@ -2,9 +2,9 @@
  * The HTTP server for dtm clients. It has its own port, because these clients send any content type, expect different responses from the
  * main API, and use any host name. Limits, access control and the auditing of rejected requests are the same as for the main API.
  */
-import { isUtf8 } from 'node:buffer';
+import { decodeText } from '@assent/context';
 import { closeIdleConnectionsOnShutdown } from '@assent/runtime/shutdown';
-import { jsonTextOf, syntaxErrorIn } from '@assent/transport/api';
+import { syntaxErrorIn } from '@assent/transport/api';
 import type { INestApplicationContext } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Configuration } from '../configuration/index.js';
@@ -99,8 +99,8 @@ class NotJson extends DtmError {
 }
 
 function parsed(bytes: Buffer): unknown {
-  if (!isUtf8(bytes)) return new NotJson(null);
-  const text = jsonTextOf(bytes);
+  const text = decodeText(bytes);
+  if (text === undefined) return new NotJson(null);
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {

@@ -1,5 +1,5 @@
 /** Parses the body of a request and rejects ambiguous JSON. Syntax errors are located without quoting the body, which may be confidential. */
-import { isUtf8 } from 'node:buffer';
+import { decodeText } from '@assent/context';
 import { FORBIDDEN_KEYS, firstDuplicateKey, firstUnsafeNumber, UNPAIRED_SURROGATE } from '@assent/protocol';
 import { ApiError } from './errors.js';
 
@@ -14,10 +14,10 @@ const NO_COMMENTS = '; JSON does not allow comments';
  */
 export function parseBody(bytes: Buffer): unknown {
   if (bytes.length === 0) throw new ApiError('body_required', 'The body is empty.');
-  if (!isUtf8(bytes)) throw new ApiError('not_json', 'The body is not valid UTF-8.');
-  const text = jsonTextOf(bytes);
+  const text = decodeText(bytes);
+  if (text === undefined) throw new ApiError('not_json', 'The body cannot be decoded. Save or send it as UTF-8.');
   const value = parseText(text);
-  // UTF-8 cannot encode unpaired surrogates, so they can only come from escapes.
+  // Decoded text has no unpaired surrogates, so they can only come from escapes.
   const members = check(value, '', 1, text.includes('\\u'));
   const duplicate = firstDuplicateKey(text, members);
   if (duplicate !== null) throw new ApiError('duplicate_key', `An object in the body has the key "${duplicate.slice(0, 64)}" twice.`);
@@ -71,12 +71,6 @@ function checkString(text: string, pointer: string): void {
 
 function childPointer(pointer: string, key: string): string {
   return `${pointer}/${key.includes('~') || key.includes('/') ? key.replaceAll('~', '~0').replaceAll('/', '~1') : key}`;
-}
-
-/** Decodes UTF-8 without the byte order mark that Windows tools write. RFC 8259 allows parsers to ignore it. */
-export function jsonTextOf(bytes: Buffer): string {
-  const text = bytes.toString('utf8');
-  return text.startsWith('\uFEFF') ? text.slice(1) : text;
 }
 
 /** Describes the character at which `JSON.parse` threw `error`. Returns `null` if the text is valid as far as it goes, but incomplete. */

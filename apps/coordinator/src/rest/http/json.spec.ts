@@ -22,6 +22,7 @@ describe('A request body', () => {
 
   it('ignores a byte order mark', () => {
     expect(parseBody(Buffer.from('\ufeff{"a":1}'))).toEqual({ a: 1 });
+    expect(parseBody(Buffer.from('\ufeff{"a":"é"}\r\n', 'utf16le'))).toEqual({ a: 'é' });
   });
 
   it.each([
