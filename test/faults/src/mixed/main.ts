@@ -1,6 +1,6 @@
 /**
  * A carrier that takes orders for its own contracts. The orders for one supplier meet `TROUBLE` until a request to `/calm`. The file is
- * copied into the builds of earlier releases, so it must load on 0.6.0, and may use no other file of the campaign.
+ * copied into the build of the last release, so it must load there, and may use no other file of the campaign.
  */
 import { createServer } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,7 +15,7 @@ const env = z
     COORDINATOR_URL: z.string(),
     DATABASE_URL: z.string(),
     KEY: z.string(),
-    /** Only a released build gets this option. */
+    /** Only the released build gets this option. */
     DEFAULTS: z.string().optional(),
     TROUBLE: z.enum(['hanging', 'slow', 'failing', 'locked', 'hot', 'stalled', 'grouped']),
   })
@@ -92,8 +92,7 @@ const actions: Readonly<Record<string, (gid: string, contract: string) => Promis
     return 'unknown';
   },
   async buy(gid, contract) {
-    const options = { gid, ...(env.DEFAULTS === undefined && { commitsOnReturn: true }) };
-    await carrier.client.globalTransaction('order', () => carrier.client.try(contract, {}), options);
+    await carrier.client.globalTransaction('order', () => carrier.client.try(contract, {}), { gid, commitsOnReturn: true });
     return 'success';
   },
   async stall() {

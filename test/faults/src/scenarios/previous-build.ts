@@ -4,14 +4,10 @@
  */
 import { type Ground, runCampaign } from '../campaign/index.js';
 import { PreviousBuild, type ServiceProcess } from '../stack/index.js';
-import { type Scenario, whyNoServer } from './scenario.js';
+import { type Scenario, whyNoHistory, whyNoServer } from './scenario.js';
 import { killedAndTakenOver, type NamedNode } from './two-nodes.js';
 
 const THIS_BUILD = undefined;
-
-function whyNoHistory(): string | null {
-  return PreviousBuild.released() === null ? 'it needs the history of the repository (git, and not a shallow clone)' : null;
-}
 
 /** Replaces the processes one after the other, and waits until the transactions that were open before have finished. */
 async function deploy(ground: Ground, build: string | undefined, processes: readonly ServiceProcess[]): Promise<void> {

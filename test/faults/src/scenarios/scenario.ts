@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { isMysql, isPostgres, serverTitle } from '../../../support/chosen-server.js';
 import { type Campaign, runCampaign, type Shops } from '../campaign/index.js';
 import type { Findings } from '../findings.js';
-import type { Dialect } from '../stack/index.js';
+import { type Dialect, PreviousBuild } from '../stack/index.js';
 
 export interface Scenario {
   readonly name: string;
@@ -77,4 +77,8 @@ export function whyNoXa(): string | null {
 /** A scenario that is a campaign. */
 export function campaign(name: string, title: string, course: Campaign): Scenario {
   return { name, title, unable: whyNoServer, run: (scale, shops) => runCampaign(course, scale, shops) };
+}
+
+export function whyNoHistory(): string | null {
+  return PreviousBuild.released() === null ? 'it needs the history of the repository (git, and not a shallow clone)' : null;
 }

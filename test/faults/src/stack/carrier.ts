@@ -17,10 +17,8 @@ const TABLES = [
 
 interface CarrierOptions {
   readonly serverUrl: string;
-  /** The `dist` of an earlier release. By default, this build runs. */
+  /** The `dist` of the last release. By default, this build runs. */
   readonly build?: string | undefined;
-  /** The newest value that this release knows. */
-  readonly defaults?: string | undefined;
   readonly trouble: string;
   readonly instances: number;
 }
@@ -36,7 +34,7 @@ export interface Carrier {
 }
 
 export async function withCarrier<T>(
-  { serverUrl, build, defaults, trouble, instances }: CarrierOptions,
+  { serverUrl, build, trouble, instances }: CarrierOptions,
   work: (carrier: Carrier) => Promise<T>,
 ): Promise<T> {
   // The copy imports the libraries of the build that contains it.
@@ -53,7 +51,7 @@ export async function withCarrier<T>(
     build,
     coordinatorDatabaseUrl: Object.assign(databaseOf('coordinator'), { port: proxy.port }).href,
     databaseUrls: Array<string>(instances).fill(databaseOf('carrier').href),
-    env: { ...(defaults !== undefined && { DEFAULTS: defaults }), TROUBLE: trouble },
+    env: { ...(build !== undefined && { DEFAULTS: '0.9' }), TROUBLE: trouble },
   };
   const slowDownCoordinator = (delayMs: number) => proxy.delay(delayMs);
   return withLoneService(options, ({ instanceUrls: urls }) => work({ urls, query, slowDownCoordinator })).finally(() => proxy.close());

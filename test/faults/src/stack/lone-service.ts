@@ -12,7 +12,7 @@ interface LoneServiceOptions {
   readonly name: string;
   /** The service's main file, which reads `PORT`, `KEY`, `COORDINATOR_URL` and `DATABASE_URL`, and answers `/ready`. */
   readonly entry: string;
-  /** The `dist` of an earlier release. By default, this build runs. */
+  /** The `dist` of the last release. By default, this build runs. */
   readonly build?: string | undefined;
   readonly coordinatorDatabaseUrl: string;
   /** One for each instance. */

@@ -30,15 +30,6 @@ export class PreviousBuild {
     }
   }
 
-  /** False in a shallow clone or an archive that lacks this commit. */
-  static isInHistory(commit: string): boolean {
-    try {
-      return git('cat-file', '-t', commit).trim() === 'commit';
-    } catch {
-      return false;
-    }
-  }
-
   /** Takes it out and builds it, with the packages that are installed here. Throws when it cannot be built. */
   static make(commit: string): PreviousBuild {
     const build = new PreviousBuild(commit, mkdtempSync(join(tmpdir(), 'assent-previous-')));
