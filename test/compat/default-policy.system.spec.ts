@@ -11,7 +11,6 @@ import { type Build, currentBuild, hasRelease, releasedExports } from '../sim/sa
 
 type Coordinator = Pick<Build, 'Engine' | 'MemoryTransactionStore'> & typeof currentApi;
 
-const RELEASE = '2af92d61f';
 const ENTRY = `
   export * from './libs/transport/src/api/index.js';
   export { Engine } from './libs/engine/src/index.js';
@@ -68,11 +67,11 @@ function aShop(limits?: object) {
   return { world, service, deploy };
 }
 
-(hasRelease(RELEASE) ? describe : describe.skip)('a node of 0.11.0 and a current one', () => {
+(hasRelease() ? describe : describe.skip)('a node of 0.11.0 and a current one', () => {
   const current: Coordinator = { ...currentBuild, ...currentApi };
   let released: Coordinator;
   beforeAll(() => {
-    released = releasedExports(RELEASE, ENTRY);
+    released = releasedExports(ENTRY);
   });
 
   describe.each(Object.entries(STARTS))('with a %s', (_kind, start) => {

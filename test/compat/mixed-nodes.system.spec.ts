@@ -13,7 +13,6 @@ import { openPlainPool, type PlainPool, type Sql, writeEffect } from '../../libs
 import { type Build, currentBuild, hasRelease, releasedBuild, releasedExports } from '../sim/sagas/invariants/builds.js';
 import { describeOn, mariadb } from '../support/databases.js';
 
-const RELEASE = '2af92d61f';
 const KIT = "export { TestCoordinator } from './libs/testing/src/kit/test-coordinator.js';";
 const ids = ['order', 'stock', 'payment'];
 const ages = ['old', 'new'] as const;
@@ -68,10 +67,10 @@ function eachCalledOnce(op: 'confirm' | 'cancel', branches = ids) {
   return { status: op === 'confirm' ? 'committed' : 'aborted', calls: calls.sort() };
 }
 
-(hasRelease(RELEASE) ? describe : describe.skip)('a node of 0.11.0 and a current one', () => {
+(hasRelease() ? describe : describe.skip)('a node of 0.11.0 and a current one', () => {
   let released: Build;
   beforeAll(() => {
-    released = releasedBuild(RELEASE);
+    released = releasedBuild();
   });
 
   it.each(['confirm', 'cancel'] as const)('try and %s each branch once, whichever of them gets each request', async (op) => {
@@ -143,7 +142,7 @@ function eachCalledOnce(op: 'confirm' | 'cancel', branches = ids) {
   });
 });
 
-describeOn(hasRelease(RELEASE) ? mariadb : [], 'a current service on a coordinator of 0.11.0', () => {
+describeOn(hasRelease() ? mariadb : [], 'a current service on a coordinator of 0.11.0', () => {
   let coordinator: TestCoordinator;
   let own: PlainPool;
   let shop: Participant<Sql>;
@@ -164,7 +163,7 @@ describeOn(hasRelease(RELEASE) ? mariadb : [], 'a current service on a coordinat
   }
 
   beforeAll(async () => {
-    const released = releasedExports<{ TestCoordinator: typeof TestCoordinator }>(RELEASE, KIT);
+    const released = releasedExports<{ TestCoordinator: typeof TestCoordinator }>(KIT);
     coordinator = new released.TestCoordinator({ 'stock.reserve': () => undefined }, { handlerTimeoutMs: 60_000 });
     own = await openPlainPool(mariadb);
     shop = createParticipant({ name: 'shop', coordinator, database: own.database });

@@ -1,5 +1,5 @@
 /**
- * The saga runner of the released libraries, which know nothing of the journal. Tests compare today's runner with this copy, so its
+ * The saga runner that has stored the sagas without a journal. Tests compare today's runner with this copy, so its
  * behaviour must not change.
  */
 import { createHash } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** Sagas as code continue correctly whether the coordinator or the service is upgraded first, and during a rolling deployment. */
+/** Today's library continues the sagas that were stored in lockstep, as the library that started them would have. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -13,7 +13,6 @@ import { replay, type SagaHistory } from './released-saga-runner.js';
 type Runner = (code: SagaFunction, body: string) => Promise<{ readonly status: number; readonly body: string }>;
 
 const call = { gid: 'g1', begunAtMs: 0, remainingMs: 20_000 };
-/** A saga under rules 2 never goes back to an older library. */
 const current: Runner = (code, body) => underRules1(answerNext)(code, body, call);
 const released: Runner = async (code, body) => {
   const answer = await replay(code, JSON.parse(body) as SagaHistory, call);
@@ -22,7 +21,7 @@ const released: Runner = async (code, body) => {
   return answer.result === null ? { status: 204, body: '' } : { status: 200, body: answer.result };
 };
 
-it('answers an older coordinator exactly as the released library does, for random functions', async () => {
+it('answers a saga without a journal exactly as the library that has started it, for random functions', async () => {
   let compared = 0;
   const property = fc.asyncProperty(programs('sequence', 'all', 'allSettled'), async (program) => {
     const code: SagaFunction = (_, saga) => interpret(program, saga, []);
@@ -43,7 +42,7 @@ it('answers an older coordinator exactly as the released library does, for rando
   expect(compared).toBeGreaterThan(300);
 });
 
-describe("on today's coordinator, a saga with a value, a sleep and parallel steps commits if its calls are answered by", () => {
+describe('A saga that has run in lockstep until its sleep', () => {
   const code: SagaFunction = async (_, saga: SagaContext) => {
     const amount = await saga.value('amount', () => 12);
     await saga.step('shop.op', { amount });
@@ -51,7 +50,7 @@ describe("on today's coordinator, a saga with a value, a sleep and parallel step
     await saga.step('shop.op', { n: 2 });
     return (await Promise.all([saga.step('shop.op', { n: 3 }), saga.step('shop.op', { n: 4 })])).length + amount;
   };
-  let runners: Runner[];
+  const runners = [released, released, current];
   const steps: string[] = [];
   const service = createServer((request, response) => {
     const { op, branch } = parseMessageId(String(request.headers['webhook-id']))!;
@@ -80,14 +79,7 @@ describe("on today's coordinator, a saga with a value, a sleep and parallel step
     folder.remove();
   });
 
-  it.each<[string, Runner[]]>([
-    ['the released library', [released]],
-    ['the released library until the sleep', [released, released, current]],
-    ['the current library until the sleep', [current, current, released]],
-    ['both libraries in turn', [current, released, current, released, current]],
-  ])('%s', async (_who, sequence) => {
-    runners = [...sequence];
-    steps.length = 0;
+  it('commits a value, a sleep and parallel steps', async () => {
     const { status, result } = await assent.saga('upgrade').code('shop.saga', {}).run({ wait: 'final', timeoutMs: 60_000 });
     expect([status, result, steps.sort()]).toEqual(['committed', 14, ['', '-2', '-3', '-4'].map((n) => `shop.op${n} action`)]);
   });

@@ -4,11 +4,10 @@ import { createParticipant } from '@assent/participant/standalone';
 import type { TestCoordinator } from '../../../libs/testing/src/index.js';
 import { hasRelease, releasedExports } from './invariants/builds.js';
 
-const RELEASE = '2af92d61f';
 const ENTRY = "export { TestCoordinator } from './libs/testing/src/kit/test-coordinator.js';";
 const MINUTE = 60_000;
 
-(hasRelease(RELEASE) ? describe : describe.skip)('on a node of 0.11.0', () => {
+(hasRelease() ? describe : describe.skip)('on a node of 0.11.0', () => {
   let coordinator: TestCoordinator;
   let flows: ReturnType<typeof createParticipant>;
   const nap = (_: object, saga: SagaContext) => saga.sleep(MINUTE);
@@ -21,7 +20,7 @@ const MINUTE = 60_000;
   }
 
   beforeAll(async () => {
-    const released = releasedExports<{ TestCoordinator: typeof TestCoordinator }>(RELEASE, ENTRY);
+    const released = releasedExports<{ TestCoordinator: typeof TestCoordinator }>(ENTRY);
     coordinator = new released.TestCoordinator({}, { handlerTimeoutMs: 60_000 });
     flows = createParticipant({ name: 'flows', coordinator });
     flows.saga('nap', nap);

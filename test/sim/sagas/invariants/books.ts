@@ -52,12 +52,8 @@ export class Books {
   hasTie = false;
   /** True if an arm has got ahead of another by a signal that was there before its wait (docs/reference/saga-rules.md#signals). */
   hasBacklog = false;
-  /** True if a date had passed before the function asked to sleep until then. */
-  hasPastDate = false;
-  /** True if such a date had a rival: a signal that came after it, or another such date. Which came first is then not recorded. */
+  /** True if a date had passed before its sleep, and so had a later signal or another such date. Which came first is then not recorded. */
   hasMissedDate = false;
-  /** The signals that an arm has received although they came after the date of its race. */
-  readonly lateSignals = new Set<number>();
   served: Served = { by: '', op: '' };
   /** How the steps that the function has requested behave, by path. */
   readonly steps = new Map<string, Step>();
@@ -119,13 +115,8 @@ export class Books {
     const now = this.reached(place);
     this.expect(at, place);
     if (at > now) return;
-    this.hasPastDate = true;
     this.hasMissedDate ||= (this.pastDates.get(now) ?? place) !== place || this.program.signals.some((one) => one.at > at && one.at <= now);
     this.pastDates.set(now, place);
-  }
-
-  received(signal: number, endsAt: number): void {
-    if (this.program.signals[signal]!.at > endsAt) this.lateSignals.add(signal);
   }
 
   decidedBy(signal: number, requestedAt: number): void {

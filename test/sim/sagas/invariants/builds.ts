@@ -1,9 +1,10 @@
-/** The builds of Assent that a run can use: this checkout, and a release, which is compiled from the history of the repository. */
+/** The builds of Assent that a run can use: this checkout, and the last release, which is compiled from the history of the repository. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { answerNext } from '@assent/client';
 import { Engine } from '@assent/engine';
@@ -16,8 +17,8 @@ export const currentBuild = { answerNext, continuedBody, withContinuation, Engin
 
 export type Build = typeof currentBuild;
 
-/** The last release before `strict`. */
-export const RELEASE = 'f196a6ec';
+/** Version 0.11.0, the only release that must run beside this checkout. */
+export const RELEASE = '2af92d61f';
 
 const ENTRY = `
   export { answerNext } from './libs/client/src/answer-next.js';
@@ -27,35 +28,45 @@ const ENTRY = `
   export { MemoryTransactionStore } from './libs/testing/src/memory/index.js';`;
 
 /** False in a shallow clone, or in a copy without its history. */
-export function hasRelease(commit = RELEASE): boolean {
-  return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`]).status === 0;
+export function hasRelease(): boolean {
+  return spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`]).status === 0;
 }
 
-export function releasedBuild(commit = RELEASE): Build {
-  return releasedExports(commit, ENTRY);
+export function releasedBuild(): Build {
+  return releasedExports(ENTRY);
 }
 
-/** Compiles and runs `entry`, a module that exports from the sources of that commit. */
-export function releasedExports<Exports>(commit: string, entry: string): Exports {
+/** Compiles and runs `entry`, a module that exports from the sources of the release. */
+export function releasedExports<Exports>(entry: string): Exports {
+  const module = { exports: {} as Exports };
+  const load = compileFunction(releasedBundle(entry), ['module', 'require'], { filename: `assent-${RELEASE}.cjs` });
+  Reflect.apply(load, undefined, [module, createRequire(resolve('package.json'))]);
+  return module.exports;
+}
+
+/** Returns `entry` as CommonJS, together with the libraries of the release. */
+export function releasedBundle(entry: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'assent-release-'));
   try {
     const archive = join(folder, 'source.tar');
-    execFileSync('git', ['archive', `--output=${archive}`, commit, 'libs', 'tsconfig.json']);
+    execFileSync('git', ['archive', `--output=${archive}`, RELEASE, 'libs', 'tsconfig.json']);
     execFileSync('tar', ['-xf', archive, '-C', folder]);
-    const { outputFiles } = buildSync({
-      stdin: { contents: entry, resolveDir: folder },
-      tsconfig: join(folder, 'tsconfig.json'),
-      bundle: true,
-      packages: 'external',
-      platform: 'node',
-      write: false,
-      logOverride: { 'empty-import-meta': 'silent' },
-    });
-    const module = { exports: {} as Exports };
-    const load = compileFunction(outputFiles[0]!.text, ['module', 'require'], { filename: `assent-${commit}.cjs` });
-    Reflect.apply(load, undefined, [module, createRequire(resolve('package.json'))]);
-    return module.exports;
+    return bundleIn(folder, entry);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Returns `entry` as CommonJS, together with the libraries in `folder`. */
+export function bundleIn(folder: string, entry: string): string {
+  const { outputFiles } = buildSync({
+    stdin: { contents: entry, resolveDir: folder, loader: 'ts' },
+    tsconfig: join(folder, 'tsconfig.json'),
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    write: false,
+    define: { 'import.meta.url': JSON.stringify(pathToFileURL('package.json').href) },
+  });
+  return outputFiles[0]!.text;
 }

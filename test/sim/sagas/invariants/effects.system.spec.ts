@@ -1,40 +1,28 @@
-/** Generated programs that act on each signal, reserve or make a mistake, and the programs of the other invariants beside version 0.4.0. */
+/** Generated programs that act on each signal, reserve or make a mistake. */
 
 import { performance } from 'node:perf_hooks';
-import { itAgainInMatrix, itInMatrix, runsAllDatabases } from '../../../support/databases.js';
+import { itAgainInMatrix, runsAllDatabases } from '../../../support/databases.js';
 import { Books } from './books.js';
-import { type Build, currentBuild, hasRelease, releasedBuild } from './builds.js';
+import { currentBuild, hasRelease, releasedBuild } from './builds.js';
 import { checkEffects } from './effects.js';
 import { Invariants } from './invariants.js';
 import { checkTries } from './tries.js';
 
-const RELEASE = '30150dad';
 /** The share of the programs that this run tries. The expected counts shrink with it. */
 const SHARE = runsAllDatabases ? 1 : 0.5;
 const seeds = Array.from({ length: 40 * SHARE }, (_, index) => index + 1);
-const describeWithRelease = hasRelease(RELEASE) ? describe : describe.skip;
-
-let released: Build | undefined;
-
-beforeAll(() => {
-  released = hasRelease(RELEASE) ? releasedBuild(RELEASE) : undefined;
-});
-
-async function effectsOn(build: Build): Promise<Invariants> {
-  const totals = new Invariants(build, undefined);
-  for (const seed of seeds) await checkEffects(totals, seed);
-  return totals;
-}
 
 itAgainInMatrix('gives every signal its effect, unless the simplest test of the program has warned', async () => {
-  const { violations, counts } = await effectsOn(currentBuild);
+  const totals = new Invariants(currentBuild, undefined);
+  for (const seed of seeds) await checkEffects(totals, seed);
+  const { violations, counts } = totals;
   expect(violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
   expect(counts['effects: wrong, with a warning']).toBeGreaterThan(5 * SHARE);
   expect(counts['effects: right, without a warning']).toBeGreaterThan(5 * SHARE);
 });
 
 itAgainInMatrix('gives the same result after a mistake has parked the saga and has been corrected', async () => {
-  const totals = new Invariants(currentBuild, released);
+  const totals = new Invariants(currentBuild, hasRelease() ? releasedBuild() : undefined);
   for (const seed of seeds) await totals.checkSlip(seed);
   expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
   expect(Object.keys(totals.counts).filter((verdict) => verdict.startsWith('slip: parked'))).toHaveLength(3);
@@ -71,18 +59,4 @@ it('passes no result on to later runs if the machine stalls during an inline ste
   expect(stalledMs).toBeGreaterThan(0);
   expect(totals.violations.map(({ detail }) => detail)).toEqual([]);
   expect(totals.counts['tries: the same result as with steps']).toBe(2);
-});
-
-describeWithRelease('version 0.4.0', () => {
-  itInMatrix('loses the effect of a signal without a warning', async () => {
-    const { counts } = await effectsOn(released!);
-    expect(counts['effects: wrong, without a warning']).toBeGreaterThan(5);
-  });
-
-  itAgainInMatrix('gives the same results in any mixture with the current coordinators and services', async () => {
-    const totals = new Invariants(currentBuild, released);
-    for (const seed of seeds) await totals.check(seed + 200);
-    expect(totals.violations.map(({ seed, detail }) => `${seed}: ${detail}`)).toEqual([]);
-    expect(totals.counts['release: the same result']).toBeGreaterThan(15 * SHARE);
-  });
 });

@@ -3,7 +3,6 @@ import type { SagaContext } from '@assent/client';
 import { z } from 'zod';
 import type { Books, Work } from './books.js';
 import {
-  allOf,
   type Collect,
   EPOCH_MS,
   type Part,
@@ -58,8 +57,6 @@ interface Scope {
   readonly path: string;
   /** The list that receives the signals. */
   readonly seen: number[];
-  /** The date at which the enclosing race ends. */
-  readonly endsAt?: number | undefined;
 }
 
 const inside = (scope: Scope, name: string | number): Scope => ({ ...scope, path: `${scope.path}.${name}` });
@@ -187,7 +184,6 @@ export class Interpreter {
       const requestedAt = this.books.reached(`${scope.path} wait ${number}`);
       const { n } = await scope.saga.signal(name);
       if (isContested && number === count) this.books.decidedBy(n, requestedAt);
-      if (scope.endsAt !== undefined) this.books.received(n, scope.endsAt);
       scope.seen.push(n);
       if (step !== undefined) await this.step(step, inside(scope, number));
     }
@@ -223,13 +219,11 @@ export class Interpreter {
   private async race({ parts, isBuffered, options }: Race, scope: Scope): Promise<void> {
     const mustCompensate = options.losers !== 'keep' && !this.isCommitted;
     const advice = this.code.isRepaired && ({ signals: isBuffered ? 'return' : 'consume' } as const);
-    const [timer] = allOf(parts.slice(-1)).filter((part): part is Timer => part.kind === 'sleepUntil');
-    const endsAt = timer && this.state.day + timer.ticks;
     let winner: number[] | undefined;
     const arms = parts.map((part, index) => async (saga: Context) => {
       const seen = isBuffered ? [] : scope.seen;
       try {
-        await this.part(part, { saga, seen, endsAt, path: `${scope.path}.k${index}` });
+        await this.part(part, { saga, seen, path: `${scope.path}.k${index}` });
       } finally {
         winner ??= seen;
       }

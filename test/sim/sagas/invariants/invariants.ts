@@ -1,6 +1,6 @@
 /**
  * Judges generated programs by what a user expects, without a model of the library's rules (docs/internals/sagas.md#how-the-rules-are-tested).
- * Each program runs with `strict`, with an error and an outage, and on the released build or a mixture of both builds.
+ * Each program runs with `strict`, with an error and an outage, and on a mixture of this build and the last release.
  */
 import { inspect } from 'node:util';
 import { SimRandom } from '../../simulator/kernel/index.js';
@@ -87,11 +87,11 @@ class Trial {
     if (released !== undefined) await this.checkRelease(calm, released);
   }
 
-  /** With `mistakes: 'park'`, a mistake and its correction change no result. A released coordinator parks only those that the library finds. */
+  /** With `mistakes: 'park'`, a mistake and its correction change no result. */
   async checkSlip(): Promise<void> {
     const { build, released = build } = this.totals;
     const slip = this.random.pick(Object.keys(slips) as (keyof typeof slips)[]);
-    const coordinators = [slip === 'a limit on a child that commits' ? build : this.random.pick([build, released])];
+    const coordinators = [this.random.pick([build, released])];
     const calm = await this.run('undisturbed', { coordinators });
     const slipped = await this.run('with a slip', { coordinators, slip });
     if (slipped.faultsWhenParked !== undefined) this.totals.count(`slip: parked for ${slip}`);
@@ -131,9 +131,8 @@ class Trial {
     this.compare(program.isDated ? 'outage' : 'error', calm, troubled, excuse);
   }
 
-  /** The characters of its ids must not change what a program does. The released builds refuse most of them. */
-  private idPrefix(): string | undefined {
-    if (this.totals.build === this.totals.released) return undefined;
+  /** The characters of its ids must not change what a program does. */
+  private idPrefix(): string {
     const random = new SimRandom(this.seed).fork('ids');
     return Array.from({ length: random.int(1, 3) }, () => random.pick(ID_PARTS)).join('');
   }
@@ -141,31 +140,17 @@ class Trial {
   private async checkRelease(calm: Report, released: Build): Promise<void> {
     const { random } = this;
     const { build } = this.totals;
-    const races = allOf(this.program.parts).filter((part) => part.kind === 'race');
-    // The released library ignores these options, so a function that has them is upgraded and never rolled back.
-    const isNew = races.some(({ options }) => options.signals === 'consume' || options.unfinished !== undefined);
     const mixture = (changes: readonly number[]) => {
       const [one, other] = random.chance(0.7) ? [released, build] : [build, released];
       return this.inTurns(calm.calls, one, other, random.pick(changes));
     };
     const mixed = await this.run('on a mixture', {
       coordinators: mixture([0, 0, 0, 1, 2]),
-      services: isNew ? this.inTurns(calm.calls, released, build, 1) : mixture([0, 0, 0, 1, 2, 8]),
+      services: mixture([0, 0, 0, 1, 2, 8]),
       versions: this.rollingUpgrade(calm.calls),
     });
     for (const fault of mixed.books.faults.filter(({ invariant }) => !WARNABLE.has(invariant))) this.violate(fault, mixed);
-    if (!isNew && !hasLostRetry(calm) && !hasLostRetry(mixed))
-      this.compare('release', calm, mixed, calm.outcome === mixed.outcome ? undefined : await this.correctionOf(released, calm, mixed));
-  }
-
-  /** The wrong results of the released build that are corrected: signals that came in time lost to a past date or to their own burst. */
-  private async correctionOf(released: Build, calm: Report, mixed: Report): Promise<string | undefined> {
-    const onRelease = { coordinators: [released], services: [released] };
-    const rushed = await this.run('on the released build', onRelease);
-    const paced = await this.run('on the released build', { ...onRelease, isPaced: true });
-    const isTimely = [...calm.books.lateSignals].every((signal) => rushed.books.lateSignals.has(signal));
-    if ((rushed.books.hasPastDate && isTimely) || rushed.outcome !== paced.outcome) return 'a corrected order of signals';
-    return rushed.outcome === mixed.outcome ? undefined : this.excuseOfDelay(mixed);
+    if (!hasLostRetry(calm) && !hasLostRetry(mixed)) this.compare('release', calm, mixed, this.excuseOfDelay(mixed));
   }
 
   /** Returns a list that starts with `one`, and changes between the two items at random calls. */

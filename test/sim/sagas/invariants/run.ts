@@ -108,7 +108,6 @@ export class Run {
       if (isAccepted) this.accepted.push(n);
       this.service.trace.push(`${tick} signal ${n} "${name}" ${isAccepted ? 'accepted' : 'refused'}`);
       coordinator.nowMs += 1;
-      if (this.conditions.isPaced) await this.settle();
     }
     if (program.abortAt === tick) await this.request(coordinator.engine.abort(GID, { code: 'cancelled', message: '', by: 'shop' }));
   }

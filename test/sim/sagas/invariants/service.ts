@@ -19,8 +19,6 @@ export interface Conditions {
   readonly outage?: { readonly from: number; readonly to: number };
   /** Runs with `strict`, and names what is deployed when a saga is parked. If the repair is not enough, `strict` is switched off. */
   readonly strict?: 'off' | 'repair';
-  /** Lets the function respond between the signals of a burst. */
-  readonly isPaced?: true;
   readonly idPrefix?: string | undefined;
   /** The function has `mistakes: 'park'`, and makes this mistake until its saga is parked. */
   readonly slip?: Code['slip'];
