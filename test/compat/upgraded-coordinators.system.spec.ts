@@ -1,4 +1,4 @@
-/** The installations of version 0.2.0 that the notes of 0.3.0 concern. Each works again, or gets a message that names the remedy. */
+/** Installations whose settings or tables predate a stricter check. Each works, or gets a message that names the remedy. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { childGidOf } from '@assent/protocol';

@@ -1,4 +1,4 @@
-/** The services of version 0.2.0 that the notes of 0.3.0 concern. Each works again, or gets a warning that names the remedy. */
+/** Services whose handlers or records predate a stricter check. Each works, or gets a warning that names the remedy. */
 import { AssentClient } from 'assent/client';
 import { createParticipant, OutsideTransactionError } from 'assent/participant/standalone';
 import { databaseConformance } from 'assent/testing';

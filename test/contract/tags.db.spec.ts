@@ -1,4 +1,4 @@
-/** Finding transactions by their tags on every adapter, and what retention, erasure and older nodes leave of them. */
+/** Finding transactions by their tags on every adapter, and what retention and erasure leave of them. */
 import { type BeginRow, everyTransaction, type SearchFilter, type SearchPosition, type TransactionSearch } from '@assent/engine';
 import { erasedColumnsOf } from '@assent/protocol';
 import { BulkJobEntity, deleteStrayTags, GlobalTransactionEntity, type TaggedKey, TransactionTagEntity } from '@assent/store';
@@ -157,7 +157,7 @@ describeOn([sqlite, storeServers], 'the rows of tags', (dbms) => {
     ]);
   });
 
-  it('match nothing after an older node has erased their transaction', async () => {
+  it('match nothing if they have outlived the erasure of their transaction', async () => {
     await opened().dataSource.manager.update(GlobalTransactionEntity, { gid: 'g' }, erasedColumnsOf((await opened().store.read('g'))!));
     await expectAdaToMatchNothing();
     await purge('empty');
@@ -166,7 +166,7 @@ describeOn([sqlite, storeServers], 'the rows of tags', (dbms) => {
     expect(await stored()).toEqual([]);
   });
 
-  it('match nothing after an older node has deleted their transaction, even if its gid is reused, and are deleted later', async () => {
+  it('match nothing if they have outlived their transaction, even if its gid is reused, and are deleted later', async () => {
     await node.commit({ begins: [tagged('kept', 10, ['customer:kim'])] });
     await opened().dataSource.query("DELETE FROM global_transaction WHERE gid IN ('g', 'h')");
     await node.commit({ begins: [tagged('g', 20, ['customer:eve', 'order:1'])] });

@@ -71,7 +71,7 @@ describe('the compose file', () => {
     for (const name of asked) expect(values.has(name ?? '')).toBe(true);
   });
 
-  it('starts with the variables of 0.5.0, and then has the mode rpc turned off', () => {
+  it('starts without the optional variables, and then has the mode rpc turned off', () => {
     const released = new Map([...values].filter(([name]) => !/^SHOP_RPC_|^(INVENTORY|PAYMENT)_API_KEY$/.test(name)));
     for (const [, required] of text.matchAll(/\$\{(\w+):\?/g)) expect([...released.keys()]).toContain(required);
     expect(() => readConfiguration(environmentOf('coordinator', released))).not.toThrow();

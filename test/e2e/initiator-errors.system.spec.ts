@@ -69,7 +69,7 @@ describe.each(['production', 'development'])("an initiator's error in %s", (mode
     expect(await timeline()).toMatchObject({ abortKind: 'error' });
   });
 
-  it('is erased even if a node of 0.4.0 has erased only the rest', async () => {
+  it('is erased even if a stored erasure has covered only the rest', async () => {
     const gid = await failIn(clientWith('sent'));
     await read(`transactions/${gid}/wait?until=final`, keys.root);
     await assent.stop();

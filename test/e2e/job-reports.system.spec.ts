@@ -12,7 +12,7 @@ import { coordinatorSqlite, groundOn } from './support/databases.js';
 const idsOf = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name}-${(index * 7) % 10}-${index}`);
 const codesOf = ({ items }: Report) => items.map(({ state, code = state }) => code);
 
-/** A job that 0.4.0 has created, and that was stopped before its search. It collects the newest saga first. */
+/** A stored job that was stopped before its search, and collects the newest saga first. */
 const stored: Job = {
   ...{ id: 'stored', action: 'rerun', request: '{"query":{"name":"stored"},"parameters":{}}', reason: 'fixed', principal: 'ada' },
   ...{ role: 'operator', state: 'stopped', cause: 'stopped by ada', perSecond: 500, total: 0, position: null, canaryEnd: null },

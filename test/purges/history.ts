@@ -44,7 +44,7 @@ export type Action =
 
 export interface History {
   readonly seed: number;
-  /** Whether the services leave no trace of their purges, like those up to 0.10.0. */
+  /** Whether the services leave no trace of their purges, as in tables without a purge marker. */
   readonly hasOldServices: boolean;
   readonly actions: readonly Action[];
 }

@@ -39,7 +39,7 @@ function isTcpUrl(url: string): boolean {
   return port > 0 && port < LAST_PORT;
 }
 
-/** A missing key only turns the mode off, so that the compose file still starts with an older `.env`. */
+/** A missing key only turns the mode off, so that the compose file also starts with an `.env` that lacks it. */
 export function rpcOptionsOf(env: z.infer<z.ZodObject<typeof rpcVariables>>, logger: Pick<LoggerService, 'warn'>): RpcOptions | undefined {
   const { SHOP_RPC_URL: url, SHOP_RPC_KEY: key } = env;
   if (url === undefined) return undefined;

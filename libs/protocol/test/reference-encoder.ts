@@ -1,4 +1,4 @@
-/** The encoder of release 0.4.0, with the list for tries and without caches. It serializes all, and parses that again to make segments. */
+/** A plain encoder of the stored rows, without caches. It serializes all, and parses that again to make segments. */
 import { createHash } from 'node:crypto';
 import { progressJsonOf } from '../src/image/image.js';
 import type { ProgressJson } from '../src/image/progress.js';

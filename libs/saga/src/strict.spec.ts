@@ -65,7 +65,7 @@ describe('a race that should abandon a step', () => {
     });
   });
 
-  it('waits with a hint on an older coordinator, which would abort the saga', async () => {
+  it('waits with a hint in a saga that was stored without that offer', async () => {
     expect(await responseWith(undefined)).toEqual({
       answer: { kind: 'next', members: expect.stringContaining('"steps":{}') },
       warnings: [expect.stringContaining('only in newer sagas')],

@@ -30,7 +30,7 @@ export interface DigestAnswer {
   readonly slices: readonly Digest[];
   /** The participant may have deleted the records that it wrote before this time. */
   readonly completeSinceMs: number;
-  /** The participant's current and former names, under which its branches may have been started. Older versions omit this field. */
+  /** The participant's current and former names, under which its branches may have been started. A participant may omit this field. */
   readonly names?: readonly string[];
 }
 
@@ -92,7 +92,7 @@ export interface InvariantsAnswer {
   readonly declared: readonly string[];
   /** Names of all shared totals of the participant. */
   readonly sharedTotals: readonly string[];
-  /** The shared totals of which this participant holds only a part. Absent if there are none, and in responses from older versions. */
+  /** The shared totals of which this participant holds only a part. Absent if there are none. */
   readonly partialTotals?: readonly string[];
 }
 
@@ -296,7 +296,7 @@ function isName(value: unknown): value is string {
   return typeof value === 'string' && value !== '' && value.length <= MAX_DECLARED_NAME_LENGTH;
 }
 
-/** True for a valid list of a participant's names, or for `undefined`, because older versions send no list. */
+/** True for a valid list of a participant's names, or for `undefined`, because the list is optional. */
 function isNames(value: unknown): value is readonly string[] | undefined {
   return either(listOf(isId, 1, MAX_DECLARED), isMissing)(value);
 }

@@ -26,7 +26,7 @@ it.each([
   ['a step that is not inline', () => limitOf((context) => step(context, 'pay'))],
   ['another policy at the start', () => limitOf(inline(), {}, saga({}, { ...standard, name: 'flash-sale' }))],
   ['a standard policy that allows more', () => limitOf(inline(), {}, saga({}, { ...standard, forwardTimeoutMs: 25_000 }))],
-  ['a saga that an older node may drive', () => limitOf(inline(), {}, saga({ maxEntries: undefined }, standard))],
+  ['a saga that was stored without offers', () => limitOf(inline(), {}, saga({ maxEntries: undefined }, standard))],
 ])('is left to the policy for %s', async (_case, limit) => {
   expect(await limit()).toBeUndefined();
 });

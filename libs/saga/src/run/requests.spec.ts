@@ -168,8 +168,8 @@ it('accepts the deepest value and the largest progress', async () => {
   expect([response.end, response.progress]).toEqual([{}, progress]);
 });
 
-describe('on an older coordinator', () => {
-  const notUpgraded = (code: Code) => new Exchange(code, {}, codeSaga({ maxEntries: undefined }));
+describe('in a saga that was stored without offers', () => {
+  const withoutOffers = (code: Code) => new Exchange(code, {}, codeSaga({ maxEntries: undefined }));
 
   it.each<[string, Code]>([
     ['saga.race', (saga) => saga.race({ a: nothing })],
@@ -178,11 +178,11 @@ describe('on an older coordinator', () => {
     ['an option of "part"', child({ key: 'k' })],
     ['an option of "part"', child({ signalsFrom: {} })],
     ['an option of "part"', child({ detached: true })],
-  ])('%s waits for the upgrade (%#)', async (what, code) => {
-    await expect(notUpgraded(code).next()).rejects.toThrow(`${what} needs a saga with a journal`);
+  ])('%s is refused (%#)', async (what, code) => {
+    await expect(withoutOffers(code).next()).rejects.toThrow(`${what} needs a saga with a journal`);
   });
 
-  it('a response has none of the members that it would refuse', async () => {
+  it('a response has none of the members that need them', async () => {
     const response = await new Exchange(child({ detached: false }), { version: 2 }, codeSaga({ maxEntries: undefined })).next();
     expect(Object.keys(response)).toEqual(['steps', 'wait', 'input', 'binds']);
   });

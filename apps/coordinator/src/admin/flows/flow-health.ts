@@ -82,7 +82,7 @@ function stateOf(flow: Flow, { stalls }: RecentPeriod): FlowState {
   if (latest === undefined) return total.started > 0 ? 'running' : 'idle';
   // Earlier outcomes say nothing about the transactions of a later, complete minute, whose calls may all be held back.
   if (series.slice(series.indexOf(latest) + 1, -1).some(({ started }) => started > 0)) return 'running';
-  // Clients of 0.4.0 and earlier request an abort for every exception, so such aborts are no evidence of health.
+  // A handwritten client may request an abort without a cause for every exception, so such aborts are no evidence of health.
   return abortsOf(latest, ['operator']) === outcomesOf(latest) ? 'unknown' : 'healthy';
 }
 

@@ -18,7 +18,7 @@ export const deadLettersSchema = {
       type: 'string',
       enum: countStates,
       description:
-        '`unavailable`: the participant is paused or did not respond. `unsupported`: it consumes no events, or its library is older. ' +
+        '`unavailable`: the participant is paused or did not respond. `unsupported`: it consumes no events, or does not use the library. ' +
         'In both cases, the counts are the last known ones.',
     },
     failed: { ...orNull(count), description: 'Events that could not be handled, or `null` if that is not known.' },

@@ -66,7 +66,7 @@ describeOn([sqlite, inMatrix(storeServers)], 'Retention with a backlog', (dbms) 
     expect(await lagDays()).toEqual({ emptied: 0, deleted: 0 });
   });
 
-  it('deletes the tags that an older node has left behind, but not those of an old transaction that is kept', async () => {
+  it('deletes stray tags, but not those of an old transaction that is kept', async () => {
     const old = { createdAtMs: Date.now() - 32 * DAY_MS, tags: ['customer:ada'] };
     await (await Node.enter(opened().store)).commit({ begins: [aBegin('kept', null, old), aBegin('gone', null, old)] });
     await opened().dataSource.query("DELETE FROM global_transaction WHERE gid = 'gone'");

@@ -35,7 +35,7 @@ afterAll(() => {
 
 const letter = { consumer: 'packing', id: 'a/1', state: 'waiting', cause: 'closed', attempts: 2, failedAt: 'noon', event: 'not JSON' };
 
-it('lists the letters of an older library, without the control characters of their texts', async () => {
+it('lists letters without the control characters of their texts', async () => {
   answer(200, { letters: [{ ...letter, cause: `\u001b[2J${'x'.repeat(200)}` }], next: 'packing/a/1' });
   const { code, lines, complaint } = await run('list', '--consumer', 'packing', '--limit', '1');
   expect([code, complaint]).toEqual([0, '\n1 shown. For more, add: --after packing/a/1']);

@@ -138,7 +138,7 @@ describe('before a resend, the outbox', () => {
     expect(await answering(202, {}).questions.finishesSoon('g1')).toBe(false);
   });
 
-  it('finds the holder of a lock, even if an older coordinator ignores or rejects the filter', async () => {
+  it('finds the holder of a lock among its waiters, and none if the coordinator refuses the question', async () => {
     const locks = [undefined, { name: 'other', state: 'held' }, { name: 'seat', state: 'waiting' }, { name: 'seat', state: 'held' }];
     const { questions, get } = answering(200, { items: locks.map((lock, at) => ({ gid: `g${at}`, lock })) });
     expect(await questions.holderOf('seat')).toBe('g3');
