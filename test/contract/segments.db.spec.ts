@@ -38,8 +38,11 @@ describeEveryStore('a row with segments', (under) => {
       expect(items).toMatchObject([{ branchesLeftOut, definition: branchesLeftOut === null ? whole.definition : '' }]);
     }
     expect((await search.relativesOf(['g'])).get('g')?.children).toEqual([{ step: 'segment', gid: 'kid' }]);
-    const bare = store.readWithoutTexts === undefined ? row : (await store.readWithoutTexts('g'))!;
+    const bare = (await store.readWithoutTexts?.(['g']))?.[0] ?? row;
     expect([bare.createdBy, JSON.parse(bare.definition).code.payload]).toEqual([row.createdBy, '{}']);
+    const lost = { hash: 'f'.repeat(64), body: '"lost"' };
+    const completed = (await store.read('g', [lost, ...texts.slice(1)]))!;
+    expect([completed.definition, completed.progress, completed.texts?.length]).toEqual([row.definition, row.progress, row.texts?.length]);
     expect(readTransaction(row)).not.toBeNull();
     expect(readTransaction(withSegments({ ...row, ...image }, texts.slice(0, -1)))).toBeNull();
   });

@@ -282,7 +282,7 @@ describe('the creator of a transaction', () => {
     world.branches.script('stock', 'action', { kind: 'pends' });
     const request = { ...saga('g', 'stock'), createdBy: 'order' };
     await world.clock.settled(engine.begin(request));
-    const read = jest.spyOn(store, 'read');
+    const read = jest.spyOn(store, 'readMany');
     expect([await engine.creatorOf('g', 'order'), read.mock.calls.length]).toEqual(['order', 0]);
     expect([await world.clock.settled(engine.creatorOf('g', 'billing')), read.mock.calls.length]).toEqual(['order', 1]);
     expect([await world.clock.settled(engine.creatorOf('other', 'billing')), read.mock.calls.length]).toEqual([null, 2]);

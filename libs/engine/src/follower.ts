@@ -17,8 +17,7 @@ import {
 } from '@assent/protocol';
 import { type CommandResult, EngineError, type WaitRequest } from './api.js';
 import type { EnginePorts } from './ports.js';
-import { type PolicyCache, transactionOf, viewOfRow } from './rows.js';
-import type { StoredTransaction } from './transaction-store.js';
+import { type PolicyCache, type RowWithState, transactionOf, viewOfRow } from './rows.js';
 import type { Condition, Waiters } from './waiters.js';
 
 /** The stored state of a transaction. */
@@ -40,6 +39,7 @@ interface FollowerPorts extends Pick<EnginePorts, 'store' | 'clock' | 'watch'> {
   readonly drivenHere: (gid: string) => Stored | null;
   /** Resolves once a start that this node has accepted for this gid is in the store. */
   readonly started: (gid: string) => Promise<void> | undefined;
+  readonly readRow: (gid: string) => Promise<RowWithState | null>;
   readonly nowMs: () => number;
 }
 
@@ -200,9 +200,9 @@ export class Follower {
     return null;
   }
 
-  private async read(gid: string): Promise<StoredTransaction | null> {
+  private async read(gid: string): Promise<RowWithState | null> {
     await this.ports.started(gid);
-    return this.ports.store.read(gid);
+    return this.ports.readRow(gid);
   }
 
   private async stored(gid: string): Promise<Stored | null> {

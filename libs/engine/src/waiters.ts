@@ -20,6 +20,7 @@ export type Condition = (state: StoredState) => boolean;
 export interface TransactionReader {
   /** True while this node drives the transaction. */
   isDrivenHere(gid: string): boolean;
+  /** The rows may lack their texts. */
   readMany(gids: readonly string[]): Promise<readonly StoredTransaction[]>;
   viewOf(row: StoredTransaction): Promise<TransactionView>;
   get(gid: string): Promise<TransactionView>;

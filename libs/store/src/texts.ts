@@ -2,12 +2,12 @@
  * Loads the separately stored payloads and results (texts) that rows of `global_transaction` refer to (docs/internals/storage.md#large-sagas).
  */
 import type { StoredTransaction } from '@assent/engine';
-import { referencesIn, SEGMENT_MARK, type StoredText, segmentedSizeOf, withSegments } from '@assent/protocol';
+import { isComplete, referencesIn, SEGMENT_MARK, type StoredText, segmentedSizeOf, segmentsIn, withSegments } from '@assent/protocol';
 import type { EntityManager } from 'typeorm';
 
 export interface TextReads {
-  /** All texts of one transaction. */
-  textsOf(gid: string): Promise<readonly StoredText[]>;
+  /** The texts of one transaction that have these hashes; by default, all of them. */
+  textsOf(gid: string, hashes?: readonly string[]): Promise<readonly StoredText[]>;
   /** One row, without its texts. */
   rowOf(gid: string): Promise<StoredTransaction | undefined>;
 }
@@ -34,8 +34,25 @@ async function joinedOrReread(row: StoredTransaction, reads: TextReads): Promise
   return { ...withSegments(again, reread), texts: reread };
 }
 
-function isComplete(row: StoredTransaction): boolean {
-  return segmentedSizeOf(row) === null && referencesIn(row).length === 0;
+/**
+ * Like `withTexts` for one row, but reads only the texts that are not `known`. The result has only texts that the row refers to, because the
+ * store may have lost the others.
+ */
+export async function withKnownTexts(gid: string, known: readonly StoredText[], reads: TextReads): Promise<StoredTransaction | undefined> {
+  const row = await reads.rowOf(gid);
+  if (row === undefined || isComplete(row)) return row;
+  const byHash = new Map(known.map((text) => [text.hash, text]));
+  const textsFor = async (hashes: readonly string[]) => {
+    const missing = hashes.filter((hash) => !byHash.has(hash));
+    if (missing.length > 0) for (const text of await reads.textsOf(gid, missing)) byHash.set(text.hash, text);
+    return [...new Set(hashes)].flatMap((hash) => byHash.get(hash) ?? []);
+  };
+  const segments = await textsFor(segmentsIn(row));
+  const whole = withSegments(row, segments);
+  const references = referencesIn(whole);
+  const texts = [...segments, ...(await textsFor(references))];
+  const hasAll = segmentedSizeOf(whole) === null && references.every((hash) => byHash.has(hash));
+  return hasAll ? { ...whole, texts } : joinedOrReread(row, reads);
 }
 
 /** Puts the segments back into rows that were read without the store, with one query for all of them. Index: primary. */

@@ -4,6 +4,12 @@ const protocol = 'libs/protocol/src';
 /** @type {readonly import('./registry.mjs').Mutant[]} */
 export const journalMutants = [
   {
+    name: 'continues from its remembered state of a saga that another node has changed',
+    file: 'libs/engine/src/driver/rested-states.ts',
+    original: 'row.flush === rested?.flush',
+    mutated: 'rested !== undefined',
+  },
+  {
     name: 'compensates an undone step before its mark is durable',
     seed: 7273,
     file: `${protocol}/plan.ts`,

@@ -86,18 +86,18 @@ describe('on several nodes', () => {
 describe('on a single node', () => {
   it('an order reads no row, and writes once for each try', async () => {
     const { world, at, register, commit } = await anOrderOn(1);
-    const read = jest.spyOn(at(0).store, 'read');
+    const [read, readMany] = [jest.spyOn(at(0).store, 'read'), jest.spyOn(at(0).store, 'readMany')];
     await at(0).engine.creatorOf('g', 'local');
     for (const id of ['a', 'b']) await world.clock.settled(register(0, id));
     await world.clock.advance(100);
     expect(world.row('g').version).toBe(3);
     await commit(0, ['a', 'b']);
-    expect(read).not.toHaveBeenCalled();
+    expect([...read.mock.calls, ...readMany.mock.calls]).toEqual([]);
   });
 
   it('another caller causes a read, so that timing reveals no gid', async () => {
     const { world, at } = await anOrderOn(1);
-    const read = jest.spyOn(at(0).store, 'read');
+    const read = jest.spyOn(at(0).store, 'readMany');
     await world.clock.settled(at(0).engine.creatorOf('g', 'mallory'));
     expect(read).toHaveBeenCalledTimes(1);
   });
@@ -114,7 +114,7 @@ describe('on a single node', () => {
     const { world, at } = await anOrderOn(1, { maxInMemory: 10 });
     const gids = many(20, 'order');
     for (const gid of gids) await world.clock.settled(at(0).engine.begin(initiatorTcc(gid)));
-    const read = jest.spyOn(at(0).store, 'read');
+    const read = jest.spyOn(at(0).store, 'readMany');
     await world.clock.settled(Promise.all(gids.map((gid) => at(0).engine.creatorOf(gid, 'local'))));
     expect(read).toHaveBeenCalledTimes(10);
   });

@@ -101,7 +101,7 @@ it('lists the saga without its texts, but never drives it without one of them', 
   const row = { ...world.database.transactions.get('g')!, texts: [] };
   const listed = summaryOf({ ...row, branchesLeftOut: null, attention: [] }, new PolicyCache(store, world.clock), () => 'stock');
   expect((await world.clock.settled(listed)).branches).toHaveLength(5);
-  world.database.transactions.set('g', row);
+  world.database.transactions.set('g', { ...row, flush: 'of another node' });
   await expect(world.clock.settled(engine.runAction('g', abort))).rejects.toThrow();
   expect(payloads).toHaveLength(5);
 });

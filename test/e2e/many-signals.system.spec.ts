@@ -1,0 +1,52 @@
+/** The rows that nodes read for the signals to one saga grow no faster than their number, although each signal loads the saga. */
+import { DataSource } from 'typeorm';
+import { coordinatorServer, describeOn } from '../support/databases.js';
+import type { TestCoordinator } from './support/coordinators.js';
+import { groundOn } from './support/databases.js';
+import { ScriptedParticipant } from './support/scripted-participant.js';
+
+const SIGNALS = 60;
+/** These are so long that they leave the saga's row. */
+const payloadOf = (place: number) => ({ text: `${place}`.padEnd(2_000, 'x') });
+
+describeOn(coordinatorServer, 'Many signals to one saga', (dbms) => {
+  const ground = groundOn(dbms);
+  let participant: ScriptedParticipant;
+  const nodes: TestCoordinator[] = [];
+  let received: unknown[];
+
+  beforeAll(async () => {
+    participant = await ScriptedParticipant.start();
+    participant.on('order.listen', 'next', ({ body }) => {
+      const { steps } = JSON.parse(body) as { steps: Record<string, { result: unknown }> };
+      received = Object.values(steps).map(({ result }) => result);
+      return { status: 202, body: { steps: { [`wait-${received.length}`]: { signal: 'go' } }, wait: 'any' } };
+    });
+    for (const name of ['a', 'b'])
+      nodes.push(await ground().start({ ASSENT_NODE_NAME: name, ASSENT_PARTICIPANTS: `order=${participant.url}` }));
+  });
+  afterEach(() => jest.restoreAllMocks());
+  afterAll(async () => {
+    for (const node of nodes) await node.stop();
+    await participant.stop();
+  });
+
+  /** Sends the signals to the nodes in turn, and returns how many segments and payloads they have read. */
+  async function textsReadFor(count: number): Promise<number> {
+    const query = jest.spyOn(DataSource.prototype, 'query');
+    const [gid, suspended] = [`saga-${count}`, { wait: 'suspended', timeoutMs: 50_000 }];
+    await nodes[0]!.post('/v1/transactions', { gid, pattern: 'saga', policy: 'patient', code: { contract: 'order.listen' }, ...suspended });
+    const payloads = Array.from({ length: count }, (_, place) => payloadOf(place));
+    for (const [place, payload] of payloads.entries())
+      await nodes[place % 2]!.post(`/v1/transactions/${gid}/signals`, { name: 'go', id: `s${place}`, payload, ...suspended });
+    expect(received).toEqual(payloads);
+    const reads = query.mock.results.filter((_, at) => query.mock.calls[at]![0].includes('transaction_text'));
+    return (await Promise.all(reads.map(({ value }) => value as Promise<unknown[]>))).flat().length;
+  }
+
+  it('read fewer than three texts each, also if they arrive at two nodes in turn', async () => {
+    const texts = await textsReadFor(SIGNALS);
+    expect(texts).toBeGreaterThan(0);
+    expect(texts).toBeLessThan(3 * SIGNALS);
+  });
+});
