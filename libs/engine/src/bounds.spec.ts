@@ -151,7 +151,7 @@ describe('backpressure', () => {
 
   it('refuses begins beyond the limit for payloads and results, and accepts them later', async () => {
     const world = aWorld();
-    const { engine } = await world.start('a', { maxInMemoryChars: 10_000 });
+    const { engine } = await world.start('a', { maxInMemoryChars: 12_000 });
     world.branches.otherwise(() => ({ kind: 'held' }));
     const begin = async (gid: string) => engine.begin(withPayload('x'.repeat(3_000), saga(gid, 'stock')));
     const answers = await world.clock.settled(Promise.allSettled(many(10).map(begin)));

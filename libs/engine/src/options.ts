@@ -13,8 +13,8 @@ export interface EngineOptions {
   /** The most transactions in memory, above which starts fail with `overloaded`. 20,000 with two branches and payloads use about 100 MB. */
   readonly maxInMemory: number;
   /**
-   * The most characters of payloads and results in memory, above which starts fail with `overloaded`. The copies that are made for writing
-   * to the store triple the memory that they use.
+   * The most characters of the transactions in memory, with their payloads and results, above which starts fail with `overloaded`. The
+   * copies that are made for writing to the store triple the memory that they use.
    */
   readonly maxInMemoryChars: number;
   /** The most rows queued for a flush, above which starts fail with `overloaded`. The default is about two seconds of database work. */
