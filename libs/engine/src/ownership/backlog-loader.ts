@@ -139,7 +139,7 @@ export class BacklogLoader {
     return isLast;
   }
 
-  /** Claims at most `max` of these transactions. `upTo` is the last gid claimed if the limit was reached, and `null` otherwise. */
+  /** Claims at most `max` of these transactions. `upTo` is the last gid that was examined, or `null` if all of them were. */
   private async claim(
     choice: Choice,
     gids: readonly string[],
@@ -147,7 +147,8 @@ export class BacklogLoader {
   ): Promise<{ readonly count: number; readonly upTo: string | null }> {
     const { store, loader, resting } = this.ports;
     let count = 0;
-    for (const row of (await store.readMany(gids)).toSorted((a, b) => (a.gid < b.gid ? -1 : 1))) {
+    const { rows, limit } = await loader.readPage(PAGE, (first) => store.readMany(gids.slice(0, first)));
+    for (const row of rows.toSorted((a, b) => (a.gid < b.gid ? -1 : 1))) {
       // It may have ended since its gid was read; final rows have no owner.
       if (row.owner !== null || isFinal(row.status) || loader.isKnown(row.gid)) continue;
       if (choice.kind !== 'all' && !resting.hasCallDue(row, (tx) => this.hasChosenCall(tx, choice))) continue;
@@ -155,7 +156,7 @@ export class BacklogLoader {
       count += 1;
       if (count >= max) return { count, upTo: row.gid };
     }
-    return { count, upTo: null };
+    return { count, upTo: limit < gids.length ? gids[limit - 1]! : null };
   }
 
   private readonly branchesAt: Selector = (tx, participant) => {

@@ -21,18 +21,18 @@ export class DueRows {
     private readonly patienceMs: number,
   ) {}
 
-  /** Reads rows that are due from `fromMs` to `nowMs`. Of its own share, it reads only as many as are `wanted`. */
-  async read(fromMs: number, nowMs: number, wanted: number): Promise<readonly StoredTransaction[]> {
+  /** Reads at most `limit` rows that are due from `fromMs` to `nowMs`. Of its own share, it reads only as many as are `wanted`. */
+  async read(fromMs: number, nowMs: number, wanted: number, limit = DUE_CANDIDATES): Promise<readonly StoredTransaction[]> {
     const share = this.share();
-    const readAll = () => this.store.readDue(nowMs, DUE_CANDIDATES, fromMs);
+    const readAll = () => this.store.readDue(nowMs, limit, fromMs);
     if (share.count === 1) return readAll();
     const oldest = await this.store.readDue(nowMs, CROWD, fromMs);
     this.crowdedSinceMs = oldest.length < CROWD ? null : Math.min(this.crowdedSinceMs ?? nowMs, nowMs);
     if (this.crowdedSinceMs === null) return oldest;
-    if (nowMs - this.crowdedSinceMs < this.patienceMs) return this.store.readDue(nowMs, Math.min(wanted, DUE_CANDIDATES), fromMs, share);
+    if (nowMs - this.crowdedSinceMs < this.patienceMs) return this.store.readDue(nowMs, Math.min(wanted, limit), fromMs, share);
     // The first rows of the share may be ones that this node cannot claim, so it now reads past them.
-    const own = await this.store.readDue(nowMs, DUE_CANDIDATES, fromMs, share);
-    const ownReachMs = own.length < DUE_CANDIDATES ? nowMs : (own[0]?.dueAtMs ?? nowMs);
+    const own = await this.store.readDue(nowMs, limit, fromMs, share);
+    const ownReachMs = own.length < limit ? nowMs : (own[0]?.dueAtMs ?? nowMs);
     if (ownReachMs - (oldest[0]?.dueAtMs ?? nowMs) < this.patienceMs) return own;
     return readAll();
   }
