@@ -112,6 +112,27 @@ describeOn([inMatrix(coordinatorSqlite, postgres), coordinatorServer], 'A job', 
     });
   });
 
+  it.each(['acton', 'cancel'])('is stopped by the operation "%s", which no saga has, but skips one that is not parked', async (op) => {
+    await failing(op, 2, 'parks', 'parked');
+    const resolve = (named: string) =>
+      shop.job({ action: 'resolve', query: { name: op }, parameters: { branch: 'card', op: named, outcome: 'succeeded' } });
+    expect(await resolve(op)).toMatchObject({ state: 'stopped', cause: expect.stringMatching(/unknown_op$/), counts: { pending: 1 } });
+    expect(await resolve('compensate')).toMatchObject({ state: 'finished', counts: { failed: 2 } });
+  });
+
+  it('is stopped by a mistyped sleep, but skips a saga that has left the named one', async () => {
+    const sleep = (id: string) => ({ [id]: { sleepMs: 86_400_000 } });
+    shop.service.on('shop.plan', 'next', (call) => requests(sleep('trial' in historyIn(call).steps ? 'month' : 'trial')));
+    const saga = { name: 'plan', pattern: 'saga', policy: 'steady', branches: [], code: { contract: 'shop.plan' }, wait: 'suspended' };
+    for (const gid of idsOf('plan', 2)) await shop.assent.post('/v1/transactions', { gid, ...saga });
+    await shop.assent.post('/v1/transactions/plan-1/actions/wake', { reason: 'a test' });
+    await until('it sleeps again', async () => JSON.stringify((await get('/v1/transactions/plan-1')).waitsFor ?? []).includes('month'));
+    const wake = (id: string) => shop.job({ action: 'wake', query: { name: 'plan' }, parameters: { sleep: id } });
+    expect(await wake('trail')).toMatchObject({ state: 'stopped', cause: expect.stringMatching(/unknown_sleep$/) });
+    const report = await wake('trial');
+    expect([report.state, codesOf(report)]).toEqual(['finished', { 'plan-0': 'done', 'plan-1': 'not_sleeping' }]);
+  });
+
   it('acts with the reason of its resumption, after which the audit log lists these actions', async () => {
     await unpaid('resumed', 8);
     const { body } = await shop.assent.post('/v1/jobs', { action: 'pause', query: { name: 'resumed' }, reason: 'first', perSecond: 1 });

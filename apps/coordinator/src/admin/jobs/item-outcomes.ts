@@ -1,6 +1,6 @@
 /** Turns the response to an action, or its refusal, into the result that a job reports for one transaction. */
 import { type ActionRefusal, EngineError, StoreUnavailableError } from '@assent/engine';
-import { initiatorBranch, type TransactionView } from '@assent/protocol';
+import { initiatorBranch, patterns, type TransactionView } from '@assent/protocol';
 import { apiErrorOf } from '../../rest/api/responses.js';
 import { ApiError } from '../../rest/errors.js';
 import type { ActionParameters } from '../actions/catalogue.js';
@@ -59,15 +59,37 @@ export function outcomeOfRefusal(action: string, { code, detail }: ActionRefusal
 }
 
 /** The outcome of a rejected action, or `null` for a temporary error, after which the item is retried. Rethrows other errors. */
-export function failureOf(error: unknown, action: string, { branch }: ActionParameters): Outcome | null {
+export function failureOf(error: unknown, action: string, parameters: ActionParameters): Outcome | null {
   if (error instanceof StoreUnavailableError) return null;
   if (!(error instanceof EngineError) && !(error instanceof ApiError)) throw error;
   const status = (error instanceof ApiError ? error : apiErrorOf(error))?.status ?? 409;
   // A job does not follow a saga to its successor, so that refusal is permanent.
   const isTemporary = (status === 429 || status >= 500) && error.code !== 'handing_over';
   if (isTemporary) return null;
-  // The state machine has one code for an op that has gone on and for a mistyped branch, but only the first may be skipped.
-  const view = action === 'resolve' && error.code === 'not_parked' && error instanceof EngineError ? error.view : undefined;
-  const isMistyped = branch !== initiatorBranch && view?.branches.every(({ id }) => id !== branch) === true;
-  return outcomeOfRefusal(action, isMistyped ? { code: 'unknown_branch', detail: error.detail } : error);
+  const view = error instanceof EngineError ? error.view : undefined;
+  const mistake = view === undefined ? null : mistakeIn(parameters, error, view);
+  return outcomeOfRefusal(action, mistake ?? error);
+}
+
+/** The state machine has one code for what has gone on and for what is mistyped, but a job may skip only the first. */
+function mistakeIn({ branch, op, sleep, children }: ActionParameters, { code, detail }: ActionRefusal, view: TransactionView) {
+  if (code === 'not_parked' && op !== undefined) {
+    if (branch !== initiatorBranch && view.branches.every(({ id }) => id !== branch)) return { code: 'unknown_branch', detail };
+    const ops = opsOf(view);
+    return ops.includes(op) ? null : { code: 'unknown_op', detail: `"${op}" is not one of its operations: ${ops.join(', ')}.` };
+  }
+  if (code !== 'not_sleeping' || sleep === undefined || children === true) return null;
+  // A saga that is awake proves nothing, because it may reach the sleep later.
+  const sleeps = view.code?.notes?.filter(({ kind }) => kind === 'sleep') ?? [];
+  const open = sleeps.find(({ state }) => state === 'open');
+  if (open === undefined || sleeps.some(({ id }) => id === sleep)) return null;
+  return { code: 'unknown_sleep', detail: `It has had no sleep "${sleep}", and is in the sleep "${open.id}".` };
+}
+
+/** The operations that the transaction can have at any time. */
+function opsOf({ pattern, code, branches }: TransactionView): readonly string[] {
+  const { forwardOp, commitOp, afterPivotOp, rollbackOp, askOp } = patterns[pattern];
+  const ofFunction = code === undefined ? [] : ['next', 'run', 'undo'];
+  const present = branches.flatMap(({ forward, end }) => [forward?.op, end?.op]);
+  return [...new Set([forwardOp, commitOp, afterPivotOp, rollbackOp, askOp, ...ofFunction, ...present].flatMap((op) => op ?? []))];
 }
