@@ -85,6 +85,7 @@ describeInBrowser('A saga as code in the console', () => {
     await page.getByRole('button', { name: 'Lower the version…' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByRole('textbox', { name: /^To/ }).fill('2');
+    await dialog.getByRole('row', { name: /^Oldest function version 3.*2$/ }).waitFor();
     await dialog.getByLabel('Reason').fill('rolled back');
     await dialog.getByRole('button', { name: 'Lower the version', exact: true }).click();
     await page.getByText('Version 2 or later').waitFor();

@@ -37,10 +37,10 @@ export interface Change {
   readonly send: (values: FormData, idempotencyKey: string) => Promise<ReactNode>;
 }
 
-/** The result of a dry run. `names` overrides the dialog's texts and fields where they depend on the coordinator's response. */
+/** The result of a dry run. `names` overrides the parts of the change that depend on the coordinator's response. */
 export interface Previewed {
   readonly effects: readonly Effect[];
-  readonly names?: Partial<Pick<Change, 'title' | 'verb' | 'consequence' | 'undo' | 'safety' | 'fields'>>;
+  readonly names?: Partial<Omit<Change, 'preview'>>;
 }
 
 export function ConfirmDialog({ change, close }: { readonly change: Change; readonly close: () => void }) {
@@ -48,12 +48,13 @@ export function ConfirmDialog({ change, close }: { readonly change: Change; read
   const form = useRef<HTMLFormElement>(null);
   const titleId = useId();
   const preview = usePreview(form, change.preview);
+  const shown = { ...change, ...preview.names };
   const { isSending, error, setError, send } = useSending();
   const [note, setNote] = useState<ReactNode>(null);
   useEffect(() => dialog.current?.showModal(), []);
   const apply = async (values: FormData, idempotencyKey: string) => {
     if (values.get('reason') === '') throw new ServerProblem(400, '', 'Give a reason', 'The audit log keeps it with your name.');
-    const result = await change.send(values, idempotencyKey).catch((failure: unknown) => {
+    const result = await shown.send(values, idempotencyKey).catch((failure: unknown) => {
       // Even a request without a response may have changed something, and after a 412 the preview is outdated.
       void refresh();
       if (failure instanceof ServerProblem && failure.status === 412) void preview.load();
@@ -70,7 +71,6 @@ export function ConfirmDialog({ change, close }: { readonly change: Change; read
     // The coordinator may accept by now what it has refused for the preview.
     else if (!preview.isLoading) void preview.load();
   };
-  const shown = { ...change, ...preview.names };
   const failure = error ?? preview.error;
   return (
     // Closing would not stop a request, but would hide its result.

@@ -5,7 +5,7 @@ import type { Effect } from './effects.js';
 /** How long the user must pause while typing before the preview is requested, in milliseconds. */
 const TYPING_MS = 400;
 
-/** Runs the dry run of a change. `Names` are the texts and fields of the dialog that depend on its result. */
+/** Runs the dry run of a change. `Names` are the parts of the dialog that depend on its result. */
 type Preview<Names> = (values: FormData) => Promise<Pick<Shown<Names>, 'effects' | 'names'>>;
 
 interface Shown<Names> {

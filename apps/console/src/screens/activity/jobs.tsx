@@ -13,6 +13,7 @@ import { sendReason } from '../../parts/send-reason.js';
 import { count, IsolatedText, Since } from '../../parts/text.js';
 import type { Sign } from '../../parts/tones.js';
 import { ITEM_STATES, JobItems, stateWord } from './job-items.js';
+import { RequestParameters } from './request-preview.js';
 
 const JOB_SIGNS: Readonly<Record<Job['state'], Sign>> = {
   collecting: { tone: 'run', shape: 'run', word: 'collecting' },
@@ -137,12 +138,12 @@ function Progress({ job: { id, action, total, counts } }: { readonly job: Job })
   );
 }
 
-function changeOf({ id, action, counts }: Job, path: 'stop' | 'retry'): Change {
+function changeOf({ id, action, parameters, counts }: Job, path: 'stop' | 'retry'): Change {
   const isStop = path === 'stop';
   const hint = action === 'rerun' ? ' To accept further doubts, start a new job from the list of transactions instead.' : '';
   const left = count((counts.failed ?? 0) + (counts.pending ?? 0));
   return {
-    title: isStop ? `Stop the job: ${action}` : `Retry what failed: ${action}`,
+    title: isStop ? `Stop the job: ${actionWords(action)}` : `Retry what failed: ${actionWords(action)}`,
     consequence: isStop
       ? 'The job does not run its action on the remaining transactions.'
       : `The job runs its action on the ${left} that failed or have not been processed yet.${hint}`,
@@ -150,6 +151,7 @@ function changeOf({ id, action, counts }: Job, path: 'stop' | 'retry'): Change {
     verb: isStop ? 'Stop' : 'Retry what failed',
     // A job that goes on can abort or resolve transactions.
     safety: isStop || action === 'retry' || action === 'pause' || action === 'resume' ? 'reversible' : 'final',
+    fields: <RequestParameters parameters={parameters} />,
     send: sendReason(`v1/jobs/${id}/${path}`),
   };
 }

@@ -2,15 +2,15 @@
 import { useState } from 'react';
 import { useLive } from '../../data/live.js';
 import { request, ServerProblem } from '../../data/server.js';
-import type { Approval, ApprovalDetail, ApprovalPreview } from '../../data/types.js';
+import type { ApprovalDetail, ApprovalPreview } from '../../data/types.js';
 import type { Previewed } from '../../parts/confirm.js';
 import { type Effect, Effects, pauseWords } from '../../parts/effects.js';
 import { indentedJson } from '../../parts/json.js';
 import { Answer, Fact } from '../../parts/panels.js';
 import { count, IsolatedText } from '../../parts/text.js';
 
-/** Every parameter of a request. The coordinator leaves out payloads and results for viewers. */
-export function RequestParameters({ approval: { parameters } }: { readonly approval: Approval }) {
+/** Every parameter of a request or a job. The coordinator leaves out payloads and results for viewers. */
+export function RequestParameters({ parameters }: { readonly parameters: object }) {
   const given = Object.entries(parameters);
   if (given.length === 0) return null;
   return (

@@ -92,7 +92,7 @@ function ApprovalRequest({ approval, isLinked }: { readonly approval: Approval; 
           )
         )}
       </p>
-      <RequestParameters approval={approval} />
+      <RequestParameters parameters={approval.parameters} />
       {state === 'pending' && <RequestPreview id={id} isOpen={isLinked || !isOwn} />}
       {state === 'pending' && <Decisions approval={approval} isOwn={isOwn} />}
     </article>
@@ -127,7 +127,7 @@ function decisionOn(approval: Approval, path: 'approve' | 'reject', verb: string
         <p>
           <IsolatedText>{requestedBy}</IsolatedText> gave this reason: “<IsolatedText>{reason}</IsolatedText>”
         </p>
-        <RequestParameters approval={approval} />
+        <RequestParameters parameters={approval.parameters} />
       </>
     ),
     ...(isApproval && { preview: () => previewOfApproval(id) }),

@@ -146,7 +146,11 @@ function repairOf(run: string, findingClass: string, repair: string): Change {
       const body = { class: findingClass, reason: 'preview', dryRun: true };
       const { participants } = await request<RepairPreview>(path, { body });
       return {
-        effects: Object.entries(participants).map(([what, number]) => ({ what, before: `${count(number)} differ`, after: 'repaired' })),
+        effects: Object.entries(participants).map(([what, number]) => ({
+          what,
+          before: `${count(number)} ${number === 1 ? 'differs' : 'differ'}`,
+          after: 'repaired',
+        })),
       };
     },
     send: async (values, idempotencyKey) => {

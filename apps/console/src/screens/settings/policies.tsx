@@ -48,7 +48,7 @@ export function Policies({ refusal }: { readonly refusal: string | null }) {
           </Table>
         )}
       </Answer>
-      {chosen !== null && <Versions name={chosen} />}
+      {chosen !== null && <Versions key={chosen} name={chosen} />}
     </Panel>
   );
 }

@@ -24,7 +24,7 @@ export function RetentionPeriods({ refusal }: { readonly refusal: string | null 
                 <Fact term="Audit log">{keepAuditDays === null ? 'for ever' : `${keepAuditDays} days`}</Fact>
                 <Fact term="Jobs">{keepJobsDays} days after the end</Fact>
                 <Fact term="Expired now">
-                  {expired === 0 ? 'nothing' : `${count(expired)} records`}
+                  {expired === 0 ? 'nothing' : records(expired)}
                   <small>One node deletes them each hour.</small>
                 </Fact>
                 {heldUntil !== null && (
@@ -47,6 +47,7 @@ export function RetentionPeriods({ refusal }: { readonly refusal: string | null 
   );
 }
 
+const records = (number: number) => `${count(number)} ${number === 1 ? 'record' : 'records'}`;
 const recordsIn = ({ emptied, deleted, audit, jobs }: Retention['wouldPurge']) => emptied + deleted + audit + jobs;
 
 const purge: Change = {
@@ -57,7 +58,7 @@ const purge: Change = {
   safety: 'final',
   preview: async () => {
     const { wouldPurge } = await request<Retention>('v1/retention');
-    return { effects: [{ what: `${count(recordsIn(wouldPurge))} records`, before: 'expired', after: 'deleted' }] };
+    return { effects: [{ what: records(recordsIn(wouldPurge)), before: 'expired', after: 'deleted' }] };
   },
   send: async (values) => {
     const { outcome } = await request<{ readonly outcome: string }>('v1/retention/run', { body: { reason: fieldText(values, 'reason') } });

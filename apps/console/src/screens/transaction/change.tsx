@@ -7,7 +7,7 @@ import { ApprovalNote } from '../../parts/approval-note.js';
 import { branchName } from '../../parts/branch-name.js';
 import type { Change } from '../../parts/confirm.js';
 import { curlOf } from '../../parts/curl.js';
-import { type Effect, pauseWords } from '../../parts/effects.js';
+import { pauseWords, type ValueChange } from '../../parts/effects.js';
 import { fieldText } from '../../parts/field-text.js';
 import { currentCall, outcomeSigns } from '../../parts/tones.js';
 import { noteName, noteSign } from './code.js';
@@ -25,29 +25,30 @@ const NOW_FINAL = new ServerProblem(
   'Nothing was done. Read the new preview, and press again if you still want it.',
 );
 
-const NEW_SAGA: Effect = { what: 'New saga', before: 'none', after: 'started' };
+const NEW_SAGA: ValueChange = { what: 'New saga', before: 'none', after: 'started' };
 
 /**
  * Builds the confirmation dialog for an action. `shown` is the transaction as the user sees it. The action fails if the transaction has
  * since changed in a way that could affect the user's decision (see `decisiveState`).
  */
 export function changeOf(shown: Transaction, choice: Offer): Change {
-  const transactionPath = `v1/transactions/${encodeURIComponent(shown.gid)}`;
-  const path = `${transactionPath}/actions/${choice.name}`;
+  const path = `${pathOf(shown)}/actions/${choice.name}`;
   const bodyOf = (values: FormData) => ({ ...parametersOf(choice, values), ...choice.fixed, reason: fieldText(values, 'reason') });
   const textsOf = ({ consequence, approval }: Pick<Offer, 'consequence' | 'approval'>) =>
     approval
       ? { consequence: `${consequence} A second person must approve it.`, verb: 'Request approval' }
       : { consequence, verb: verbOf(choice, shown) };
-  // A saga with children changes whenever one of them makes progress, which must not keep an operator from stopping it.
-  const isForAnyVersion = ['pause', 'retry', 'abort'].includes(choice.name) && shown.branches.some(({ kind }) => kind === 'child');
-  // Reloaded after a version conflict, so that the user can confirm the action for the new version.
-  let tx = shown;
-  let shownSafety = choice.safety;
+  const { current, send } = senderOf(shown, choice, bodyOf);
   const dryRun = async (values: FormData) => ({
     ...choice,
     ...(await request<ActionAnswer>(path, { body: { ...bodyOf(values), reason: 'preview', dryRun: true } })),
   });
+  // A deadline can pass while the user types the reason, which changes no version. A refusal is left to the request itself.
+  const sendUnlessFinal: Change['send'] = async (values, idempotencyKey) => {
+    const present = await dryRun(values).catch(() => null);
+    if (present?.safety === 'final') throw NOW_FINAL;
+    return send(values, idempotencyKey);
+  };
   return {
     title: choice.title,
     ...textsOf(choice),
@@ -61,35 +62,50 @@ export function changeOf(shown: Transaction, choice: Offer): Change {
     ),
     preview: async (values) => {
       const { transaction, consequence, undo, safety, needsApproval = false } = await dryRun(values);
-      shownSafety = safety;
       return {
-        effects: transaction === undefined ? [] : [...effectsOf(tx, transaction), ...(choice.name === 'rerun' ? [NEW_SAGA] : [])],
-        names: { ...textsOf({ consequence, approval: needsApproval }), undo, safety },
+        effects: transaction === undefined ? [] : [...effectsOf(current(), transaction), ...(choice.name === 'rerun' ? [NEW_SAGA] : [])],
+        names: {
+          ...textsOf({ consequence, approval: needsApproval }),
+          undo,
+          safety,
+          send: safety === 'reversible' ? sendUnlessFinal : send,
+        },
       };
     },
-    curl: (values) => curlOf(path, bodyOf(values), tx.version),
-    send: async (values, idempotencyKey) => {
-      // A deadline can pass while the user types the reason, which changes no version. A refusal is left to the request itself.
-      const present = shownSafety === 'reversible' ? await dryRun(values).catch(() => null) : null;
-      if (present?.safety === 'final') throw NOW_FINAL;
-      const before = tx;
-      for (let attempt = 1; ; attempt += 1) {
-        try {
-          const options = {
-            body: bodyOf(values),
-            ...(!isForAnyVersion && { version: tx.version }),
-            idempotencyKey: `${idempotencyKey}-${attempt}`,
-          };
-          return noteOf(await request<ActionAnswer>(path, options));
-        } catch (error) {
-          if (!(error instanceof ServerProblem) || error.status !== 412) throw error;
-          tx = await request<Transaction>(transactionPath);
-          if (decisiveState(tx) !== decisiveState(before) || attempt === MAX_VERSIONS)
-            throw new ServerProblem(412, error.code, 'The transaction has changed', changesBetween(before, tx));
-        }
-      }
-    },
+    curl: (values) => curlOf(path, bodyOf(values), current().version),
+    send,
   };
+}
+
+const pathOf = ({ gid }: Transaction) => `v1/transactions/${encodeURIComponent(gid)}`;
+
+/** `current` is the transaction for which `send` acts. It is reloaded after a conflict, so that the user can confirm for the new version. */
+function senderOf(shown: Transaction, { name }: Offer, bodyOf: (values: FormData) => object) {
+  // A saga with children changes whenever one of them makes progress, which must not keep an operator from stopping it.
+  const isForAnyVersion = ['pause', 'retry', 'abort'].includes(name) && shown.branches.some(({ kind }) => kind === 'child');
+  let tx = shown;
+  // Each conflict needs a new idempotency key, but a request whose response was lost must keep its key.
+  let conflicts = 0;
+  const send: Change['send'] = async (values, idempotencyKey) => {
+    const before = tx;
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        const options = {
+          body: bodyOf(values),
+          ...(!isForAnyVersion && { version: tx.version }),
+          idempotencyKey: `${idempotencyKey}-${conflicts}`,
+        };
+        return noteOf(await request<ActionAnswer>(`${pathOf(tx)}/actions/${name}`, options));
+      } catch (error) {
+        if (!(error instanceof ServerProblem) || error.status !== 412) throw error;
+        conflicts += 1;
+        tx = await request<Transaction>(pathOf(tx));
+        if (decisiveState(tx) !== decisiveState(before) || attempt === MAX_VERSIONS)
+          throw new ServerProblem(412, error.code, 'The transaction has changed', changesBetween(before, tx));
+      }
+    }
+  };
+  return { current: () => tx, send };
 }
 
 /** Summarizes the state on which an operator bases a decision. Retries of a step change the transaction's version, but not this summary. */
@@ -118,14 +134,20 @@ function changesBetween(before: Transaction, after: Transaction): string {
 }
 
 /** Lists the immediate effects of the action. The results of later calls are not known yet. */
-function effectsOf(before: Transaction, after: Transaction): readonly Effect[] {
-  const effects: Effect[] = [{ what: 'Transaction', before: before.status, after: after.status }];
+function effectsOf(before: Transaction, after: Transaction): readonly ValueChange[] {
+  const effects: ValueChange[] = [{ what: 'Transaction', before: before.status, after: after.status }];
   if (before.paused !== after.paused) effects.push({ what: 'Calls', before: pauseWords(before), after: pauseWords(after) });
   if (shownPolicy(before) !== shownPolicy(after)) effects.push({ what: 'Policy', before: shownPolicy(before), after: shownPolicy(after) });
+  const [oldVersion = 0, newVersion = 0] = [before.code?.version, after.code?.version];
+  if (oldVersion !== newVersion) effects.push({ what: 'Oldest function version', before: String(oldVersion), after: String(newVersion) });
+  const startsRollback = before.status === 'active' && after.status === 'aborting';
   for (const [index, branch] of after.branches.entries()) {
     const earlier = before.branches[index];
     if (earlier === undefined) continue;
-    const [from, to] = [shownCall(earlier), repeatedCall(earlier, branch) ?? shownCall(branch)];
+    const [from, to] = [
+      shownCall(earlier),
+      repeatedCall(earlier, branch) ?? (startsRollback ? rollbackCall(branch) : null) ?? shownCall(branch),
+    ];
     if (from && to && from !== to) effects.push({ what: branchName(after, branch.id), before: from, after: to });
   }
   for (const [index, note] of (after.code?.notes ?? []).entries()) {
@@ -144,6 +166,10 @@ function repeatedCall(before: Branch, { forward, end }: Branch): string | null {
   if (failed === null || failed.outcome === 'none') return null;
   const isReset = [forward, end].some((call) => call?.op === failed.op && call.outcome === 'none');
   return isReset ? `${failed.op} is due` : null;
+}
+
+function rollbackCall({ end }: Branch): string | null {
+  return end?.outcome === 'none' ? `${end.op} follows` : null;
 }
 
 function shownCall(branch: Branch): string {

@@ -46,7 +46,7 @@ export function FunctionLane({ code, ...row }: RowProps & { readonly code: NonNu
   const { call } = code;
   const state = call === null || call.outcome === 'succeeded' ? null : functionSign(call, row.tx);
   const presentState = state && { tone: state.tone, words: state.word };
-  return <Row {...row} name="function" contract={code.contract} never="not called yet" presentState={presentState} />;
+  return <Row {...row} name="function" contract={code.contract} never="no call is recorded" presentState={presentState} />;
 }
 
 /** The row for a sleep or a wait, with a bar from its start to its end or to the current time. */

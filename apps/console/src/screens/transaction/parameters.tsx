@@ -55,7 +55,9 @@ interface FieldProps {
 
 function Field({ name, schema, isRequired, tx }: FieldProps) {
   const waits = tx.waitsFor ?? [];
-  const { type, description, pattern } = schema;
+  const { type, pattern } = schema;
+  // The descriptions are written in Markdown, for the reference of the API.
+  const description = schema.description?.replaceAll('`', '');
   if (name === 'policy') return <PolicyField />;
   if (name === 'sleep') return <SleepField sleeps={waits.filter(({ kind }) => kind === 'sleep')} />;
   const offered = name === 'name' ? waits.flatMap((wait) => wait.name ?? []) : [];
