@@ -2,6 +2,7 @@
 import { AssentClient } from '@assent/client';
 import type { Page } from 'playwright-core';
 import { SCREENS } from '../../apps/console/src/frame/screens.js';
+import { signedAnnouncement } from '../e2e/support/announcer.js';
 import { send } from '../e2e/support/coordinators.js';
 import { refusal } from '../e2e/support/scripted-participant.js';
 import { serveStages, stagedSaga } from '../e2e/support/staged-saga.js';
@@ -11,6 +12,7 @@ import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 
 const NO_RECORDS = { slices: [], completeSinceMs: 0 };
 const NO_VIOLATION = { violations: [], declared: [], sharedTotals: [] };
+const ALL_IS_WELL = /All systems normal|records match|\bresponds$/m;
 
 captureWarnings('has no database that Assent can see');
 
@@ -108,6 +110,14 @@ describeInBrowser('What the screens claim', () => {
     };
     await expectOnEveryScreen(facts, /All systems normal|records match|All branches agree|\bresponds$/m);
     expect((await get('/v1/transactions/paid/timeline')).headline).toContain('DIFFER (accepted finding)');
+  });
+
+  it('is a prepared XA branch that the coordinator will not end', async () => {
+    const branches = [{ gid: 'forgotten', branch: 'payment.debit' }];
+    const { body, headers } = signedAnnouncement(stage.payment.key, { participant: 'payment', branches });
+    expect((await stage.assent.post('/v1/decisions', body, headers)).body.decisions).toEqual(['unknown']);
+    const problem = 'payment has a prepared XA branch that the coordinator will not end';
+    await expectOnEveryScreen({ '/': problem, '/participants': problem, '/participants/payment': 'payment.debit' }, ALL_IS_WELL);
   });
 
   it('is that a pause aborts orders, and that it has aborted this one', async () => {

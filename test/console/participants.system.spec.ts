@@ -1,4 +1,5 @@
 /** What an operator sees of a participant, and does about one that has lost its records. */
+import { header } from '@assent/protocol';
 import { send } from '../e2e/support/coordinators.js';
 import { until } from '../support/until.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
@@ -102,5 +103,28 @@ describeInBrowser('The screen Participants', () => {
     await page.goto(`${stage.assent.url}/console/participants/payment`);
     await page.getByText('not configured on this node').waitFor();
     await page.unrouteAll({ behavior: 'wait' });
+  });
+});
+
+describeInBrowser('A participant that has lost a commit', () => {
+  let stage: Stage;
+  beforeAll(async () => {
+    // The coordinator checks for lost commits only if it also compares each night.
+    stage = await Stage.start({ ASSENT_RECONCILE_AT: new Date(Date.now() + 12 * 3_600_000).toISOString().slice(11, 16) });
+  }, START_WITHIN_MS);
+  afterAll(() => stage.stop());
+
+  it('is a problem on Now, and has the alarm and its remedy on its page', async () => {
+    stage.payment.on('payment.charge', 'action', () => ({ status: 204, headers: { [header.reconcile]: '1' } }));
+    stage.payment.on('payment.reconcile', 'check', () => ({ status: 200, body: { states: [null] } }));
+    stage.payment.on('payment.reconcile', 'digest', () => ({ status: 200, body: { slices: [], completeSinceMs: 0 } }));
+    await stage.begin('order-1');
+    const { page } = await stage.visit(stage.keys.eve);
+    const problem = page.getByRole('region', { name: 'Most severe problem' });
+    await problem.getByText('The database of payment has lost commits').waitFor();
+    await problem.getByRole('link', { name: 'Open payment' }).click();
+    await page.getByRole('row', { name: 'payment has lost commits' }).waitFor();
+    await page.locator('.failure', { hasText: 'has lost commits' }).getByText('assent recover').waitFor();
+    expect(await page.locator('main').innerText()).not.toMatch(/responds$|records match/m);
   });
 });

@@ -96,6 +96,23 @@ describeOnNats('The checkout over NATS', () => {
   describeOn(mariadb, 'with a database server', () => theCheckout(createTestDatabase, async () => nats.url));
 });
 
+describe('A checkout that meets a pause behind a message', () => {
+  const open = openShops(createSqliteDatabase);
+
+  it('aborts, and names the pause as the reason', async () => {
+    const shop = await open(null, { rpc: { url: `tcp://127.0.0.1:${await freePortsInARow(2)}`, key: 'the-key-of-the-order-service' } });
+    await shop.seed({ tea: 5 }, { ann: 10_000 });
+    const body = JSON.stringify({ reason: 'a migration' });
+    await fetch(`${shop.urls.coordinator}/v1/participants/payment/pause`, { method: 'POST', headers: json, body });
+    const placed = await shop.place('k1', tea(2));
+    expect(placed).toMatchObject({
+      status: 409,
+      body: { detail: expect.stringContaining('An operator has paused the calls to payment.') },
+    });
+    expect(shop.warnings.splice(0)).toContainEqual(expect.stringContaining('has failed'));
+  });
+});
+
 describe('A shop without a transport', () => {
   const open = openShops(createSqliteDatabase);
 
