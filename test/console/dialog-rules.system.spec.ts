@@ -1,25 +1,25 @@
 /** The rules that every dialog and every screen of the console keeps. No test here lets a change take effect. */
 import type { Page, Request, Route } from 'playwright-core';
+import { PLAYGROUND, SCREENS } from '../../apps/console/src/frame/screens.js';
+import { actionNames } from '../../apps/coordinator/src/admin/actions/catalogue.js';
 import { until } from '../support/until.js';
-import { type Dialog, fillIn, forEachDialog, furnish, isChange, isDryRun, openScreen, pretendExpiredRecord } from './support/dialogs.js';
+import {
+  type Dialog,
+  fillIn,
+  forEachDialog,
+  furnish,
+  isChange,
+  openScreen,
+  phrasesInSources,
+  pretendActiveJob,
+  pretendExpiredRecord,
+} from './support/dialogs.js';
 import { describeInBrowser, START_WITHIN_MS, Stage } from './support/stage.js';
 import { startWebhook, type Webhook } from './support/webhook.js';
 
-/** Each test opens some forty dialogs. */
+/** The walk opens some fifty dialogs. */
 const WALKS_WITHIN_MS = 400_000;
-
-/** The dialogs that the walk must find, or it would pass by finding none. */
-const SOME_DIALOGS = [
-  'Change the policy',
-  'Resolve',
-  'Send a signal',
-  'Wake',
-  'Erase',
-  'Repair',
-  'Approve',
-  'Acknowledge',
-  'Delete expired',
-];
+const REASON = 'the bank has called';
 
 describeInBrowser('Every part of the console', () => {
   let stage: Stage;
@@ -35,103 +35,120 @@ describeInBrowser('Every part of the console', () => {
     await stage.stop();
     webhook.stop();
   });
+  /** The requests that `isHeld` matches do not reach the coordinator, and are added to `held`. */
+  let isHeld: (request: Request) => boolean;
+  const held: Route[] = [];
   beforeEach(async () => {
     ({ page } = await stage.visit(stage.keys.root));
     await pretendExpiredRecord(page);
+    await pretendActiveJob(page, stage);
+    isHeld = () => false;
+    held.length = 0;
+    await page.route('**/v1/**', (route) => (isHeld(route.request()) ? void held.push(route) : route.fallback()));
   });
 
-  async function checkEveryDialog(check: (dialog: Dialog) => Promise<void>): Promise<void> {
-    const names = (await forEachDialog(page, stage, screens, check)).join('\n');
-    for (const name of SOME_DIALOGS) expect(names).toContain(name);
-  }
-
-  /** Keeps the matching requests from the coordinator, and returns the list to which it adds them. */
-  async function hold(matches: (request: Request) => boolean): Promise<Route[]> {
-    const held: Route[] = [];
-    await page.route('**/v1/**', (route) => (matches(route.request()) ? void held.push(route) : route.fallback()));
-    return held;
+  async function release(): Promise<void> {
+    isHeld = () => false;
+    for (const route of held.splice(0)) await route.fallback();
   }
 
   /** Presses the button as soon as the dialog shows the preview of its values. */
-  async function confirm({ box, submit }: Dialog, isDone: () => boolean | Promise<boolean>): Promise<void> {
-    await until(`the dialog accepts the press: ${await box.innerText()}`, async () => {
+  async function confirm({ name, submit }: Dialog, isDone: () => boolean | Promise<boolean>): Promise<void> {
+    await until(`${name} accepts the press`, async () => {
       if (await isDone()) return true;
-      await submit.click({ force: true });
+      await submit.click();
       return false;
     });
   }
 
-  it(
-    'chooses nothing for the user, accepts no comma in a number, and sends nothing before its preview',
-    async () => {
-      const [previews, changes] = [await hold(isDryRun), await hold(isChange)];
-      await checkEveryDialog(async (dialog) => {
-        const { name, box, submit } = dialog;
-        // A dialog that changes an existing rule opens with its values, and an escalation rule starts enabled.
-        const chosen = box.locator('select[required]:valid:not([name=enabled]):has(option + option), input:checked');
-        if (!name.includes('Change pager')) expect([name, await chosen.count()]).toEqual([name, 0]);
-        expect([name, await box.locator('input[type=number]').count()]).toEqual([name, 0]);
-        const patterns = await box
-          .locator('input[pattern]')
-          .evaluateAll((fields: { pattern: string }[]) => fields.map(({ pattern }) => pattern));
-        const lenient = patterns.filter((pattern) => ['2,5', '2,5 s'].some((text) => new RegExp(`^(?:${pattern})$`).test(text)));
-        expect([name, lenient]).toEqual([name, []]);
-        await fillIn(dialog, webhook.url);
-        await confirm(dialog, () => previews.length + changes.length > 0);
-        if (previews.length > 0) {
-          await submit.click({ force: true });
-          await box.getByText('Waiting for the preview').waitFor();
-          expect([name, changes.length]).toEqual([name, 0]);
-        }
-        for (const route of [...previews.splice(0), ...changes.splice(0)]) await route.abort();
-      });
-    },
-    WALKS_WITHIN_MS,
-  );
+  async function choosesNothingAndAcceptsNoComma({ name, box }: Dialog): Promise<void> {
+    // A dialog that changes an existing rule opens with its values, and an escalation rule starts enabled.
+    const chosen = box.locator('select[required]:valid:not([name=enabled]):has(option + option), input:checked');
+    if (!name.includes('Change pager')) expect([name, await chosen.count()]).toEqual([name, 0]);
+    expect([name, await box.locator('input[type=number]').count()]).toEqual([name, 0]);
+    const patterns = await box
+      .locator('input[pattern]')
+      .evaluateAll((fields: { pattern: string }[]) => fields.map(({ pattern }) => pattern));
+    const lenient = patterns.filter((pattern) => ['2,5', '2,5 s'].some((text) => new RegExp(`^(?:${pattern})$`).test(text)));
+    expect([name, lenient]).toEqual([name, []]);
+  }
+
+  /** No response has arrived since the dialog opened, whichever kind of request its preview is. */
+  async function sendsNothingBeforeItsPreview({ name, box, submit }: Dialog): Promise<void> {
+    await submit.dispatchEvent('click');
+    await box.getByText('Waiting for the preview').waitFor();
+    expect([name, held.some((route) => isChange(route.request()))]).toEqual([name, false]);
+  }
+
+  async function showsRefusalsInItsOwnWords(dialog: Dialog): Promise<void> {
+    const { name, box } = dialog;
+    const alert = box.getByRole('alert');
+    await box.locator('[name=reason]').fill('  ');
+    await confirm(dialog, () => alert.getByText('Give a reason').isVisible());
+    // The coordinator refuses a control character.
+    await box.locator('[name=reason]').fill('ring \u0007');
+    await dialog.submit.dispatchEvent('click');
+    await alert.getByText('invalid_request').waitFor();
+    expect([name, await alert.innerText()]).toEqual([name, expect.stringMatching(/^Reason\s+It is invalid/)]);
+    await box.evaluate((element: { scrollTop: number }) => void Object.assign(element, { scrollTop: 0 }));
+    const [outer, inner] = [(await box.boundingBox())!, (await alert.boundingBox())!];
+    expect([name, inner.y + inner.height <= Math.min(720, outer.y + outer.height)]).toEqual([name, true]);
+  }
+
+  /** Returns the URL to which the dialog sends its change. */
+  async function sendsOnceAndRepeatsWithItsKey(dialog: Dialog): Promise<string> {
+    const { name, box, submit } = dialog;
+    isHeld = isChange;
+    await box.locator('[name=reason]').fill(REASON);
+    await submit.dispatchEvent('click');
+    await until(`${name} sends`, () => held.length > 0);
+    await submit.dispatchEvent('click');
+    await held[0]!.abort();
+    await box.getByText('No response').waitFor();
+    expect([name, held.length]).toEqual([name, 1]);
+    await submit.dispatchEvent('click');
+    await until(`${name} sends again`, () => held.length === 2);
+    await held[1]!.abort();
+    await box.getByText('No response').waitFor();
+    const [first, second] = held.splice(0).map((route) => route.request());
+    await release();
+    expect([name, first!.postData()]).toEqual([name, expect.stringContaining(REASON)]);
+    const key = first!.headers()['idempotency-key'];
+    expect([name, second!.headers()['idempotency-key']]).toEqual([name, key]);
+    if (/: (Add|New version|Repair|Compare|Rerun|.* transactions$)/.test(name)) expect([name, key]).toEqual([name, expect.any(String)]);
+    return first!.url();
+  }
 
   it(
-    'sends one request at a time, with a reason, and repeats it with the same key after a lost response',
-    async () => {
-      const changes = await hold(isChange);
-      await checkEveryDialog(async (dialog) => {
-        const { name, box, submit } = dialog;
-        await fillIn(dialog, webhook.url, 'the bank has called');
-        await confirm(dialog, () => changes.length > 0);
-        await submit.click({ force: true });
-        await changes[0]!.abort();
-        await box.getByText('No response').waitFor();
-        expect([name, changes.length]).toEqual([name, 1]);
-        await submit.click();
-        await until('it is repeated', () => changes.length === 2);
-        await changes[1]!.abort();
-        const [first, second] = changes.splice(0).map((route) => route.request());
-        expect([name, first!.postData()]).toEqual([name, expect.stringContaining('the bank has called')]);
-        const key = first!.headers()['idempotency-key'];
-        expect([name, second!.headers()['idempotency-key']]).toEqual([name, key]);
-        if (/: (Add|New version|Repair|Compare)/.test(name)) expect([name, key]).toEqual([name, expect.any(String)]);
-      });
-    },
-    WALKS_WITHIN_MS,
-  );
-
-  it(
-    "shows a refusal within a window of 720 pixels, in the form's words",
+    'chooses nothing, waits for its preview, shows its refusals at 720 pixels, and sends once with a reason, in every dialog',
     async () => {
       expect(page.viewportSize()?.height).toBe(720);
-      await checkEveryDialog(async (dialog) => {
-        const { name, box } = dialog;
-        const alert = box.getByRole('alert');
-        await fillIn(dialog, webhook.url, '  ');
-        await confirm(dialog, () => alert.getByText('Give a reason').isVisible());
-        // The coordinator refuses a control character.
-        await box.locator('[name=reason]').fill('ring \u0007');
-        await dialog.submit.click();
-        await alert.getByText('invalid_request').waitFor();
-        expect([name, await alert.innerText()]).toEqual([name, expect.stringMatching(/^Reason\s+It is invalid/)]);
-        await box.evaluate((element: { scrollTop: number }) => void Object.assign(element, { scrollTop: 0 }));
-        const [outer, inner] = [(await box.boundingBox())!, (await alert.boundingBox())!];
-        expect([name, inner.y + inner.height <= Math.min(720, outer.y + outer.height)]).toEqual([name, true]);
+      const [texts, urls, previewed]: [string[], string[], string[]] = [[], [], []];
+      const check = async (dialog: Dialog) => {
+        texts.push(await dialog.box.innerText());
+        await choosesNothingAndAcceptsNoComma(dialog);
+        await fillIn(dialog, webhook.url);
+        if ((await dialog.box.locator('div[aria-live]').count()) > 0) {
+          await sendsNothingBeforeItsPreview(dialog);
+          previewed.push(dialog.name);
+        }
+        await release();
+        await showsRefusalsInItsOwnWords(dialog);
+        urls.push(await sendsOnceAndRepeatsWithItsKey(dialog));
+      };
+      await forEachDialog(page, stage, screens, check, () => {
+        // A field has the policies as its choices.
+        isHeld = (request) => !request.url().endsWith('/v1/policies');
       });
+
+      // If one of these fails for a new dialog or action, let `furnish` make a state in which the console offers it.
+      const phrases = [...phrasesInSources()];
+      const unseen = phrases.flatMap(([, own]) => own).filter((phrase) => !texts.join().includes(phrase));
+      expect(unseen).toEqual(['The policy is reinstated']);
+      expect(phrases.flatMap(([file, own]) => (own.length === 0 ? file : [])).sort()).toEqual(['change.tsx', 'participant-order.ts']);
+      expect(actionNames.filter((action) => !urls.some((url) => url.endsWith(`/actions/${action}`)))).toEqual([]);
+      expect(urls.join()).toContain('/participants/payment/pause');
+      for (const name of ['Approve', 'Delete expired', 'Erase', 'Repair', 'Change the policy']) expect(previewed.join()).toContain(name);
     },
     WALKS_WITHIN_MS,
   );
@@ -139,16 +156,16 @@ describeInBrowser('Every part of the console', () => {
   it(
     'keeps nothing of a session for the next user',
     async () => {
-      let isSignedOut = false;
-      // The next user gets no data, so whatever the page shows is left from the first.
-      await hold((request) => isSignedOut && !request.url().endsWith('/v1/me'));
-      for (const path of screens) {
-        isSignedOut = false;
+      const paths = screens.filter((path) => !path.startsWith('transactions/') || path.endsWith('/trip'));
+      for (const { path } of [...SCREENS, PLAYGROUND]) expect(paths.map((one) => `/${one.split(/[/?]/)[0]}`)).toContain(path);
+      for (const path of paths) {
+        isHeld = () => false;
         await openScreen(page, stage, path);
         await page.getByRole('button', { name: 'root admin' }).click();
         await page.getByRole('button', { name: 'Sign out' }).click();
         await page.getByLabel('API key').waitFor();
-        isSignedOut = true;
+        // The next user gets no data, so whatever the page shows is left from the first.
+        isHeld = (request) => !request.url().endsWith('/v1/me');
         expect([path, await page.locator('#root > *').count(), await page.title()]).toEqual([path, 1, 'Sign in · Assent']);
         await page.getByLabel('API key').fill(stage.keys.root);
         await page.keyboard.press('Enter');
