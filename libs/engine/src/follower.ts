@@ -68,12 +68,12 @@ export class Follower {
     return viewOfRow((await this.read(gid)) ?? notFound(gid), this.ports.policies, resultsOf);
   }
 
-  /** Like `get`, with the present holder and the waiters of the transaction's lock. */
-  async getWithLock(gid: string, resultsOf?: readonly string[]): Promise<TransactionView> {
+  /** Like `get`, with the present holder of the transaction's lock. The `queue` adds its waiters, at a cost that grows with their number. */
+  async getWithLock(gid: string, detail: 'holder' | 'queue', resultsOf?: readonly string[]): Promise<TransactionView> {
     const shown = await this.get(gid, resultsOf);
     if (shown.lock === undefined || isFinal(shown.status)) return shown;
     const [{ locks }, id] = [this.ports.store, lockIdOf(((await this.stored(gid)) ?? notFound(gid)).durable)];
-    const [{ holder }, queue] = await Promise.all([locks.read(id), locks.readWaiters(id, MAX_LISTED_WAITERS)]);
+    const [{ holder }, queue] = await Promise.all([locks.read(id), detail === 'queue' ? locks.readWaiters(id, MAX_LISTED_WAITERS) : {}]);
     return { ...shown, lock: { ...shown.lock, holder, ...queue } };
   }
 
@@ -87,7 +87,7 @@ export class Follower {
 
   getCurrent(gid: string): Promise<TransactionView> {
     return this.forwarded(gid, async (to) => {
-      const stored = await this.getWithLock(to);
+      const stored = await this.getWithLock(to, 'queue');
       if (stored.continuedAs !== undefined) throw handingOver(to);
       return stored;
     });

@@ -111,6 +111,16 @@ it('keeps a thousand waiters out of memory, at no cost to the store', async () =
   expect([a.engine.state().inMemory, operations.length < 150]).toEqual([0, true]);
 });
 
+it("does not read the queue when a waiter's request times out", async () => {
+  const { world, a, hold, begin } = await arranged();
+  const readWaiters = jest.spyOn(a.store.locks, 'readWaiters');
+  await hold();
+  await begin(locked(saga('w', 'step')));
+  const { lock } = await world.clock.settled(a.engine.wait('w', { until: 'final', timeoutMs: 1_000 }));
+  expect(lock).toMatchObject({ state: 'waiting', holder: 'h' });
+  expect(readWaiters).not.toHaveBeenCalled();
+});
+
 it('hands the lock to successors ahead of all waiters, and lets a detached child queue for it', async () => {
   const { world, begin, hold, release, turns, get } = await arranged();
   const child = { child: 'order.checkout', detached: true, compensate: 'none', lock: 'k' };
