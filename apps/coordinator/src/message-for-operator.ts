@@ -1,12 +1,12 @@
 /** Converts an error that ends the coordinator or a command to a message for the operator: what to correct, and no stack trace. */
 import { isIPv6 } from 'node:net';
-import { ConfigurationError } from '@assent/runtime/configuration';
 
 type SystemError = NodeJS.ErrnoException & { readonly address?: string; readonly port?: number };
 
 export function messageForOperator(error: unknown): string {
-  if (error instanceof ConfigurationError) return `${error.message}\nSee docs/reference/configuration.md.`;
   if (!(error instanceof Error)) return String(error);
+  // Importing the class would load zod for every usage error.
+  if (error.name === 'ConfigurationError') return `${error.message}\nSee docs/reference/configuration.md.`;
   const { code, message, address, port } = error as SystemError;
   if (code === 'EADDRINUSE') return `Port ${port} is in use. Stop the other process, or set ASSENT_HTTP_PORT.`;
   if (lacksIpv6(error)) {

@@ -1,4 +1,7 @@
-/** A `fetch` for requests to other services. Its connections have a maximum age, so that it picks up DNS changes. */
+/**
+ * `@assent/context/fetch`: a `fetch` for requests to other services. Its connections have a maximum age, so that it picks up DNS changes.
+ * It has an entry point of its own, because the command line and the test kit use `@assent/context` and need not load undici.
+ */
 import { Agent, getGlobalDispatcher } from 'undici';
 
 /** The maximum age of a connection. Each process shortens it by a random jitter, so that they do not all reconnect at the same time. */

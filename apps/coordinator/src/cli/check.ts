@@ -95,7 +95,7 @@ function requireContract(text: string): void {
 async function keyFor(contract: string, given: string | undefined, { environment }: Terminal): Promise<string> {
   const participant = participantOfContract(contract);
   const variable = keyVariableOf(participant);
-  await refuseUnknownVariables(environment);
+  await refuseUnknownVariables(environment, ['ASSENT_KEYS_FILE']);
   const set = (name: string) => withoutQuotes(environment[name] ?? '') || undefined;
   const key = given ?? set(variable) ?? (await readKeysFile(set('ASSENT_KEYS_FILE') ?? KEYS_FILE)).get(participant);
   if (key === undefined) throw new UsageError(`The key of "${participant}" is missing. Pass --key, or set ${variable}.`);

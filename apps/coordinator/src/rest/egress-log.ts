@@ -2,7 +2,7 @@
  * Creates egress policies, which decide to which servers the coordinator may send requests, and logs what they refuse. These lines are
  * limited in length and number, because callers choose the URLs.
  */
-import { EgressPolicy, OriginList } from '@assent/transport';
+import { EgressPolicy, OriginList } from '@assent/transport/rules';
 import type { Configuration } from '../configuration/index.js';
 
 /** Maximum log lines per minute. The first line of the next minute says how many were omitted. */

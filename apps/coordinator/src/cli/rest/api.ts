@@ -1,9 +1,10 @@
 /** The client by which the commands talk to a running coordinator: its address, its key, and errors as text for the user. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { readTextFile, UndecodableFileError, withoutQuotes } from '@assent/runtime/environment';
+import { readTextFile, UndecodableFileError, unknownVariables, withoutQuotes } from '@assent/runtime/environment';
 import { type Terminal, UsageError } from '../command.js';
 import { cleaned, safeJson } from '../table.js';
+import { codeOf, exchange, type HttpRequest } from './exchange.js';
 
 const DEFAULT_URL = 'http://localhost:4100';
 const TIMEOUT_MS = 60_000;
@@ -81,27 +82,21 @@ export class CoordinatorApi {
     }
   }
 
-  private async send(path: string, request: RequestInit): Promise<Answer> {
+  private async send(path: string, request: HttpRequest): Promise<Answer> {
     const headers = { ...request.headers, ...(this.key === null ? {} : { authorization: `Bearer ${this.key}` }) };
-    const response = await fetch(this.url + path, {
-      ...request,
-      headers,
-      redirect: 'error',
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    }).catch(this.unreachable);
-    // The connection can also break while the body arrives.
-    const text = await response.text().catch(this.unreachable);
+    const response = await exchange(this.url + path, { ...request, headers }, TIMEOUT_MS).catch(this.unreachable);
+    const { text } = response;
     const body = cleaned(parsed(text));
     // A server that is not a coordinator can also respond with 200, for example with an HTML page.
-    if (response.ok && body !== null) return { body, json: safeJson(text), etag: response.headers.get('etag') };
+    if (response.isSuccess && body !== null) return { body, json: safeJson(text), etag: response.headers.etag ?? null };
     const problem = await describeProblem(body, response.status, this.url);
     if (response.status !== 503 && response.status !== 429) throw new Error(problem);
-    throw new TemporaryError(problem, Number(response.headers.get('retry-after') ?? 1) * 1_000);
+    throw new TemporaryError(problem, Number(response.headers['retry-after'] ?? 1) * 1_000);
   }
 
   private readonly unreachable = (cause: unknown): never => {
     const code = codeOf(cause);
-    if (code === 'ECONNRESET' || code === 'UND_ERR_SOCKET') {
+    if (code === 'ECONNRESET' || code === 'EPIPE') {
       const hint = this.url.startsWith('http:') ? ' If the coordinator serves TLS, use an https:// URL.' : '';
       throw new TemporaryError(`${this.url} closed the connection. Try again.${hint}`, PAUSE_MS);
     }
@@ -136,7 +131,7 @@ export function searchOf(query: Query): string {
   return given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`;
 }
 
-export function posting(body: object, headers: Readonly<Record<string, string>>): RequestInit {
+export function posting(body: object, headers: Readonly<Record<string, string>>): HttpRequest {
   return { method: 'POST', body: JSON.stringify(body), headers: { ...headers, 'content-type': 'application/json' } };
 }
 
@@ -148,19 +143,12 @@ export function parsed(text: string): unknown {
   }
 }
 
-/** `fetch` wraps the error of the connection, or one error per address if the host has several. */
-export function codeOf(error: unknown): string {
-  const { message, cause } = error as Error & { readonly cause?: AggregateError & NodeJS.ErrnoException };
-  const [first] = (cause?.errors ?? []) as readonly NodeJS.ErrnoException[];
-  return cause?.code ?? first?.code ?? cause?.message ?? message;
-}
+const OWN_VARIABLES = ['ASSENT_URL', 'ASSENT_KEY', 'ASSENT_OPERATOR_KEY', 'ASSENT_PUBLISHER_KEY'];
 
-/** Throws `ConfigurationError` if an environment variable looks like a misspelling of a known one. */
-export async function refuseUnknownVariables(environment: Terminal['environment']): Promise<void> {
-  const isOther = (name: string) =>
-    /assent/i.test(name) && !['ASSENT_URL', 'ASSENT_KEY', 'ASSENT_OPERATOR_KEY', 'ASSENT_PUBLISHER_KEY'].includes(name);
-  // Return early if possible, because the full list of variable names is slow to load.
-  if (!Object.keys(environment).some(isOther)) return;
+/** Throws `ConfigurationError` if an environment variable looks like a misspelling of one that the command has to `read`. */
+export async function refuseUnknownVariables(environment: Terminal['environment'], read = OWN_VARIABLES): Promise<void> {
+  // Only a similar name needs the list of the coordinator's variables, which is slow to load.
+  if (unknownVariables(environment, { prefix: 'ASSENT', read }).misspelled.length === 0) return;
   const { ConfigurationError } = await import('@assent/runtime/configuration');
   const { unknownVariablesIn } = await import('../../configuration/index.js');
   const problems = unknownVariablesIn(environment);
@@ -207,12 +195,10 @@ async function describeProblem(body: unknown, status: number, url: string): Prom
   return [`${title} (${code})`, detail, advice[code] ?? (await helpOn(code))].filter((line) => line !== '').join('\n');
 }
 
-/** The advice in the catalogue of errors. It is imported only after an error, because it loads slowly. */
+/** The advice in the catalogue of errors. The errors of single features come last, because they load the whole coordinator. */
 async function helpOn(code: string): Promise<string> {
-  const [{ featureErrors }, { errorDefinitionOf, isErrorCode }] = await Promise.all([
-    import('../../features.js'),
-    import('../../rest/errors.js'),
-  ]);
-  const error = isErrorCode(code) ? errorDefinitionOf(code) : featureErrors.find((one) => one.code === code);
+  const { errorDefinitionOf, isErrorCode } = await import('../../rest/errors.js');
+  const ofFeatures = async () => (await import('../../features.js')).featureErrors.find((one) => one.code === code);
+  const error = isErrorCode(code) ? errorDefinitionOf(code) : await ofFeatures();
   return error?.help.replaceAll('`', '') ?? '';
 }

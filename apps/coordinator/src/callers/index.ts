@@ -1,5 +1,8 @@
-/** Who may call the API, as the configuration names them: roles, the form of API keys, the rules for tokens, and reserved names. */
-import { hash } from 'node:crypto';
+/**
+ * Who may call the API, as the configuration names them: roles, the form of API keys, the rules for tokens, and reserved names.
+ * This file imports no library, so that `assent keys make` starts quickly.
+ */
+import { hash, randomBytes } from 'node:crypto';
 
 /** `service` begins and drives its own transactions; the other roles read, control or administer all of them. */
 export const roles = ['service', 'viewer', 'operator', 'admin'] as const;
@@ -29,6 +32,12 @@ export interface TokenRules {
   readonly roleMapping?: ReadonlyMap<string, Role> | undefined;
   /** The JWKS URL of the issuer, or its public key in PEM. */
   readonly keys: { readonly jwksUrl: string } | { readonly publicKey: string };
+}
+
+const KEY_BYTES = 32;
+
+export function makeApiKey(): string {
+  return API_KEY_PREFIX + randomBytes(KEY_BYTES).toString('base64url');
 }
 
 /** Returns the SHA-256 hash of an API key as 64 hex digits. */
