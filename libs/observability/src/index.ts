@@ -22,6 +22,6 @@ export {
   registerProtection,
 } from './metrics/gauges.js';
 export { type Reading, ServiceMetrics } from './metrics/instruments.js';
-export { type IncomingHeaders, openTracing, readTrace, type SamplerName, samplerNames, type TracingOptions } from './tracing/tracing.js';
+export { type IncomingHeaders, openTracing, readTrace, type TracingOptions } from './tracing/tracing.js';
 // Exported only as a type, because the class loads the OpenTelemetry SDK, which a process without tracing does not need.
 export type { TransactionTracer } from './tracing/transaction-tracer.js';

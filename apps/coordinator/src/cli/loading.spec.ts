@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-const LIBRARIES = ['@nats-io/jetstream', '@nestjs/core', 'fastify', 'mysql2/promise', 'pg', 'typeorm', 'undici', 'zod'];
+const LIBRARIES = ['@nats-io/jetstream', '@nestjs/core', 'fastify', 'mysql2/promise', 'pg', 'prom-client', 'typeorm', 'undici', 'zod'];
 
 const folder = mkdtempSync(join(tmpdir(), 'assent-loading-'));
 const environment = { ASSENT_DATABASE_URL: `sqlite:${join(folder, 'coordinator.sqlite')}`, ASSENT_AUTH: 'off' };

@@ -2,8 +2,9 @@
  * Environment variables for tracing and for links to other tools. A part of `variables.ts`, which explains `meta`. The libraries of
  * OpenTelemetry read further `OTEL_` variables themselves.
  */
-import { samplerNames, type TracingOptions } from '@assent/observability';
-import { z } from 'zod';
+import type { TracingOptions } from '@assent/observability';
+import { samplerNames } from '@assent/observability/samplers';
+import * as z from 'zod';
 import { entriesOf } from './lists.js';
 import { pairs, quoted, type ReadResult, readName, visiblePartOf } from './values.js';
 

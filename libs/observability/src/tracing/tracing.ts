@@ -17,6 +17,7 @@ import {
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { B3Propagator } from '@opentelemetry/propagator-b3';
 import type { SpanExporter } from '@opentelemetry/sdk-trace-base';
+import type { SamplerName } from '../samplers.js';
 import { formatTrace } from './traceparent.js';
 import type { TransactionTracer } from './transaction-tracer.js';
 
@@ -28,17 +29,6 @@ export interface TracingOptions {
   /** The fraction of traces that the `traceidratio` samplers keep, from 0 to 1. */
   readonly ratio: number;
 }
-
-export const samplerNames = [
-  'always_on',
-  'always_off',
-  'traceidratio',
-  'parentbased_always_on',
-  'parentbased_always_off',
-  'parentbased_traceidratio',
-] as const;
-
-export type SamplerName = (typeof samplerNames)[number];
 
 interface TracingContext {
   /** The name of the service, unless `OTEL_SERVICE_NAME` is set. */

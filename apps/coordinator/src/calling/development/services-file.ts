@@ -1,7 +1,7 @@
 /** The file in which `assent dev` remembers the services that have connected. It has no keys, because each process makes a new one. */
 import { rename, writeFile } from 'node:fs/promises';
 import { readTextFile } from '@assent/runtime/environment';
-import { z } from 'zod';
+import * as z from 'zod';
 import { readName } from '../../configuration/index.js';
 
 const storedService = z.object({
