@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { comesTrue } from '../../../support/until.js';
+import { type Carts, fillCart } from '../cart/forms.js';
 import type { Database } from '../ground.js';
 import { type LongOrder, type Order, type Role, SLOW_SKU } from './business.js';
 
@@ -14,7 +15,7 @@ const PRICE = 100;
 const DECLINED_EVERY = 10;
 
 /** With `hot`, every order takes the same article. With `steps`, it is a long saga. */
-export type Purchases = 'spread' | 'hot' | Pick<LongOrder, 'steps'>;
+export type Purchases = 'spread' | 'hot' | Pick<LongOrder, 'steps'> | Carts;
 
 /** Tells whether the order has committed. */
 type Place = (order: Order | LongOrder) => Promise<boolean>;
@@ -22,7 +23,8 @@ type Place = (order: Order | LongOrder) => Promise<boolean>;
 export class Books {
   private started = 0;
   private committed = 0;
-  private longSteps = 0;
+  /** The units of stock that the committed orders and the long sagas have taken. */
+  private units = 0;
 
   constructor(private readonly databases: Readonly<Record<Role, Database>>) {}
 
@@ -39,26 +41,38 @@ export class Books {
   async enter(purchases: Purchases, place: Place): Promise<void> {
     this.started += 1;
     const row = String(this.started % ROWS);
-    if (typeof purchases === 'object')
+    if (typeof purchases === 'object' && 'steps' in purchases)
       return this.enterLong({ id: randomUUID(), sku: row, account: row, cents: PRICE, ...purchases }, place);
     const isAffordable = this.started % DECLINED_EVERY !== 0;
     const cents = isAffordable ? PRICE : OPENING_BALANCE + 1;
-    const hasCommitted = await place({ id: randomUUID(), sku: purchases === 'hot' ? '0' : row, account: row, cents });
+    const cart = typeof purchases === 'object' ? fillCart(purchases) : undefined;
+    const hasCommitted = await place({
+      id: randomUUID(),
+      sku: purchases === 'hot' ? '0' : row,
+      account: row,
+      cents,
+      ...(cart && { cart }),
+    });
     if (hasCommitted !== isAffordable) throw new Error(`an order of ${cents} cents was ${hasCommitted ? 'placed' : 'declined'}`);
-    if (hasCommitted) this.committed += 1;
+    if (hasCommitted) this.count(cart?.skus.length ?? 1);
   }
 
   /** Places an order for the slow article, which may fail in a burst. Tells whether it has committed. */
   async enterSlow(place: Place): Promise<boolean> {
     this.started += 1;
     const hasCommitted = await place({ id: randomUUID(), sku: SLOW_SKU, account: String(this.started % ROWS), cents: PRICE });
-    if (hasCommitted) this.committed += 1;
+    if (hasCommitted) this.count(1);
     return hasCommitted;
+  }
+
+  private count(lines: number): void {
+    this.committed += 1;
+    this.units += lines;
   }
 
   private async enterLong(order: LongOrder, place: Place): Promise<void> {
     if (!(await place(order))) throw new Error(`a saga of ${order.steps} steps has not committed`);
-    this.longSteps += order.steps;
+    this.units += order.steps;
   }
 
   /**
@@ -79,7 +93,7 @@ export class Books {
   private expected(): Record<Role, object> {
     const orders = this.committed;
     const balance = (spent: number) => ({ available: IDS.length * OPENING_BALANCE - spent, held: 0, spent });
-    return { order: { placed: orders, pending: 0 }, inventory: balance(orders + this.longSteps), payment: balance(orders * PRICE) };
+    return { order: { placed: orders, pending: 0 }, inventory: balance(this.units), payment: balance(orders * PRICE) };
   }
 
   private async read(): Promise<Record<Role, object>> {

@@ -2,11 +2,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Column, Entity, type EntityManager, MoreThanOrEqual, PrimaryColumn } from 'typeorm';
 import { z } from 'zod';
+import { Cart } from '../cart/forms.js';
 
 export const roles = ['order', 'inventory', 'payment'] as const;
 export type Role = (typeof roles)[number];
 
-export const Order = z.object({ id: z.string(), sku: z.string(), account: z.string(), cents: z.int().positive() });
+/** With `cart`, the inventory takes its lines in place of `sku`. */
+export const Order = z.object({ id: z.string(), sku: z.string(), account: z.string(), cents: z.int().positive(), cart: Cart.optional() });
 export type Order = z.infer<typeof Order>;
 
 /** The payload of a long saga, each of whose steps takes one unit in the inventory service. */
@@ -46,15 +48,25 @@ export function shareOf(role: Role, { sku, account, cents }: Order): { readonly 
   return role === 'inventory' ? { id: sku, amount: 1 } : { id: account, amount: cents };
 }
 
+/** Takes the rows of a cart in order, or two carts would deadlock. */
+function forEachLine(operation: Operation): Operation {
+  return async (manager, order) => {
+    if (order.cart === undefined) return operation(manager, order);
+    for (const sku of order.cart.skus.toSorted()) if ((await operation(manager, { ...order, sku })) === false) return false;
+    return true;
+  };
+}
+
 function balanceOperations(role: Role): Operations {
   const moving = (from: Place, to: Place): Operation => {
-    return async (manager, order) => {
+    const move: Operation = async (manager, order) => {
       const { id, amount } = shareOf(role, order);
       const changes = { [from]: () => `${from} - ${amount}`, [to]: () => `${to} + ${amount}` };
       const { affected } = await manager.update(Balance, { id, [from]: MoreThanOrEqual(amount) }, changes);
       if (id === SLOW_SKU && from === 'available') await pause(SLOW_MS);
       return affected === 1;
     };
+    return role === 'inventory' ? forEachLine(move) : move;
   };
   return {
     try: moving('available', 'held'),

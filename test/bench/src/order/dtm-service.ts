@@ -16,6 +16,7 @@ import {
 } from '@nestjs/common';
 import { DataSource, type EntityManager } from 'typeorm';
 import { Pool } from 'undici';
+import { runBranches } from '../cart/forms.js';
 import { post } from '../load/index.js';
 import { type Op, Order, operations, type Role } from './business.js';
 import { reserveAtOthers, type Setup } from './setup.js';
@@ -88,8 +89,13 @@ class Orders {
   }
 
   @Post('reservations')
-  async reserve(@Body() order: Order) {
-    const branch = { gid: order.id, trans_type: 'tcc', branch_id: this.setup.role };
+  reserve(@Body() order: Order) {
+    const { role } = this.setup;
+    return runBranches(role, order, (payload, id = role) => this.addBranch(order.id, id, payload));
+  }
+
+  private async addBranch(gid: string, id: string, order: Order): Promise<void> {
+    const branch = { gid, trans_type: 'tcc', branch_id: id };
     const url = this.branchUrlOf(this.setup.role);
     await this.dtm.send('registerBranch', { ...branch, data: JSON.stringify(order), confirm: url, cancel: url });
     await this.branch({ ...branch, op: 'try' }, order);

@@ -16,6 +16,7 @@ import {
 } from '@nestjs/common';
 import { DataSource } from 'typeorm';
 import { Pool } from 'undici';
+import { runBranches } from '../cart/forms.js';
 import { post } from '../load/index.js';
 import { type LongOrder, type Op, Order, operations, type Role, roles } from './business.js';
 import { postOrder, type Setup } from './setup.js';
@@ -73,8 +74,11 @@ export class Steps {
     }
   }
 
-  async apply(op: Op, body: unknown): Promise<void> {
-    const order = Order.parse(body);
+  apply(op: Op, body: unknown): Promise<void> {
+    return runBranches(this.setup.role, Order.parse(body), (order) => this.applyOnce(op, order));
+  }
+
+  private async applyOnce(op: Op, order: Order): Promise<void> {
     await this.dataSource.transaction(async (manager) => {
       const { affectedRows } = await manager.query<{ affectedRows: number }>(INSERT_DONE, [order.id, op]);
       if (affectedRows === 0) return;

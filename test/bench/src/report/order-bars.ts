@@ -16,6 +16,9 @@ export const orderBars: readonly Bar[] = [
   throughputBar('handwritten saga, against Restate', `${SAGA}.handwritten.ratio`, 0.75),
   throughputBar('saga with shared commits, against Restate', `${SAGA}.grouped.ratio`, 1.25),
   throughputBar('handwritten saga, against DBOS', `${SAGA}.handwritten.against_dbos`, 1.2),
+  ...Object.entries({ whole: 'as one branch', lines: 'with a try for each line', parallel: 'with parallel tries' }).map(([form, how]) =>
+    throughputBar(`a cart of five lines ${how}, against dtm`, `carts.5.${form}.64.assent.ratio`, 1 - NOISE),
+  ),
   limitBar('requests of the handwritten TCC order', `${TCC}.handwritten.requests`, 7.5),
   limitBar('checkout with a branch for its own row, against commitWith', 'order-costs.method.64.branch.ratio', 1),
   limitBar('checkout without idempotencyKey, against with it', 'order-costs.method.64.keyless.ratio', 1.05),

@@ -4,6 +4,7 @@ import { atRest } from './at-rest.js';
 import { baseline, baselineCheckout } from './baseline.js';
 import { baselineLong } from './baseline-long.js';
 import { brokers } from './brokers.js';
+import { carts, largeCarts } from './carts.js';
 import { checkoutByPattern } from './checkout-by-pattern.js';
 import { cleanup } from './cleanup.js';
 import { embedded } from './embedded.js';
@@ -40,6 +41,8 @@ export const scenarios: readonly Scenario[] = [
   orderByTcc,
   orderBySaga,
   orderCosts,
+  carts,
+  largeCarts,
   longSagas,
   embedded,
   baseline,
@@ -70,7 +73,7 @@ export function chosenScenarios(names: readonly string[], given: Pick<Options, '
   const unknown = names.filter((name) => scenarios.every((scenario) => scenario.name !== name));
   if (unknown.length > 0) throw new Error(`Unknown scenario ${unknown.join(', ')}. Use --list to see all scenarios`);
   if (names.length > 0) return scenarios.filter(({ name }) => names.includes(name));
-  const slowest = [cleanup, orderOfRelease, orderWithTags, orderByTcc, orderBySaga, orderCosts];
+  const slowest = [cleanup, orderOfRelease, orderWithTags, orderByTcc, orderBySaga, orderCosts, carts, largeCarts];
   const onPostgres = [orderOnPostgres, orderUnderSerializable];
   const ofReadme = [readmeCheckout, readmeSagas, baselineOnExpress, baselineOnFastify];
   const skipped = [...slowest, ...ofReadme, ...onPostgres, given.target === null && target, given.baseline === null && baseline];
