@@ -85,7 +85,7 @@ describe('a command for a transaction of another node', () => {
     world.branches.script('credit', 'try', { kind: 'succeeds', result: '{"at":1}' });
     const { kind, forward, view } = await world.clock.settled(a.engine.register('g', { branch: credit, waitMs: 3_000 }), 2_000);
     expect([kind, forward?.outcome, forward?.result]).toEqual(['registered', 'succeeded', { at: 1 }]);
-    expect(view.branches.map(({ id }) => id)).toEqual(['debit', 'credit']);
+    expect(view.branches.map(({ id }) => id)).toEqual(['credit']);
     expect(world.branches.sentBy.at(-1)).toEqual({ line: 'g credit try 1', by: 'b' });
   });
 
@@ -121,7 +121,7 @@ describe('a command for a transaction of another node', () => {
     const { world, a } = await drivenByB();
     const own = branch('own', { run: 'self', hash: 'o' });
     const { kind, view } = await world.clock.settled(a.engine.register('g', { branch: own, waitMs: 0 }), 2_000);
-    expect([kind, view.branches.length]).toEqual(['registered', 2]);
+    expect([kind, view.branches]).toMatchObject(['registered', [{ id: 'own', run: 'self' }]]);
   });
 
   it('is refused at once without a record if the durable image refuses it', async () => {

@@ -1,5 +1,5 @@
 /** Helpers for responding to a branch registration. The response includes the outcome of the forward op, and may wait for it. */
-import { type BranchDefinition, type OpView, type Transaction, view } from '@assent/protocol';
+import { type BranchDefinition, forwardOutcomeOf, type OpView, type Transaction, viewWithBranch } from '@assent/protocol';
 import type { Timer } from '../ports.js';
 import type { Scheduler, TimerTarget } from '../time.js';
 import type { ActiveTransaction, Watcher } from './active-transaction.js';
@@ -79,15 +79,14 @@ class RegistrationWatch implements Watcher, TimerTarget {
 
 /** The in-memory state of a branch's forward op, or `null` if the branch has none. */
 export function forwardOf(active: ActiveTransaction, branch: string): OpView | null {
-  const { branches } = view(active.current, active.version, active.finishedAtMs, [branch]);
-  return branches.find(({ id }) => id === branch)?.forward ?? null;
+  return viewWithBranch(active.current, active.version, active.finishedAtMs, branch).branches[0]?.forward ?? null;
 }
 
 /** True if there is no outcome to wait for: the forward op has ended, the branch has none, or the transaction is decided. */
 export function hasOutcome(current: Transaction, branch: string): boolean {
   if (current.status !== 'active') return true;
-  const forward = view(current, 0, null, []).branches.find(({ id }) => id === branch)?.forward;
-  return forward === undefined || forward === null || ENDED.has(forward.outcome);
+  const outcome = forwardOutcomeOf(current, branch);
+  return outcome === null || ENDED.has(outcome);
 }
 
 const ENDED: ReadonlySet<OpView['outcome']> = new Set(['succeeded', 'rejected', 'skipped', 'by_hand', 'failed']);
