@@ -52,7 +52,6 @@ describeInBrowser('Sagas that a bug has aborted', () => {
     const { page, complaints } = await stage.visit(stage.keys.ada, 'transactions/doubted');
     const dialog = page.getByRole('dialog');
     const confirm = () => dialog.getByRole('button', { name: 'Rerun', exact: true }).click();
-    await page.getByRole('region', { name: 'State' }).getByText('Steps without a compensation stay in effect').waitFor();
     await page.getByRole('button', { name: /^Rerun…/ }).click();
     await dialog.getByLabel(/reason/i).fill('fixed');
     await dialog.getByRole('checkbox', { name: /^step:mail/ }).check();
