@@ -2,6 +2,7 @@
 import { rowOf } from '../../../support/page-rows.js';
 import type { Figures } from '../figures.js';
 import { nameOf, neighbourShapes, type Shape, signalledShapes } from '../long/shapes.js';
+import { cartRows } from './cart-rows.js';
 import { burstRows, costRows, longOrderRows, orderRows, type Row, type Shown, tagRows } from './order-rows.js';
 import { figuresOf, type Report } from './report.js';
 
@@ -12,6 +13,8 @@ const groups: Readonly<Record<string, (shown: Shown, range: Shown) => readonly R
     ...orderRows('saga', shown),
     ...longOrderRows(shown),
   ],
+  'carts of 1 and 5 lines': (shown) => [1, 5].flatMap((lines) => cartRows('carts', lines, shown)),
+  'carts of 20 lines': (shown) => cartRows('large-carts', 20, shown),
   'the burst': burstRows,
   tags: tagRows,
   'the costs of production': costRows,
