@@ -5,6 +5,7 @@ const protocol = 'libs/protocol/src';
 export const journalMutants = [
   {
     name: 'continues from its remembered state of a saga that another node has changed',
+    seed: 449,
     file: 'libs/engine/src/driver/rested-states.ts',
     original: 'row.flush === rested?.flush',
     mutated: 'rested !== undefined',
