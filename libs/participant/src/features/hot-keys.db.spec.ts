@@ -34,9 +34,9 @@ describeOn(allServers, 'ten times the messages of one key', (dbms) => {
   }
 
   /** Adds messages that share their key and the prefix of their ids. */
-  function add(count: number, kind: 'event' | 'transaction', state: MessageState): Promise<void> {
+  function add(count: number, kind: 'event' | 'transaction', state: MessageState, from = 0): Promise<void> {
     const into = 'outbox_message (kind, topic, id, order_key, payload, state, attempts, created_at)';
-    return insert(into, count, (at) => `'${kind}', '${kind}', 'hot-${state}-${at}', 'hot', '{}', ${messageState[state]}, 0, 1`);
+    return insert(into, count, (at) => `'${kind}', '${kind}', 'hot-${state}-${from + at}', 'hot', '{}', ${messageState[state]}, 0, 1`);
   }
 
   /** Sends the statements of the relay until no event is waiting, and returns the number of published events. */
@@ -55,9 +55,9 @@ describeOn(allServers, 'ten times the messages of one key', (dbms) => {
   // PostgreSQL has no statistics at first, whereas InnoDB looks into the indexes.
   describe.each(dbms.type === 'postgres' ? ['no statistics', 'statistics'] : ['statistics'])('with %s', (statistics) => {
     /** Returns by which factor the rows that `work` reads grow if `fill` gets ten times the count. */
-    async function growthOf(fill: (count: number) => Promise<void>, work: (count: number) => Promise<void>): Promise<number> {
+    async function growthOf(fill: (count: number) => Promise<void>, work: (count: number) => Promise<void>, few = FEW): Promise<number> {
       const read: number[] = [];
-      for (const count of [FEW, 10 * FEW]) {
+      for (const count of [few, 10 * few]) {
         for (const table of ['outbox_message', 'dead_letter']) await dataSource.query(`TRUNCATE TABLE ${table}`);
         await fill(count);
         if (statistics === 'statistics')
@@ -73,6 +73,22 @@ describeOn(allServers, 'ten times the messages of one key', (dbms) => {
       const fill = (count: number) => add(count, 'event', 'sent').then(() => add(count, 'event', 'waiting'));
       const growth = await growthOf(fill, async (count) => expect(await publishAll()).toBe(count));
       expect(growth).toBeLessThanOrEqual(12);
+    });
+
+    it('read at most twelve times the rows if they are a burst into an empty table', async () => {
+      const fill = (count: number) => add(count, 'event', 'waiting');
+      const growth = await growthOf(fill, async (count) => expect(await publishAll()).toBe(count), 100);
+      expect(growth).toBeLessThanOrEqual(12);
+    });
+
+    it('read at most twelve times the rows if they are published as they arrive', async () => {
+      const trickle = async (count: number) => {
+        for (let from = 0; from < count; from += NEW) {
+          await add(NEW, 'event', 'waiting', from);
+          expect(await publishAll()).toBe(NEW);
+        }
+      };
+      expect(await growthOf((count) => add(count, 'event', 'sent'), trickle, 100)).toBeLessThanOrEqual(12);
     });
 
     it('make the next events no dearer if they have been sent', async () => {

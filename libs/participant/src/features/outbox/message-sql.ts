@@ -1,5 +1,5 @@
 /** The parts of statements that the relays share. They keep a statement's cost the same however many rows the outbox has. */
-import { type DatabaseKind, queryOwn, type Statements } from '../../core/sql/index.js';
+import { type DatabaseKind, queryOwn, type Statements, type Transactions } from '../../core/sql/index.js';
 import { messageState, type OutboxMessage } from './message.js';
 import { placeholders } from './start-message.js';
 
@@ -12,6 +12,20 @@ export function oldestWaiting(database: DatabaseKind): { readonly isWaiting: str
   return database === 'postgres'
     ? { isWaiting: `state BETWEEN ${waiting} AND ${waiting}`, order: 'ORDER BY state, seq' }
     : { isWaiting: `state = ${waiting}`, order: 'ORDER BY seq' };
+}
+
+/**
+ * PostgreSQL would scan a table of up to a few thousand rows in each statement. A bitmap scan does not mark the index entries of events that
+ * no longer wait as dead, so each read would pass all of them until the next vacuum.
+ */
+const ONLY_INDEX_SCANS = "SELECT set_config('enable_seqscan', 'off', true) AS seq, set_config('enable_bitmapscan', 'off', true) AS bitmap";
+
+/** Runs a transaction for a batch of events, whose cost must not depend on the other rows. */
+export function executeByIndex<Result>(transactions: Transactions, work: (statements: Statements) => Promise<Result>): Promise<Result> {
+  return transactions.execute(async (statements) => {
+    if (transactions.dialect.name === 'postgres') await queryOwn(statements, ONLY_INDEX_SCANS);
+    return work(statements);
+  });
 }
 
 /** The table for a statement with `seqsOf`. MySQL would scan a small one, and an update would then wait for uncommitted messages. */
