@@ -96,14 +96,6 @@ describeInBrowser('What the screens claim', () => {
     expect((await get('/v1/transactions/paid/timeline')).headline).toContain('2 of 2 done');
   });
 
-  it('is that an abort has left a step without a compensation in effect', async () => {
-    const branches = [{ id: 'mail', contract: 'payment.mail', compensate: 'none' }, { contract: 'payment.decline' }];
-    await stage.post('/v1/transactions', { gid: 'mailed', name: 'notice', pattern: 'saga', branches, wait: 'final' });
-    await open('/transactions/mailed');
-    await shows('Steps without a compensation stay in effect');
-    expect(await page.locator('main').innerText()).not.toContain('All branches agree');
-  });
-
   it('is a violated invariant, and a difference that an operator has accepted', async () => {
     const violations = [{ invariant: 'accounts equal the ledger', name: 'ada', difference: -5 }];
     stage.payment.on('payment.reconcile', 'invariants', () => ({ status: 200, body: { ...NO_VIOLATION, violations } }));
@@ -141,5 +133,13 @@ describeInBrowser('What the screens claim', () => {
     await untilStatus('held', 'aborted');
     await open('/transactions/held');
     await shows('An operator has paused the calls to payment.');
+  });
+
+  it('is that an abort has left a step without a compensation in effect', async () => {
+    const branches = [{ id: 'mail', contract: 'payment.mail', compensate: 'none' }, { contract: 'payment.decline' }];
+    await stage.post('/v1/transactions', { gid: 'mailed', name: 'notice', pattern: 'saga', branches, wait: 'final' });
+    await open('/transactions/mailed');
+    await shows('Steps without a compensation stay in effect');
+    expect(await page.locator('main').innerText()).not.toContain('All branches agree');
   });
 });
