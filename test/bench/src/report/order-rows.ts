@@ -32,6 +32,21 @@ export const orderTitles = {
   },
 } as const;
 
+/** The first cells of the table for the README's set-up, by scenario and entrant. */
+const readmeTitles = {
+  'readme-checkout': {
+    checkout: "the README's checkout",
+    dtm: 'that order with dtm',
+    none: 'its tries and confirms without a coordinator',
+    plain: 'that order as three plain transactions',
+  },
+  'readme-sagas': {
+    tries: "the README's saga of three tries",
+    steps: 'a saga of three plain steps',
+    restate: 'those plain steps with Restate',
+  },
+} as const;
+
 /** Under load, these are the same as the entrant above them. */
 const onlyAlone = ['checkout_final', 'tries'];
 
@@ -53,6 +68,17 @@ export function burstRows(shown: Shown): readonly Row[] {
 
 export function tagRows(shown: Shown): readonly Row[] {
   return [['with three tags', shown('order-tags.64.tagged.ratio', 2), 'not measured']];
+}
+
+export function readmeRows(scenario: keyof typeof readmeTitles, shown: Shown): readonly Row[] {
+  return Object.entries(readmeTitles[scenario]).map(([entrant, title]) => {
+    const at = (load: string, part: string, decimals?: number) => shown(`${scenario}.${load}.${entrant}.${part}`, decimals);
+    const alone = ['spread.1', 'delayed.1'].flatMap((load) => [at(load, 'p50_ms', 1), at(load, 'ratio', 2)]);
+    const costs = ['requests', 'statements', 'commits'].map((cost) => at('spread.64', cost, 1));
+    const cells = [...alone, at('spread.64', 'tx_per_s'), at('spread.64', 'ratio', 2), ...costs];
+    const hasCoordinator = entrant !== 'none' && entrant !== 'plain';
+    return [title, ...cells.map((cell, column) => (hasCoordinator || column < 2 ? cell : 'not measured'))];
+  });
 }
 
 export function orderRows(pattern: keyof typeof orderTitles, shown: Shown): readonly Row[] {

@@ -3,11 +3,13 @@ import { rowOf } from '../../../support/page-rows.js';
 import type { Figures } from '../figures.js';
 import { nameOf, neighbourShapes, type Shape, signalledShapes } from '../long/shapes.js';
 import { cartRows } from './cart-rows.js';
-import { burstRows, costRows, longOrderRows, orderRows, type Row, type Shown, tagRows } from './order-rows.js';
+import { burstRows, costRows, longOrderRows, orderRows, type Row, readmeRows, type Shown, tagRows } from './order-rows.js';
 import { figuresOf, type Report } from './report.js';
 
 /** A group has the figures of one command, and one line that names it, so a run writes all of its rows or none. */
 const groups: Readonly<Record<string, (shown: Shown, range: Shown) => readonly Row[]>> = {
+  'the checkout on Express': (shown) => readmeRows('readme-checkout', shown),
+  'the sagas on Express': (shown) => readmeRows('readme-sagas', shown),
   'the order, and long sagas against Restate': (shown) => [
     ...orderRows('tcc', shown),
     ...orderRows('saga', shown),
