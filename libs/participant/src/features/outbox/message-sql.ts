@@ -16,9 +16,11 @@ export function oldestWaiting(database: DatabaseKind): { readonly isWaiting: str
 
 /**
  * PostgreSQL would scan a table of up to a few thousand rows in each statement. A bitmap scan does not mark the index entries of events that
- * no longer wait as dead, so each read would pass all of them until the next vacuum.
+ * no longer wait as dead, so each read would pass all of them until the next vacuum. If a plan still needs such a scan, its inflated cost
+ * would start the JIT compiler.
  */
-const ONLY_INDEX_SCANS = "SELECT set_config('enable_seqscan', 'off', true) AS seq, set_config('enable_bitmapscan', 'off', true) AS bitmap";
+const TURNED_OFF = ['enable_seqscan', 'enable_bitmapscan', 'jit'].map((name) => `set_config('${name}', 'off', true) AS ${name}`);
+const ONLY_INDEX_SCANS = `SELECT ${TURNED_OFF.join(', ')}`;
 
 /** Runs a transaction for a batch of events, whose cost must not depend on the other rows. */
 export function executeByIndex<Result>(transactions: Transactions, work: (statements: Statements) => Promise<Result>): Promise<Result> {
