@@ -19,8 +19,9 @@ export function oldestWaiting(database: DatabaseKind): { readonly isWaiting: str
  * no longer wait as dead, so each read would pass all of them until the next vacuum. If a plan still needs such a scan, its inflated cost
  * would start the JIT compiler.
  */
-const TURNED_OFF = ['enable_seqscan', 'enable_bitmapscan', 'jit'].map((name) => `set_config('${name}', 'off', true) AS ${name}`);
-const ONLY_INDEX_SCANS = `SELECT ${TURNED_OFF.join(', ')}`;
+const TURNED_OFF = ['enable_seqscan', 'enable_bitmapscan', 'jit'].map((name) => `set_config('${name}', 'off', true)`);
+/** It returns no row, because a transaction that has found one waits for a synchronous standby. */
+const ONLY_INDEX_SCANS = `SELECT 1 WHERE concat(${TURNED_OFF.join(', ')}) IS NULL`;
 
 /** Runs a transaction for a batch of events, whose cost must not depend on the other rows. */
 export function executeByIndex<Result>(transactions: Transactions, work: (statements: Statements) => Promise<Result>): Promise<Result> {
