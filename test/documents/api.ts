@@ -63,7 +63,7 @@ A running coordinator shows that description at \`/docs\`, and serves it at \`/d
 - Request bodies are JSON with the header \`content-type: application/json\`. Responses are JSON. Errors are \`application/problem+json\`; see [errors](../errors.md).
 - Unknown fields and query parameters are rejected.
 - \`null\` in an optional field means that the field is absent.
-  This does not apply inside payloads, or to fields in which \`null\` has its own meaning, such as the \`deadlineMs\` of a policy.
+  This does not apply inside payloads, to fields in which \`null\` has its own meaning, such as the \`deadlineMs\` of a policy, or to the query of a job, which refuses it.
 - The \`version\` of a transaction increases with every stored change. The \`ETag\` of a response that returns the transaction starts with this version.
 - A GET request with the \`ETag\` of an earlier response in \`If-None-Match\` receives 304 without a body if nothing has changed.
 - Clients that poll the lists of participants, approval requests or audit records should send \`cache-control: max-age=<seconds>\`.
