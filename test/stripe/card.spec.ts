@@ -45,6 +45,7 @@ describe.each(['saga', 'TCC'] as const)('a card in a %s', (pattern) => {
   it.each<[string, () => Promise<string>, Quantities, RegExp]>([
     ['is declined', () => shop.saveCard('pm_card_chargeDeclined'), { tea: 1 }, /DECLINED|declined/],
     ['is challenged', async () => 'pm_card_authenticationRequired', { tea: 1 }, /DECLINED|declined/],
+    ['challenges a present customer', () => shop.saveCard('pm_card_authenticationRequiredOnSetup'), { tea: 1 }, /DECLINED|declined/],
     ['is to pay 30 cents', async () => 'pm_card_visa', { sticker: 1 }, /NOT_PAYABLE|cannot be paid/],
     ['belongs to a deleted customer', ofDeletedCustomer, { tea: 1 }, /NOT_PAYABLE|cannot be paid/],
     ['belongs to another customer', async () => stripe.saveCard('pm_card_visa').paymentMethod, { tea: 1 }, /NOT_PAYABLE|cannot be paid/],
@@ -126,6 +127,13 @@ describe('a card in a saga whose sale is refused', () => {
     await shop.charge('saga', 'pm_card_visa');
     expect(await shop.settledEnd()).toBe('refunded');
   });
+});
+
+it('charges the saved card of an absent customer, although it would challenge a present one', async () => {
+  const card = { ...stripe.saveCard('pm_card_authenticationRequiredOnSetup'), isCustomerPresent: false };
+  const id = await shop.place();
+  await shop.get('order', AssentClient).handle('payment.cardCheckout').start({ id, card });
+  expect(await shop.settledEnd()).toBe('sold');
 });
 
 it("gives the card's saga the policy standard, although it is started by its name", async () => {

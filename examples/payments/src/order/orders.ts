@@ -56,6 +56,6 @@ export class Orders {
 
   async cardOf(customerId: string, { paymentMethod }: ChosenCard): Promise<Card> {
     const customer = await this.db.transaction((primary) => primary.findOneBy(Customer, { id: customerId }));
-    return { paymentMethod, customer: customer?.stripeId };
+    return { paymentMethod, customer: customer?.stripeId, isCustomerPresent: true };
   }
 }

@@ -3,7 +3,7 @@ import { Inject, Logger } from '@nestjs/common';
 import { BusinessRejection, Cancel, Confirm, type ExternalContext, TccBranch, Try } from 'assent/participant';
 import type { Payment, Payments } from 'assent/payments';
 import Stripe from 'stripe';
-import type { Charge } from '../shared/order.js';
+import type { Card, Charge } from '../shared/order.js';
 
 type Opened = ExternalContext<Payment>;
 const DECLINED = ['requires_payment_method', 'requires_action', 'canceled'];
@@ -35,8 +35,9 @@ export class CardIntent {
   }
 
   /** This is not a handler. It is safe at any time, because Stripe refuses it after `close`. */
-  async hold(id: string) {
-    const status = await this.send('confirm', id, [...PAID, ...DECLINED]);
+  async hold(id: string, { isCustomerPresent }: Card) {
+    // Without `off_session`, a bank may ask even an absent customer to authenticate.
+    const status = await this.send('confirm', id, [...PAID, ...DECLINED], isCustomerPresent ? {} : { off_session: true });
     return { isHeld: PAID.includes(status) };
   }
 
@@ -52,9 +53,9 @@ export class CardIntent {
   }
 
   /** Returns the payment's status. An error does not matter if that status is in `settled`. */
-  private async send(verb: 'confirm' | 'capture' | 'cancel', id: string, settled: string[]) {
+  private async send(verb: 'confirm' | 'capture' | 'cancel', id: string, settled: string[], params = {}) {
     try {
-      return (await this.stripe.paymentIntents[verb](id)).status;
+      return (await this.stripe.paymentIntents[verb](id, params)).status;
     } catch (error) {
       const { status } = await this.stripe.paymentIntents.retrieve(id);
       if (!settled.includes(status)) throw error;

@@ -15,7 +15,7 @@ export class CardController {
   @MessagePattern('pay')
   async pay(charge: Charge) {
     const payment = await this.assent.try(CardIntent, charge);
-    const { isHeld } = await this.intent.hold(payment.id);
+    const { isHeld } = await this.intent.hold(payment.id, charge);
     return { isHeld, payment };
   }
 }

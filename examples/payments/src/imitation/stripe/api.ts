@@ -45,7 +45,7 @@ export class Api {
       'POST /v1/checkout/sessions/:id/expire': ({ id }) => sessions.expire(id),
       'POST /v1/payment_intents': ({ form }) => payments.create(form),
       'GET /v1/payment_intents/:id': ({ id }) => payments.retrieve(id),
-      'POST /v1/payment_intents/:id/confirm': ({ id, form }) => payments.confirm(id, form.get('payment_method')),
+      'POST /v1/payment_intents/:id/confirm': ({ id, form }) => payments.confirm(id, form),
       'POST /v1/payment_intents/:id/capture': ({ id }) => payments.capture(id),
       'POST /v1/payment_intents/:id/cancel': ({ id }) => payments.cancel(id),
       'POST /v1/refunds': ({ form }) => refunds.create(form),

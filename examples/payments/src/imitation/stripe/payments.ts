@@ -12,7 +12,13 @@ const HOLD_MS = 7 * 86_400_000;
 const CANCELLABLE = ['requires_payment_method', 'requires_confirmation', 'requires_action', 'requires_capture'];
 
 /** The outcomes of the test cards, which need no customer. */
-const TEST_CARDS = { pm_card_visa: 'good', pm_card_chargeDeclined: 'declined', pm_card_authenticationRequired: 'challenged' } as const;
+const TEST_CARDS = {
+  pm_card_visa: 'good',
+  pm_card_chargeDeclined: 'declined',
+  pm_card_authenticationRequired: 'challenged',
+  /** https://docs.stripe.com/testing: once it is saved, only its on-session payments need authentication. */
+  pm_card_authenticationRequiredOnSetup: 'challenged_on_session',
+} as const;
 export type TestCard = keyof typeof TEST_CARDS;
 
 /** How a customer pays in the browser. */
@@ -103,7 +109,7 @@ export class Payments {
       capture_method: form.get('capture_method') ?? 'automatic',
       ...(card !== null && { payment_method: card, status: 'requires_confirmation' }),
     });
-    return form.get('confirm') === 'true' ? this.confirm(intent.id, null) : intent;
+    return form.get('confirm') === 'true' ? this.confirm(intent.id, form) : intent;
   }
 
   add(fields: Pick<Intent, Given> & Partial<Intent>): Intent {
@@ -134,10 +140,13 @@ export class Payments {
    * `paymentIntents.confirm`: the payment becomes `requires_action` if the card needs authentication, `requires_payment_method` if it
    * fails, and otherwise `succeeded`, or `requires_capture` if it is captured manually.
    */
-  confirm(id: string, card: string | null): Intent {
+  confirm(id: string, form: URLSearchParams): Intent {
+    const card = form.get('payment_method');
     const intent = this.inStatus(id, ['requires_confirmation', 'requires_action', ...(card === null ? [] : ['requires_payment_method'])]);
-    const { outcome } = found(this.cards, card ?? intent.payment_method ?? '');
-    if (outcome === 'challenged') return this.change(intent, 'requires_action', 'requires_action');
+    const { outcome, customer } = found(this.cards, card ?? intent.payment_method ?? '');
+    const isExempt = customer !== undefined && form.get('off_session') === 'true';
+    if (outcome === 'challenged' || (outcome === 'challenged_on_session' && !isExempt))
+      return this.change(intent, 'requires_action', 'requires_action');
     if (outcome === 'declined') {
       this.fail(intent);
       throw new ApiError(402, 'Your card was declined.', { type: 'card_error', code: 'card_declined' });
