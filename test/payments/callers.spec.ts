@@ -63,6 +63,48 @@ describe('a saga that has caught NOT_PAID', () => {
   });
 });
 
+describe('a saga with two open links', () => {
+  const payAt = (saga: SagaContext, provider: string) => pay(saga, provider, SALE, WAIT);
+  const both = (saga: SagaContext) => [payAt(saga, PROVIDER), payAt(saga, OTHER)];
+  const sell = (saga: SagaContext) => saga.run('sell', () => null, { pivot: true });
+
+  /** Pays both links before the saga looks at either, and returns the saga's status and the money that the shop keeps. */
+  async function payBoth(program: (saga: SagaContext) => unknown) {
+    const { gid } = await stage.run(program);
+    for (const provider of [till, other]) provider.payAndClose([...provider.links.keys()][0]!);
+    await stage.report();
+    await stage.settle();
+    return [await stage.statusOf(gid), stage.kept()];
+  }
+
+  it.each<[string, (saga: SagaContext) => unknown]>([
+    ['returns', (saga) => Promise.any(both(saga))],
+    ['requests its pivot', (saga) => Promise.race(both(saga)).then(() => sell(saga))],
+  ])('aborts and refunds if it %s while one still waits', async (_title, program) => {
+    expect(await payBoth(program)).toEqual(['aborted handler_invalid', 0]);
+    expect(stage.logged).toContainEqual(expect.stringContaining('saga.race'));
+  });
+
+  it('keeps both payments if it awaits both', async () => {
+    expect(await payBoth((saga) => Promise.all(both(saga)).then(() => sell(saga)))).toEqual(['committed', 4_000]);
+  });
+
+  it.each(['in', 'after'])('keeps one payment with saga.race, and a pivot %s the race', async (place) => {
+    const arm = (provider: string) => (scope: SagaContext) => payAt(scope, provider).then(() => place === 'in' && sell(scope));
+    const program = (saga: SagaContext) => saga.race({ one: arm(PROVIDER), two: arm(OTHER) }).then(() => place === 'after' && sell(saga));
+    expect(await payBoth(async (saga) => void (await program(saga)))).toEqual(['committed', 2_000]);
+  });
+});
+
+it('aborts a saga that catches the rejection of a step beside pay, and returns without its payment', async () => {
+  stage.refusesSales = true;
+  const { gid } = await stage.run((saga) =>
+    Promise.all([pay(saga, PROVIDER, SALE, WAIT), saga.step('stock.sell', {})]).catch(() => ({ isSoldOut: true })),
+  );
+  for (const link of till.links.keys()) till.pay(link);
+  expect([await stage.end(), await stage.statusOf(gid)]).toEqual(['released', 'aborted handler_invalid']);
+});
+
 it('refunds the payment if the saga catches the abort of its wait by an operator, and commits', async () => {
   const { gid, link } = await stage.run((saga) => pay(saga, PROVIDER, SALE, WAIT).catch(() => 'unpaid'));
   till.pay(link);
