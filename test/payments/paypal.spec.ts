@@ -89,6 +89,23 @@ describe('an order is released', () => {
     expect([await stage.end(), await stage.statusOf(order.gid)]).toEqual(['released', 'aborted NOT_PAID']);
   });
 
+  it.each(['PAYER_CANNOT_PAY', 'REDIRECT_PAYER_FOR_ALTERNATE_FUNDING', 'MAX_NUMBER_OF_PAYMENT_ATTEMPTS_EXCEEDED'])(
+    'in time and without an error if its payer is refused with %s',
+    async (issue) => {
+      shop.paypal.orders.declineIssue = issue;
+      shop.approve(await stage.order(), 'declined');
+      await stage.advance(31 * MINUTE);
+      expect([stage.outcome(), stage.logged]).toEqual(['released', []]);
+    },
+  );
+
+  it("with errors if the shop's own account is refused", async () => {
+    shop.paypal.orders.declineIssue = 'TRANSACTION_RECEIVING_LIMIT_EXCEEDED';
+    shop.approve(await stage.order(), 'declined');
+    expect(await stage.end()).toBe('released');
+    expect(stage.logged).toContainEqual(expect.stringContaining('TRANSACTION_RECEIVING_LIMIT_EXCEEDED'));
+  });
+
   it('at once if its pending capture is declined', async () => {
     const order = await stage.order();
     shop.approve(order, 'bank');

@@ -83,6 +83,8 @@ function restOf({ payments }: Unit): number {
 
 export class Orders {
   readonly events: PayPalEvent[] = [];
+  /** With which issue of `orders.capture-422` a capture is declined. */
+  declineIssue = 'INSTRUMENT_DECLINED';
   private readonly all = new Map<string, Stored>();
 
   constructor(private readonly nowMs: () => number) {}
@@ -123,7 +125,7 @@ export class Orders {
     const { funding } = this.all.get(id)!;
     if (order.status === 'COMPLETED') throw new Refusal(422, 'ORDER_ALREADY_CAPTURED');
     if (order.status !== 'APPROVED') throw new Refusal(422, 'ORDER_NOT_APPROVED');
-    if (funding === 'declined') throw new Refusal(422, 'INSTRUMENT_DECLINED');
+    if (funding === 'declined') throw new Refusal(422, this.declineIssue);
     const [unit] = order.purchase_units;
     order.status = 'COMPLETED';
     unit.payments = { captures: [{ id: newId(), amount: unit.amount, status: 'PENDING' }] };
