@@ -38,6 +38,8 @@ it.each<[string, unknown]>([
 it.each<[string, unknown]>([
   ['data with the names of methods', { subscribe: true, pipe: 'copper', next: 2 }],
   ['an object without a prototype', Object.create(null)],
+  ['a promise beside data, which the caller of commitWith may await later', [{ id: 1 }, Promise.resolve()]],
+  ['an array without members', []],
   ['a stream', Readable.from([])],
   ['an automatic mock', new Proxy({}, { get: () => fail })],
   ['a proxy that throws', new Proxy({}, { has: fail })],
