@@ -1,5 +1,6 @@
 /** The details of a `BusinessRejection` reach the saga function and its caller, in both test kits. */
 import { BusinessRejection, createParticipant, type SagaContext } from 'assent/participant/standalone';
+import { AxiosError, AxiosHeaders } from 'axios';
 import { playSaga, TestCoordinator } from '../index.js';
 
 const reject = (details: unknown) => () => Promise.reject(new BusinessRejection('SOLD_OUT', 'no', details));
@@ -49,4 +50,26 @@ it.each([
   const { rejection } = await playSaga((_: object, saga: SagaContext) => sources['an inline step']!(saga, details), {}, {});
   expect(rejection).toEqual({ code: 'SOLD_OUT', message: 'no' });
   expect(warn).toHaveBeenCalledWith(expect.stringContaining(words));
+});
+
+describe('an error inside the details', () => {
+  const detailsAfter = async (details: unknown) => {
+    const { rejection } = await playSaga(
+      (_: object, saga: SagaContext) => saga.step('shop.take', {}),
+      {},
+      { 'shop.take': reject(details) },
+    );
+    return rejection?.details;
+  };
+
+  it('loses its stack, and the request with its credentials', async () => {
+    const error = new AxiosError('Declined', 'ERR_BAD_REQUEST', { headers: new AxiosHeaders({ authorization: 'Bearer secret' }) });
+    const sent = { name: 'AxiosError', message: 'Declined', code: 'ERR_BAD_REQUEST' };
+    expect(await detailsAfter({ left: 2, error, attempts: [{ error }] })).toEqual({ left: 2, error: sent, attempts: [{ error: sent }] });
+  });
+
+  it('keeps the texts and numbers that the application has given it', async () => {
+    const errors = [Object.assign(new Error(), { row: 3, reason: 'No such article' })];
+    expect(await detailsAfter({ errors })).toEqual({ errors: [{ row: 3, reason: 'No such article' }] });
+  });
 });
