@@ -1,5 +1,5 @@
 /** What the start of a service says about handlers that are written like a controller's methods. */
-import { Body, Inject, Injectable, Logger, ParseIntPipe, type Provider, Scope, UseGuards, UsePipes } from '@nestjs/common';
+import { Body, Inject, Injectable, Logger, ParseIntPipe, type Provider, Scope, UseGuards, UseInterceptors, UsePipes } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService, REQUEST } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { findContracts } from './contracts.js';
@@ -12,6 +12,7 @@ class LineDto {
 }
 
 const pipe = { transform: (value: unknown) => value };
+const interceptor = { intercept: jest.fn() };
 
 /** Reads the declarations twice, as the start of a microservice does. */
 async function warningsOf(...providers: Provider[]): Promise<unknown[]> {
@@ -31,7 +32,7 @@ it('warns once of each decorator that will not run, and of a class without a sch
   @UseGuards({ canActivate: () => true })
   class Take {
     @Action()
-    @UsePipes(pipe)
+    @UseInterceptors(interceptor)
     take(_line: LineDto): void {}
 
     @Compensate()
@@ -39,7 +40,7 @@ it('warns once of each decorator that will not run, and of a class without a sch
   }
   expect(await warningsOf(Take)).toEqual([
     expect.stringMatching(/^Take has @UseGuards, which will not run.*Remove/),
-    expect.stringMatching(/^Take.take has @UsePipes/),
+    expect.stringMatching(/^Take.take has @UseInterceptors/),
     expect.stringMatching(/^Take.putBack has a parameter decorator/),
     expect.stringMatching(/^Take.take expects the class LineDto.*payload: dtoSchema\(LineDto, /),
   ]);
@@ -48,20 +49,48 @@ it('warns once of each decorator that will not run, and of a class without a sch
 it('warns of saga functions and event handlers, also of inherited ones', async () => {
   class Base {
     @Saga('checkout')
-    @UsePipes(pipe)
+    @UseInterceptors(interceptor)
     async run(_line: LineDto): Promise<void> {}
 
     @OnMessage('order.placed', { consumer: 'mailer' })
-    @UsePipes(pipe)
+    @UseInterceptors(interceptor)
     pack(_event: LineDto): void {}
   }
   class Orders extends Base {}
   expect(await warningsOf(Orders)).toEqual([
-    expect.stringMatching(/^Orders.run has @UsePipes/),
+    expect.stringMatching(/^Orders.run has @UseInterceptors/),
     expect.stringMatching(/^Orders.run expects the class LineDto/),
-    expect.stringMatching(/^Orders.pack has @UsePipes.*call your pipe/),
+    expect.stringMatching(/^Orders.pack has @UseInterceptors.*call your pipe/),
     expect.stringMatching(/^Orders.pack expects the class LineDto.*ServiceEvent/),
   ]);
+});
+
+it.each([
+  ['@UsePipes', UsePipes(pipe)],
+  ['@UseGuards', UseGuards({ canActivate: () => false })],
+])('refuses %s on a handler, because the calls would pass unchecked', async (name, Check) => {
+  @SagaStep('take', { compensate: 'none' })
+  class Take {
+    @Action()
+    @Check
+    take(): void {}
+  }
+  class Packing {
+    @OnMessage('order.placed', { consumer: 'mailer' })
+    @Check
+    pack(): void {}
+  }
+  await expect(warningsOf(Take)).rejects.toThrow(`Take.take has ${name}, which will not run`);
+  await expect(warningsOf(Packing)).rejects.toThrow(`Packing.pack has ${name}, which will not run`);
+});
+
+it('starts with a leftover pipe if a schema checks the payload', async () => {
+  class Orders {
+    @Saga('checked', { payload: dtoSchema(LineDto, pipe) })
+    @UsePipes(pipe)
+    async checked(_line: LineDto): Promise<void> {}
+  }
+  expect(await warningsOf(Orders)).toEqual([expect.stringMatching(/^Orders.checked has @UsePipes/)]);
 });
 
 it('says nothing about a schema, an interface, a list or another method', async () => {

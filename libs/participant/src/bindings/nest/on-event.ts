@@ -9,7 +9,7 @@ import {
   type OnOutcomeOptions,
   type OutcomeDeclaration,
 } from '../../features/consumers/index.js';
-import { warnOfControllerHabits } from './controller-habits.js';
+import { reviewControllerHabits } from './controller-habits.js';
 import { boundMethod, declaredIn, staticProviders } from './providers.js';
 
 /** The declared handlers, keyed by class prototype. All copies of this library in the process share the map. */
@@ -71,7 +71,7 @@ export function findConsumers(discovery: DiscoveryService): DeclaredConsumer[] {
   const providers = staticProviders(discovery, 'consumes events', (type) => outcomesOf(type).length > 0);
   return providers.flatMap((provider) =>
     outcomesOf(provider.type).map((declaration) => {
-      warnOfControllerHabits(provider, [declaration.method], 'event');
+      reviewControllerHabits(provider, [declaration.method], 'event');
       return consumerOf(declaration, provider.instance);
     }),
   );
