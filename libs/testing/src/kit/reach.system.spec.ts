@@ -173,10 +173,20 @@ it("takes a stub's BusinessRejection with another name for a rejection", async (
   expect(cause?.code).toBe('NO_FUNDS');
 });
 
-it.each([
-  ['"check" has returned false', { check: () => false }],
-  ['"meanWhile" has no effect', { meanWhile: () => undefined }],
-])('prints that %s, and passes even if it is strict', async (text, slip) => {
-  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), slip as object);
-  expect(printed()).toEqual([expect.stringContaining(text)]);
+describe('a "check" that returns false', () => {
+  const pay = (saga: SagaContext) => saga.run('pay', charge, { pivot: true });
+
+  it('fails the test', async () => {
+    await expect(testPayment(pay, { check: () => false })).rejects.toThrow('"check" has returned false');
+  });
+
+  it('is only printed if the scenario is not strict', async () => {
+    await testPayment(pay, { check: () => false, strict: false });
+    expect(printed()).toEqual([expect.stringContaining('"check" has returned false')]);
+  });
+});
+
+it('prints that "meanWhile" has no effect', async () => {
+  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), { meanWhile: () => undefined } as object);
+  expect(printed()).toEqual([expect.stringContaining('"meanWhile" has no effect')]);
 });
