@@ -186,7 +186,7 @@ describe('a "check" that returns false', () => {
   });
 });
 
-it('prints that "meanWhile" has no effect', async () => {
-  await testPayment((saga) => saga.run('pay', charge, { pivot: true }), { meanWhile: () => undefined } as object);
-  expect(printed()).toEqual([expect.stringContaining('"meanWhile" has no effect')]);
+it('refuses "meanWhile", with which no overlap would be tested', async () => {
+  const report = testPayment((saga) => saga.run('pay', charge, { pivot: true }), { meanWhile: () => undefined } as object);
+  await expect(report).rejects.toThrow('Write "meanwhile"');
 });
