@@ -1,6 +1,7 @@
 /** The work for the messages of one key grows no faster than their number, also when they are most of their table. */
 import type { DataSource } from 'typeorm';
 import { allServers, describeOn } from '../../../../test/support/databases.js';
+import { type PostgresServer, startPostgres } from '../../../../test/support/postgres.js';
 import { openDataSource, openOn } from '../../test/support/data-sources.js';
 import { eventMigrations } from '../../test/support/event-instances.js';
 import { SENT } from '../../test/support/outbox-messages.js';
@@ -22,12 +23,17 @@ describeOn(allServers, 'ten times the messages of one key', (dbms) => {
   let dataSource: DataSource;
   let transactions: LocalTransactions;
   let close: () => Promise<void>;
+  /** On the shared server, an open transaction of another suite would keep the index entries of published events alive. */
+  let ownServer: PostgresServer | undefined;
 
   beforeAll(async () => {
-    ({ dataSource, close } = await openDataSource(openOn(dbms), { migrations: eventMigrations, poolSize: 1 }));
+    if (dbms.type === 'postgres') ownServer = await startPostgres();
+    const options = { migrations: eventMigrations, poolSize: 1, ...(ownServer && { url: ownServer.url }) };
+    ({ dataSource, close } = await openDataSource(openOn(dbms), options));
     transactions = LocalTransactions.of(dataSource);
   });
   afterAll(() => close());
+  afterAll(() => ownServer?.stop());
 
   async function insert(into: string, count: number, valuesOf: (at: number) => string): Promise<void> {
     await dataSource.query(`INSERT INTO ${into} VALUES ${Array.from({ length: count }, (_, at) => `(${valuesOf(at)})`).join(', ')}`);
