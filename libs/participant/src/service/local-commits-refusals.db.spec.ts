@@ -19,12 +19,16 @@ describeOn([sqlites, allServers], 'an order in production', (dbms) => {
     return assent.globalTransaction('checkout', async () => void (await assent.try('stock.reserve', {}).then(rest)));
   }
 
-  it.each<[string, Parameters<typeof order>[0]]>([
-    ['forgets to execute its query', forget],
-    ['forgets that in a nested transaction', (manager) => manager.transaction(forget)],
-    ['returns nothing', async () => undefined],
-  ])('aborts if the work of commitWith %s', async (_, work) => {
-    await expect(order(work)).rejects.toThrow(/commitWith in .* has sent no statement.*return true/);
+  const NO_STATEMENT = /commitWith in .* has sent no statement.*return true/;
+  const NEVER_RUN = /commitWith in .* returned a query builder, which is neither run nor awaited/;
+
+  it.each<[string, Parameters<typeof order>[0], RegExp]>([
+    ['forgets to execute its query', async (manager) => void (await forget(manager)), NO_STATEMENT],
+    ['forgets that in a nested transaction', async (manager) => void (await manager.transaction(forget)), NO_STATEMENT],
+    ['returns the query that it has not executed', forget, NEVER_RUN],
+    ['returns nothing', async () => undefined, NO_STATEMENT],
+  ])('aborts if the work of commitWith %s', async (_, work, message) => {
+    await expect(order(work)).rejects.toThrow(message);
     expect(await ends()).toEqual(UNDONE);
   });
 
