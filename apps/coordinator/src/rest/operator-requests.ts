@@ -80,7 +80,7 @@ const target = { type: 'object', required: ['branch'], properties: { branch: tex
 export const choiceSchema = (title: string, names: readonly string[]) =>
   ({
     title,
-    ...partialObject(['why', 'targets', 'forceTargets', 'withChildren', 'doubts'], {
+    ...partialObject(['why', 'targets', 'forceTargets', 'withChildren', 'doubts', 'general'], {
       name: { type: 'string', enum: names },
       title: text,
       legal: flag,
@@ -100,6 +100,10 @@ export const choiceSchema = (title: string, names: readonly string[]) =>
       consequence: text,
       undo: text,
       safety: safetySchema,
+      general: {
+        ...partialObject([], { consequence: text, undo: text, safety: safetySchema }),
+        description: 'What the action does to any transaction, for example in a job.',
+      },
       roles: { type: 'array', items: text },
       approval: {
         ...flag,
