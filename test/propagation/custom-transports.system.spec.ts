@@ -1,6 +1,6 @@
 /** A custom transport runs its handlers on each major version of Nest, whether it subscribes to their results or only awaits them. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { BehaviorSubject, EMPTY, firstValueFrom, isObservable, lastValueFrom, type Observable, of, toArray } from 'rxjs';
+import { BehaviorSubject, concat, defer, EMPTY, firstValueFrom, lastValueFrom, type Observable, of, toArray } from 'rxjs';
 import type * as QueueService from './support/queue-service.js';
 import { loadOnNest, useNest } from './support/versions.js';
 
@@ -46,9 +46,22 @@ describe.each([10, 11, 12])('on Nest %i', (major) => {
         await expect(lastValueFrom(replies)).rejects.toEqual({ status: 'error', message: 'Internal server error' });
       });
 
-    it.each(['returned error', 'resolved error'])('gets the reply of the filter for a %s if that is a plain value', async (pattern) => {
-      const reply = await service.deliver(pattern, jest.fn().mockRejectedValue({ inStock: false }));
-      expect(isObservable(reply) ? await lastValueFrom(reply) : reply).toEqual({ inStock: false });
+    describe.each(['returned error', 'resolved error'])('from the filter for a %s, which replies with what was thrown', (pattern) => {
+      const replyFor = (thrown: unknown) => service.deliver(pattern, () => nextTurn().then(() => Promise.reject(thrown)));
+
+      it('gets a plain value as it is', async () => {
+        expect(await replyFor({ inStock: false })).toEqual({ inStock: false });
+      });
+
+      it('gets all values of an Observable', async () => {
+        const replies = (await replyFor(of(1, 2))) as Observable<unknown>;
+        expect(await lastValueFrom(replies.pipe(toArray()))).toEqual([1, 2]);
+      });
+
+      it('gets the error that follows the first value of an Observable', async () => {
+        const replies = (await replyFor(concat(of(1), defer(fail)))) as Observable<unknown>;
+        await expect(lastValueFrom(replies)).rejects.toBe(locked);
+      });
     });
 
     it('can subscribe to the error of a handler, which runs once', async () => {

@@ -9,7 +9,7 @@ import type { ApplicationConfig, ModulesContainer } from '@nestjs/core';
 import { catchError, from, isObservable, mergeMap, of } from 'rxjs';
 import { AnswerFilter } from '../answer-filter.js';
 import { rpcTargetsIn } from './controllers.js';
-import { rejectDelivery } from './custom-servers.js';
+import { deliverAs, rejectDelivery } from './custom-servers.js';
 import { beginFollowingErrors, isDiverted, watchGlobalInterceptors } from './direct-errors.js';
 
 /** The `catch` functions that this file has created. */
@@ -54,20 +54,25 @@ function replyOf(callFilter: () => unknown, { resolvesResults, replyToFailure }:
   const rethrow = (error: unknown) => {
     throw noted(error);
   };
+  const keepForm = (reply: unknown) => {
+    if (isDirect) deliverAs(isObservable(reply) ? 'stream' : 'value');
+    return reply;
+  };
   let result: unknown;
   try {
     result = callFilter();
   } catch (error) {
     throw noted(error);
   }
-  if (!result || isObservable(result)) return result;
+  if (!result) return result;
+  if (isObservable(result)) return keepForm(result);
   const isAsync = typeof (result as Partial<PromiseLike<unknown>>).then === 'function';
   // These versions of Nest must see the result itself, because they do not take a returned error for a reply.
-  if (resolvesResults && isAsync) return Promise.resolve(result).catch(rethrow);
+  if (resolvesResults && isAsync) return Promise.resolve(result).then(keepForm, rethrow);
   if (resolvesResults && result instanceof Error) return result;
   if (!isAsync) return isDirect ? of(result) : result;
   const failed = catchError((error: unknown) => replyToFailure(noted(error)));
-  return from(Promise.resolve(result)).pipe(failed, flatten);
+  return from(Promise.resolve(result).then(keepForm)).pipe(failed, flatten);
 }
 
 function warnOf(filter: object): void {
