@@ -3,6 +3,8 @@ import { awaitsParent, isFinal, type Transaction } from '@assent/protocol';
 import type { Durable } from './durable.js';
 import type { Findings } from './findings.js';
 
+type Condition = (tx: Transaction) => boolean;
+
 export class Families {
   constructor(
     private readonly durable: Durable,
@@ -19,8 +21,8 @@ export class Families {
 
   /** Held children whose functions have returned wait for their turn, and a compensation may start a child only to abort it. */
   aborted(gid: string): void {
-    const hasStopped = (tx: Transaction) => tx.status !== 'active' || awaitsParent(tx) || this.isBeingCompensated(tx) || cannotAbort(tx);
-    this.requireOfAll(gid, 'abort', hasStopped);
+    const hasStopped = (tx: Transaction) => tx.status !== 'active' || awaitsParent(tx) || this.isBeingCompensated(tx);
+    this.requireOfAll(gid, 'abort', hasStopped, (tx) => tx.gid !== gid && cannotAbort(tx));
   }
 
   private isBeingCompensated({ definition, createdAtMs }: Transaction): boolean {
@@ -28,11 +30,13 @@ export class Families {
     return parent?.isHeld === true && (this.durable.state(parent.gid)?.decision?.atMs ?? Number.NaN) <= createdAtMs;
   }
 
-  private requireOfAll(gid: string, action: string, holds: (tx: Transaction) => boolean): void {
+  /** An unfinished saga that is exempt is left out together with its descendants. */
+  private requireOfAll(gid: string, action: string, holds: Condition, isExempt?: Condition): void {
     const tx = this.durable.state(gid);
     if (tx === null || this.durable.hasLostCommits) return;
+    if (!isFinal(tx.status) && isExempt?.(tx)) return;
     if (!isFinal(tx.status) && !holds(tx)) this.findings.add('L', gid, `the acknowledged ${action} of its family has not reached it`);
-    for (const { child } of tx.definition.branches) if (child !== undefined) this.requireOfAll(child, action, holds);
+    for (const { child } of tx.definition.branches) if (child !== undefined) this.requireOfAll(child, action, holds, isExempt);
   }
 }
 
