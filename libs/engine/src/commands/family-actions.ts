@@ -206,6 +206,7 @@ export class FamilyActions {
     const { driver, store, policies, self } = this.ports;
     const states = new Map<string, CurrentState>();
     for (const gid of gids) {
+      // While the write that gives up a saga awaits its reply, this copy lacks what another node has done since, such as a pause.
       const active = driver.find(gid);
       if (active?.owner === self && active.durable !== null)
         states.set(gid, { tx: active.current, stored: active.durable, storedView: active.storedView });
@@ -230,6 +231,7 @@ function goesDownwards({ kind }: ActionSpec): boolean {
 function isInForce(spec: ActionSpec, { paused, policy, finishedAtMs, continuedAs }: TransactionView): boolean {
   if (spec.kind === 'change-policy') return policy.name === spec.policy.name && policy.version === spec.policy.version;
   // The response to a call in flight can finish a saga together with its pause, while its detached children go on.
+  // A finished saga stores no resume either, so a pause that is repeated after a crash and a resume pauses its children again.
   return spec.kind === 'abort' || (spec.kind === 'pause' && (paused || finishedAtMs !== null || continuedAs !== undefined));
 }
 
