@@ -47,7 +47,7 @@ describe.each([10, 11, 12])('on Nest %i', (major) => {
       });
 
     describe.each(['returned error', 'resolved error'])('from the filter for a %s, which replies with what was thrown', (pattern) => {
-      const replyFor = (thrown: unknown) => service.deliver(pattern, () => nextTurn().then(() => Promise.reject(thrown)));
+      const replyFor = (thrown: unknown) => service.deliver(pattern, jest.fn().mockRejectedValue(thrown));
 
       it('gets a plain value as it is', async () => {
         expect(await replyFor({ inStock: false })).toEqual({ inStock: false });
