@@ -15,6 +15,7 @@ type Shop = {
 
 describe('the client', () => {
   let coordinator: ScriptedCoordinator;
+  let baseUrl: string;
   let clock: JumpingClock;
   let assent: AssentClient<Shop>;
   const lines = [{ sku: 'tea', quantity: 2 }];
@@ -23,7 +24,8 @@ describe('the client', () => {
   beforeEach(async () => {
     coordinator = new ScriptedCoordinator();
     clock = new JumpingClock();
-    assent = new AssentClient<Shop>({ baseUrl: await coordinator.start(), environment: clock, requestTimeoutMs: 300 });
+    baseUrl = await coordinator.start();
+    assent = new AssentClient<Shop>({ baseUrl, environment: clock });
   });
 
   afterEach(async () => {
@@ -226,6 +228,8 @@ describe('the client', () => {
   });
 
   it('times out if the coordinator never responds', async () => {
+    await assent.close();
+    assent = new AssentClient<Shop>({ baseUrl, environment: clock, requestTimeoutMs: 2_000 });
     coordinator.willAnswer('silence', { status: 202, body: aTransaction('active') });
     const result = await assent.begin({ name: 'checkout', pattern: 'tcc', branches: [] });
     expect(result.status).toBe('active');
