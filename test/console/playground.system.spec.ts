@@ -23,9 +23,10 @@ describeInBrowser('The playground', () => {
     url = `http://localhost:${port}`;
     assent = develop(folder, ['--port', port, 'shop=http://localhost:1']);
     browser = await openBrowser();
-    await until('it has started', () => assent.output.includes('curl'), { withinMs: STARTS_WITHIN_MS });
+    const polling = { withinMs: STARTS_WITHIN_MS, details: () => assent.output };
+    await until('it has started', () => assent.output.includes('curl'), polling);
     // The page waits for the process of the participant, too, but only until the deadline of a transaction.
-    await until('the participant answers', () => answers(url), { withinMs: STARTS_WITHIN_MS });
+    await until('the participant answers', () => answers(url), polling);
   }, START_WITHIN_MS);
   afterAll(async () => {
     await browser.close();
