@@ -1,5 +1,5 @@
 /** The work for the messages of one key grows no faster than their number, also when they are most of their table. */
-import type { DataSource } from 'typeorm';
+import { DataSource } from 'typeorm';
 import { allServers, describeOn } from '../../../../test/support/databases.js';
 import { type PostgresServer, startPostgres } from '../../../../test/support/postgres.js';
 import { openDataSource, openOn } from '../../test/support/data-sources.js';
@@ -135,6 +135,23 @@ describeOn(allServers, 'ten times the messages of one key', (dbms) => {
       });
       expect(growth).toBeLessThanOrEqual(1.2);
     });
+
+    // Until its purge has run, InnoDB counts the sent messages as waiting when it plans a query. An older snapshot holds the purge up.
+    if (dbms.type !== 'postgres')
+      it.each([
+        ['event', () => new EventRows(transactions, Date.now).read(BATCH)],
+        ['transaction', () => new LockedRows(transactions).oldestOf(['hot'], BATCH)],
+        ['transaction', () => new TransactionRows(transactions, Date.now).oldestSignals([{ prefix: 'hot-', lastSeq: 1e9 }], BATCH)],
+      ] as const)('make the read of the next %s no dearer if they have only just been sent (%#)', async (kind, readNext) => {
+        const reader = await new DataSource({ ...dataSource.options, migrationsRun: false }).initialize();
+        const fill = async (count: number) => {
+          await reader.query('START TRANSACTION WITH CONSISTENT SNAPSHOT');
+          await add(count, kind, 'waiting');
+          await dataSource.query(`UPDATE outbox_message SET state = ${messageState.sent} ORDER BY seq LIMIT ${count / 2}`);
+        };
+        const growth = await growthOf(fill, async () => expect(await readNext()).toHaveLength(BATCH)).finally(() => reader.destroy());
+        expect(growth).toBeLessThanOrEqual(1.2);
+      });
 
     it('read at most twelve times the rows in a sweep if a consumer holds them', async () => {
       const into = 'dead_letter (consumer, id, subject, body, attempts, cause, state, note, failed_at, awaits_consumer, awaits_id)';

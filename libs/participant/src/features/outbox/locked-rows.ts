@@ -18,10 +18,10 @@ export class LockedRows {
   /** Returns the oldest waiting starts of each of these locks, whichever instance has committed them. Index: (order_key, state). */
   async oldestOf(lockKeys: readonly string[], limit: number): Promise<readonly StartMessage[]> {
     const { name } = this.transactions.dialect;
-    const { isWaiting, order } = oldestWaiting(name);
+    const { hint, isWaiting, order } = oldestWaiting(name, 'outbox_message_order');
     // In PostgreSQL, only the index that begins with the kind is sorted by `seq`.
     const ofLock = name === 'postgres' ? "kind = 'transaction' AND order_key = ?" : 'order_key = ?';
-    const oldest = `SELECT * FROM (${SELECT_MESSAGES} WHERE ${ofLock} AND ${isWaiting} ${order} LIMIT ${limit}) t`;
+    const oldest = `SELECT * FROM (${SELECT_MESSAGES}${hint} WHERE ${ofLock} AND ${isWaiting} ${order} LIMIT ${limit}) t`;
     return readMessages(this.transactions, lockKeys.map(() => oldest).join(' UNION ALL '), [...lockKeys]);
   }
 

@@ -4,14 +4,18 @@ import { messageState, type OutboxMessage } from './message.js';
 import { placeholders } from './start-message.js';
 
 /**
- * The condition and the order for the oldest waiting messages of one kind. With an equality, PostgreSQL would walk the primary key if it
- * expects a backlog, and pass all kept messages at each read. With a range, MariaDB would sort the whole backlog.
+ * The index hint, the condition and the order for the oldest waiting messages of one kind or one key. A database that expects a backlog
+ * would walk the primary key, and pass all kept messages at each read. A range keeps PostgreSQL from that, and the hint MySQL and MariaDB.
+ * With a range, MariaDB would sort the whole backlog.
  */
-export function oldestWaiting(database: DatabaseKind): { readonly isWaiting: string; readonly order: string } {
+export function oldestWaiting(
+  database: DatabaseKind,
+  index: 'outbox_message_state' | 'outbox_message_order',
+): Readonly<Record<'hint' | 'isWaiting' | 'order', string>> {
   const { waiting } = messageState;
   return database === 'postgres'
-    ? { isWaiting: `state BETWEEN ${waiting} AND ${waiting}`, order: 'ORDER BY state, seq' }
-    : { isWaiting: `state = ${waiting}`, order: 'ORDER BY seq' };
+    ? { hint: '', isWaiting: `state BETWEEN ${waiting} AND ${waiting}`, order: 'ORDER BY state, seq' }
+    : { hint: database === 'mysql' ? ` FORCE INDEX (${index})` : '', isWaiting: `state = ${waiting}`, order: 'ORDER BY seq' };
 }
 
 /**

@@ -46,8 +46,8 @@ export async function readOldestSignals(
 
 /** Index: (kind, state, seq). */
 async function readFirstWaiting(transactions: Transactions): Promise<Pick<StartMessage, 'seq' | 'id'>[]> {
-  const { isWaiting, order } = oldestWaiting(transactions.dialect.name);
-  const sql = `SELECT seq, id FROM outbox_message WHERE kind = 'transaction' AND ${isWaiting} ${order} LIMIT ${FIRST_ROWS}`;
+  const { hint, isWaiting, order } = oldestWaiting(transactions.dialect.name, 'outbox_message_state');
+  const sql = `SELECT seq, id FROM outbox_message${hint} WHERE kind = 'transaction' AND ${isWaiting} ${order} LIMIT ${FIRST_ROWS}`;
   type Row = { readonly seq: number | string; readonly id: string };
   const rows = await transactions.execute((statements) => queryOwn<Row[]>(statements, sql));
   return rows.map(({ seq, id }) => ({ seq: Number(seq), id }));
