@@ -68,6 +68,16 @@ const STORIES: Record<string, (till: Till, link: string) => Promise<void>> = {
     await stage.advance(MINUTE);
     till.refunds[0]!.status = 'failed';
   },
+  async 'paid, and its first refund is declined'(till, link) {
+    till.refund = async ({ id }, amount, key) => void till.refunds.push({ paymentId: id, amount, key, status: 'failed' });
+    till.payAndClose(link);
+    await stage.report();
+  },
+  async 'paid, and refunded by hand before the rest'(till, link) {
+    till.refunds.push({ paymentId: till.pay(link), amount: 300, status: 'succeeded' });
+    till.setStatus(link, 'closed');
+    await stage.report();
+  },
 };
 
 async function record(story: string): Promise<Recording> {

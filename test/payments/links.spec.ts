@@ -104,6 +104,7 @@ describe('a payment that staff refund by hand before the order has seen it', () 
     await stage.advance(2 * MINUTE);
 
     expect(await stage.statusOf(gid)).toBe('aborted NOT_PAID');
+    for (const refund of till.refunds) refund.status = 'succeeded';
     expect(await stage.end()).toBe('released');
     expect(till.refunds).toHaveLength(refunds.length);
   });
@@ -115,6 +116,16 @@ describe('a payment that staff refund by hand before the order has seen it', () 
     await payAndRefund(refund);
     await stage.report();
     expect(await stage.end(kept)).toBe('sold');
+  });
+
+  it('parks a follower if that refund fails after the order has aborted', async () => {
+    const { gid, link } = await payAndRefund({ status: 'pending' });
+    till.setStatus(link, 'closed');
+    await stage.advance(2 * DAY);
+    expect(await stage.statusOf(gid)).toBe('aborted NOT_PAID');
+
+    till.refunds[0]!.status = 'failed';
+    await expect(stage.settle()).rejects.toThrow(/follow.*parked.*REFUND_FAILED.*A refund by hand of \S+ has failed/s);
   });
 
   it('gives way to a second payment', async () => {

@@ -242,6 +242,71 @@ describe('a follower', () => {
   });
 });
 
+describe.each([500, 'rest'] as const)('a refund of %s that the provider declines in a successful answer', (amount) => {
+  const PARKED = /provider-refund.*parked.*by-hand.*REFUND_FAILED.*has failed/s;
+  const decline = () => void stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'failed' }));
+
+  it('parks at once, and its caller does not go on', async () => {
+    stripe.mishapOf = decline;
+    const gid = await stage.refund(amount);
+    await stage.advance(MINUTE);
+    expect(await stage.statusOf(gid)).toBe('active');
+    await expect(stage.settle()).rejects.toThrow(PARKED);
+    expect(stripe.refunds.all).toHaveLength(1);
+  });
+
+  it('parks if that answer is lost', async () => {
+    failOnce(stripe, routes.refund, 'response_lost');
+    await stage.refund(amount);
+    await stage.advance(100);
+    decline();
+    await expect(stage.settle()).rejects.toThrow(PARKED);
+    expect(stripe.refunds.all).toHaveLength(1);
+  });
+
+  it.each([
+    ['is pending', () => stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'pending' }))],
+    ['is not listed yet', () => Object.assign(stripe.refunds, { listLagMs: 10 * MINUTE })],
+  ])('is not mistaken for one that %s', async (_title, change) => {
+    stripe.mishapOf = () => void change();
+    const gid = await stage.refund(amount);
+    await stage.advance(MINUTE);
+    expect([await stage.statusOf(gid), stripe.refunds.all.length]).toEqual(['committed', 1]);
+  });
+});
+
+describe.each([500, 2_000])('if the rest has relied on a refund of %d by hand', (amount) => {
+  async function refundRestAnd(status: 'failed' | 'pending'): Promise<void> {
+    refundByHand(amount);
+    await stage.refund('rest');
+    await stage.advance(2 * DAY);
+    stripe.refunds.all[0]!.status = status;
+  }
+
+  it.each([
+    ['failed', 'has failed'],
+    ['pending', 'is still pending'],
+  ] as const)('a follower parks if that has %s', async (status, problem) => {
+    await refundRestAnd(status);
+    await expect(stage.settle()).rejects.toThrow(new RegExp(`follow.*parked.*REFUND_FAILED.*by hand of ${payment().id} ${problem}`, 's'));
+  });
+
+  it('nothing parks if that fails, and staff repeat it', async () => {
+    await refundRestAnd('failed');
+    refundByHand(amount);
+    await stage.settle();
+    expect(stage.kept()).toBe(0);
+  });
+
+  it('nothing parks for an older one that has failed', async () => {
+    failByHand();
+    refundByHand(amount);
+    await stage.refund('rest');
+    await stage.settle();
+    expect(stage.kept()).toBe(0);
+  });
+});
+
 describe('after a failed refund', () => {
   it('the shop can repeat its amount', async () => {
     await refundAndFail(2_000);

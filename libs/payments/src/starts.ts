@@ -37,7 +37,8 @@ export class Starts {
   }
 
   follow(payload: Payloads['follow']): Promise<void> {
-    return this.start('follow', payload, { gid: gidOf(this.provider, 'follow', payload.key), providerId: payload.payment.id });
+    const { payment, key } = payload;
+    return this.start('follow', payload, { gid: gidOf(this.provider, 'follow', key ?? payment), providerId: payment.id });
   }
 
   private watcherOf(linkId: string, keep: string | undefined): string {
