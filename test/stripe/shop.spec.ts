@@ -1,6 +1,7 @@
 /** The example's shop through its routes. At the end of each story, the orders' rows must agree with the stock, the money and the events. */
 import { randomUUID } from 'node:crypto';
 import { AssentClient } from 'assent/client';
+import { BusinessRejection } from 'assent/participant';
 import { EntityManager } from 'typeorm';
 import { Order } from '../../examples/payments/src/order/order.entity.js';
 import { DAY, deleteFinished, MINUTE, SECOND } from '../payments/support/stage.js';
@@ -158,6 +159,28 @@ describe('a cancellation, even if it is sent twice,', () => {
     expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [300, 1_900]]);
   });
 
+  it.each([
+    ['refunds while the restocking fails', 'inventory.restock', { refunds: [2_200], isRestocked: false }],
+    ['restocks while the refund fails', 'payment.stripe-refund', { refunds: [], isRestocked: true }],
+  ])('%s', async (_title, contract, meanwhile) => {
+    const stock = () => shop.get('inventory', EntityManager).query('SELECT * FROM stock');
+    const id = await shop.buy();
+    const sold = JSON.stringify(await stock());
+    coordinator.inject({ kind: 'request_lost', contract, forMs: 10 * MINUTE });
+    await shop.post(id, 'cancel');
+    await coordinator.advance(MINUTE);
+    expect({ refunds: refunds(), isRestocked: JSON.stringify(await stock()) !== sold }).toEqual(meanwhile);
+    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [2_200]]);
+  });
+
+  it('refunds an order whose restocking is rejected', async () => {
+    const id = await shop.buy();
+    jest.spyOn(EntityManager.prototype, 'increment').mockRejectedValue(new BusinessRejection('UNKNOWN_PRODUCT', 'It was deleted'));
+    await shop.post(id, 'cancel');
+    await expect(coordinator.settle()).rejects.toThrow(/takeBack.*parked.*UNKNOWN_PRODUCT/s);
+    expect(refunds()).toEqual([2_200]);
+  });
+
   it('is refused once the order is shipped', async () => {
     const id = await shop.buy();
     await shop.post(id, 'ship');
@@ -184,7 +207,7 @@ describe('a return', () => {
 
   it('is paid if a cancellation overtakes its refund', async () => {
     const id = await shop.buy();
-    coordinator.inject({ kind: 'request_lost', contract: 'inventory.restock' });
+    coordinator.inject({ kind: 'request_lost', contract: 'payment.stripe-refund' });
     await giveBack(id, 'first');
     await shop.post(id, 'cancel');
     expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [1_700, 500]]);

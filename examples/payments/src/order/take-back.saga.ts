@@ -51,7 +51,10 @@ export class TakeBack {
   async run(request: TakeBackRequest, saga: SagaContext) {
     const { lines, payment, isWhole } = await saga.step(Book, request, { pivot: true });
     if (lines.length === 0 || payment === null) return;
-    await saga.step('inventory.restock', { lines });
-    await refund(saga, payment, isWhole ? 'rest' : totalOf(lines), { afterPivot: true });
+    // Neither waits for the other.
+    await Promise.all([
+      saga.step('inventory.restock', { lines }),
+      refund(saga, payment, isWhole ? 'rest' : totalOf(lines), { afterPivot: true }),
+    ]);
   }
 }
