@@ -19,6 +19,12 @@ describe('A cause', () => {
     expect(titleOf({ code: 'attempts_exhausted', op: null, cause: null })).toBe('payment fails to do its part: attempts_exhausted');
   });
 
+  it('offers to resolve the step of a saga function only if it is rejected', () => {
+    const step = { ...parked, op: 'run', saga: 'payment.stripe-follow', step: 'by-hand', cause: 'REFUND_FAILED' } as const;
+    expect(causeBody(step).advice).toMatch(/then retry; or do the step by hand and resolve it\.$/);
+    expect(causeBody({ ...step, code: 'attempts_exhausted' }).advice).toMatch(/Correct the cause, then retry\.$/);
+  });
+
   it('says that a repeating external branch is waiting for its provider, also in a saga function', () => {
     const repeating = { kind: 'retrying', code: 'http_500', op: 'cancel', cause: 'http_500', errorCode: 'external_repeating' } as const;
     expect(titleOf(repeating)).toBe('payment is waiting for its provider');
