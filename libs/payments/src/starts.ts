@@ -37,8 +37,7 @@ export class Starts {
   }
 
   follow(payload: Payloads['follow']): Promise<void> {
-    const { payment, key } = payload;
-    return this.start('follow', payload, { gid: gidOf(this.provider, 'follow', key ?? payment), providerId: payment.id });
+    return this.start('follow', payload, { gid: gidOf(this.provider, 'follow', payload.key), providerId: payload.payment.id });
   }
 
   private watcherOf(linkId: string, keep: string | undefined): string {

@@ -140,6 +140,7 @@ describeOn(allServers, 'ten times the messages of one key', (dbms) => {
     if (dbms.type !== 'postgres')
       it.each([
         ['event', () => new EventRows(transactions, Date.now).read(BATCH)],
+        ['transaction', () => new TransactionRows(transactions, Date.now).waiting(0, 0, BATCH)],
         ['transaction', () => new LockedRows(transactions).oldestOf(['hot'], BATCH)],
         ['transaction', () => new TransactionRows(transactions, Date.now).oldestSignals([{ prefix: 'hot-', lastSeq: 1e9 }], BATCH)],
       ] as const)('make the read of the next %s no dearer if they have only just been sent (%#)', async (kind, readNext) => {
