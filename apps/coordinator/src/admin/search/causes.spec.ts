@@ -21,7 +21,7 @@ describe('A cause', () => {
 
   it('offers to resolve the step of a saga function only if it is rejected', () => {
     const step = { ...parked, op: 'run', saga: 'payment.stripe-follow', step: 'by-hand', cause: 'REFUND_FAILED' } as const;
-    expect(causeBody(step).advice).toMatch(/then retry; or do the step by hand and resolve it\.$/);
+    expect(causeBody(step).advice).toMatch(/then retry; or settle the matter by hand and resolve the step\.$/);
     expect(causeBody({ ...step, code: 'attempts_exhausted' }).advice).toMatch(/Correct the cause, then retry\.$/);
   });
 
