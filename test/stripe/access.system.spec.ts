@@ -149,4 +149,25 @@ describe('an operator', () => {
     await until('it has finished', async () => (await shop.ask('viewer', `/v1/transactions/${gid}`)).body.status === 'committed');
     expect(stripe.refunds.all).toHaveLength(1);
   });
+
+  it('is called again if a repayment at Stripe fails too', async () => {
+    const id = await buy();
+    const { payment } = (await shop.orders())[0]!;
+    const failAll = () => void stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'failed' }));
+    const untilParked = (gid: string) =>
+      until('it is parked', async () => JSON.stringify(await shop.ask('viewer', '/v1/transactions?attention=parked')).includes(gid));
+    stripe.mishapOf = failAll;
+    await shop.post(id, 'cancel');
+    const { gid } = await sagaNamed('refund', payment!.id);
+    await untilParked(gid);
+
+    stripe.mishapOf = () => undefined;
+    await stripe.refunds.create(new URLSearchParams({ payment_intent: payment!.id, amount: '2200' }));
+    await act(gid, 'resolve', { branch: 'by-hand', op: 'run', outcome: 'succeeded', force: true });
+    const follower = (await sagaNamed('follow', payment!.id)).gid;
+    failAll();
+    await until('the follower is woken', async () => (await act(follower, 'wake', { sleep: 'before-look-1' })).status === 200);
+    await untilParked(follower);
+    expect(JSON.stringify((await shop.ask('operator', `/v1/transactions/${follower}`)).body)).toContain('A refund by hand');
+  });
 });

@@ -1,7 +1,8 @@
 /** Each story begins with a sale of 2,000 cents, of which parts or the rest are refunded. */
+import { BusinessRejection } from 'assent/participant';
 import { stripeClient } from '../../examples/payments/src/adapters/stripe-client.js';
 import { DAY, HOUR, MINUTE, SECOND } from '../payments/support/stage.js';
-import { failOnce } from './support/mishaps.js';
+import { failFor, failOnce } from './support/mishaps.js';
 import { StripeStage } from './support/stripe-stage.js';
 
 const shop = new StripeStage();
@@ -298,6 +299,12 @@ describe.each([500, 2_000])('if the rest has relied on a refund of %d by hand', 
     expect(stage.kept()).toBe(0);
   });
 
+  it('a follower parks if that vanishes from the list', async () => {
+    await refundRestAnd('pending');
+    stripe.refunds.all.shift();
+    await expect(stage.settle()).rejects.toThrow(/follow.*parked.*REFUND_FAILED.*by hand of \S+ has failed/s);
+  });
+
   it('nothing parks for an older one that has failed', async () => {
     failByHand();
     refundByHand(amount);
@@ -305,6 +312,23 @@ describe.each([500, 2_000])('if the rest has relied on a refund of %d by hand', 
     await stage.settle();
     expect(stage.kept()).toBe(0);
   });
+});
+
+it('calls no operator for a failed refund by hand while the rest is still being retried, which then pays it', async () => {
+  refundByHand(300);
+  failFor(stripe, DAY, routes.refund);
+  await stage.refund('rest');
+  await stage.advance(30 * MINUTE);
+  stripe.refunds.all[0]!.status = 'failed';
+  expect(await settledRefunds()).toEqual([2_000]);
+});
+
+it('does not undo a refund if the list after it is rejected', async () => {
+  const adapter = shop.adapter();
+  jest.spyOn(adapter, 'refundsOf').mockResolvedValueOnce([]).mockRejectedValueOnce(new BusinessRejection('REFUSED', 'Too many requests'));
+  await stage.deploy(adapter);
+  const gid = await stage.refund(500);
+  expect([await settledRefunds(), await stage.statusOf(gid)]).toEqual([[500], 'committed']);
 });
 
 describe('after a failed refund', () => {

@@ -22,8 +22,8 @@ export interface Payloads {
   /** `keep` is the id of the payment that `pay` has returned. */
   readonly watch: Link & { readonly reference: string; readonly keep?: string };
   readonly refund: { readonly payment: ProviderPayment; readonly amount: number | 'rest' };
-  /** Without `key`, it follows the refunds that were made by hand, on which a refund of the rest has relied. */
-  readonly follow: { readonly payment: ProviderPayment; readonly key?: string };
+  /** With `byHand`, it follows the refunds that were made by hand, which added up to that amount, and `key` only makes it unique. */
+  readonly follow: { readonly payment: ProviderPayment; readonly key: string; readonly byHand?: number };
 }
 
 export type SagaKind = keyof Payloads;
