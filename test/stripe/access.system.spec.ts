@@ -1,8 +1,10 @@
 /** The shop with a real coordinator in production mode: what its services may do, and what its operators see and can do. */
 import { EventEmitter, once } from 'node:events';
 import { AssentClient } from 'assent/client';
+import { DAY } from '../payments/support/stage.js';
 import { until } from '../support/until.js';
 import { shopWithKeys } from './support/keyed-shop.js';
+import { failFor } from './support/mishaps.js';
 
 const shop = shopWithKeys();
 const { stripe } = shop;
@@ -150,20 +152,24 @@ describe('an operator', () => {
     expect(stripe.refunds.all).toHaveLength(1);
   });
 
-  it('is called again if a repayment at Stripe fails too', async () => {
+  it.each(['by-hand', 'send'])('is called again if the repayment at Stripe fails after the step %s is resolved', async (branch) => {
     const id = await buy();
     const { payment } = (await shop.orders())[0]!;
     const failAll = () => void stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'failed' }));
     const untilParked = (gid: string) =>
       until('it is parked', async () => JSON.stringify(await shop.ask('viewer', '/v1/transactions?attention=parked')).includes(gid));
-    stripe.mishapOf = failAll;
+    const wasRefused = failFor(stripe, DAY, 'POST /v1/refunds');
+    if (branch === 'by-hand') stripe.mishapOf = failAll;
     await shop.post(id, 'cancel');
     const { gid } = await sagaNamed('refund', payment!.id);
-    await untilParked(gid);
+    if (branch === 'by-hand') await untilParked(gid);
+    else await until('Stripe has refused the refund', wasRefused).then(() => act(gid, 'pause'));
 
-    stripe.mishapOf = () => undefined;
+    if (branch === 'by-hand') stripe.mishapOf = () => undefined;
     await stripe.refunds.create(new URLSearchParams({ payment_intent: payment!.id, amount: '2200' }));
-    await act(gid, 'resolve', { branch: 'by-hand', op: 'run', outcome: 'succeeded', force: true });
+    const resolution = { branch, op: 'run', outcome: 'succeeded', force: true };
+    await until('the step is resolved', async () => (await act(gid, 'resolve', resolution)).status === 200);
+    await act(gid, 'resume');
     const follower = (await sagaNamed('follow', payment!.id)).gid;
     failAll();
     await until('the follower is woken', async () => (await act(follower, 'wake', { sleep: 'before-look-1' })).status === 200);
