@@ -213,6 +213,30 @@ describe('a return', () => {
     expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [1_700, 500]]);
   });
 
+  it.each([
+    ['a fee', 2_500, [500, 2_000]],
+    ['a coupon', 1_000, [500, 500]],
+    ['a coupon that leaves nothing', 500, [500]],
+  ])('is followed by a cancellation that refunds the rest of a total with %s', async (_title, total, expected) => {
+    const { id, url } = await shop.checkout();
+    stripe.pay(url, { total });
+    await shop.report();
+    await coordinator.advance(SECOND);
+    await giveBack(id, 'first');
+    await shop.post(id, 'cancel');
+    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', expected]);
+  });
+
+  it('of all goods is followed by a cancellation that refunds the fee', async () => {
+    const { id, url } = await shop.checkout({ tea: 1 });
+    stripe.pay(url, { total: 800 });
+    await shop.report();
+    await coordinator.advance(SECOND);
+    await giveBack(id, 'first');
+    await shop.post(id, 'cancel');
+    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [500, 300]]);
+  });
+
   it.each<[string, (id: string) => Promise<unknown>]>([
     ['is for more than is left', (id) => giveBack(id, 'second', 2)],
     ['is for another product', (id) => giveBack(id, 'second', 1, 'sticker')],

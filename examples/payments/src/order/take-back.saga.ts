@@ -10,7 +10,7 @@ import { keptLines, lockOrder, Order } from './order.entity.js';
 /** Without `part`, it cancels the order. */
 export type TakeBackRequest = { id: string; part?: Return };
 
-/** Books the request in the order's row, and returns the goods that come back. A repeated request returns none. */
+/** Books the request in the order's row, and returns what is due, which is nothing for a repeated request. */
 @SagaStep('order.book', { pivot: true })
 export class Book {
   constructor(private readonly outbox: Outbox) {}
@@ -18,30 +18,31 @@ export class Book {
   @Action()
   async book({ id, part }: TakeBackRequest, { manager }: BranchContext) {
     const order = await lockOrder(manager, id);
-    const lines = part ? await this.addReturn(manager, order, part) : await this.cancel(manager, order);
-    // The rest of a payment could include a return whose refund is still on its way.
-    return { lines, payment: order.payment, isWhole: !part && order.returns.length === 0 };
+    return { due: part ? await this.addReturn(manager, order, part) : await this.cancel(manager, order) };
   }
 
   private async cancel(manager: EntityManager, order: Order) {
-    const { id, status } = order;
-    if (status === 'cancelled') return [];
+    const { id, status, payment, returns } = order;
+    if (status === 'cancelled') return null;
     if (status === 'shipped') throw new BusinessRejection('SHIPPED', 'The order has been shipped');
     await manager.update(Order, { id }, { status: 'cancelled' });
     await this.outbox.publish(manager, 'order.cancelled', { id }, { key: id });
-    return status === 'paid' ? keptLines(order) : []; // A checkout that is still running undoes its own steps.
+    if (!payment) return null; // A checkout that is still running undoes its own steps.
+    // The rest could include a return whose refund is still on its way.
+    const amount = returns.length === 0 ? ('rest' as const) : Math.max(0, payment.amount - totalOf(returns));
+    return { lines: keptLines(order), payment, amount };
   }
 
   private async addReturn(manager: EntityManager, order: Order, part: Return) {
     const { id, status, payment, returns } = order;
     const earlier = returns.find((one) => one.id === part.id);
-    if (earlier?.sku === part.sku && earlier.quantity === part.quantity) return [];
+    if (earlier?.sku === part.sku && earlier.quantity === part.quantity) return null;
     if (earlier) throw new BusinessRejection('RETURN_EXISTS', 'Another return has this id');
     const line = keptLines(order).find(({ sku, quantity }) => sku === part.sku && quantity >= part.quantity);
     if (!line || !payment || status === 'cancelled') throw new BusinessRejection('NOT_RETURNABLE', 'The order has no such goods');
     const returned = { ...line, ...part };
     await manager.update(Order, { id }, { returns: [...returns, returned] });
-    return [returned];
+    return { lines: [returned], payment, amount: totalOf([returned]) };
   }
 }
 
@@ -49,12 +50,10 @@ export class Book {
 export class TakeBack {
   @Saga('order.takeBack')
   async run(request: TakeBackRequest, saga: SagaContext) {
-    const { lines, payment, isWhole } = await saga.step(Book, request, { pivot: true });
-    if (lines.length === 0 || payment === null) return;
+    const { due } = await saga.step(Book, request, { pivot: true });
+    if (!due) return;
+    const { lines, payment, amount } = due;
     // Neither waits for the other.
-    await Promise.all([
-      saga.step('inventory.restock', { lines }),
-      refund(saga, payment, isWhole ? 'rest' : totalOf(lines), { afterPivot: true }),
-    ]);
+    await Promise.all([saga.step('inventory.restock', { lines }), refund(saga, payment, amount, { afterPivot: true })]);
   }
 }
