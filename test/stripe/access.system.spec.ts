@@ -155,7 +155,9 @@ describe('an operator', () => {
   it.each(['by-hand', 'send'])('is called again if the repayment at Stripe fails after the step %s is resolved', async (branch) => {
     const id = await buy();
     const { payment } = (await shop.orders())[0]!;
-    const failAll = () => void stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'failed' }));
+    const failAll = (): undefined => {
+      for (const refund of stripe.refunds.all) refund.status = 'failed';
+    };
     const untilParked = (gid: string) =>
       until('it is parked', async () => JSON.stringify(await shop.ask('viewer', '/v1/transactions?attention=parked')).includes(gid));
     const wasRefused = failFor(stripe, DAY, 'POST /v1/refunds');

@@ -25,6 +25,10 @@ async function refundAndFail(amount: number): Promise<void> {
   stripe.refunds.all.at(-1)!.status = 'failed';
 }
 
+function setAll(status: 'failed' | 'pending'): undefined {
+  for (const refund of stripe.refunds.all) refund.status = status;
+}
+
 function failByHand(): void {
   refundByHand(500);
   stripe.refunds.all.at(-1)!.status = 'failed';
@@ -245,7 +249,7 @@ describe('a follower', () => {
 
 describe.each([500, 'rest'] as const)('a refund of %s that the provider declines in a successful answer', (amount) => {
   const PARKED = /provider-refund.*parked.*by-hand.*REFUND_FAILED.*has failed/s;
-  const decline = () => void stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'failed' }));
+  const decline = () => setAll('failed');
 
   it('parks at once, and its caller does not go on', async () => {
     stripe.mishapOf = decline;
@@ -266,7 +270,7 @@ describe.each([500, 'rest'] as const)('a refund of %s that the provider declines
   });
 
   it.each([
-    ['is pending', () => stripe.refunds.all.forEach((refund) => Object.assign(refund, { status: 'pending' }))],
+    ['is pending', () => setAll('pending')],
     ['is not listed yet', () => Object.assign(stripe.refunds, { listLagMs: 10 * MINUTE })],
   ])('is not mistaken for one that %s', async (_title, change) => {
     stripe.mishapOf = () => void change();
