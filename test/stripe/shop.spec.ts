@@ -214,27 +214,29 @@ describe('a return', () => {
   });
 
   it.each([
-    ['a fee', 2_500, [500, 2_000]],
-    ['a coupon', 1_000, [500, 500]],
-    ['a coupon that leaves nothing', 500, [500]],
-  ])('is followed by a cancellation that refunds the rest of a total with %s', async (_title, total, expected) => {
+    ['tax', 2_618, [595, 2_023]],
+    ['a coupon', 1_000, [227, 773]],
+    ['a coupon that leaves less than its price', 400, [90, 310]],
+    ['a coupon that leaves nothing', 0, []],
+  ])('gets its share of a total with %s, and a cancellation the rest', async (_title, total, expected) => {
     const { id, url } = await shop.checkout();
     stripe.pay(url, { total });
     await shop.report();
     await coordinator.advance(SECOND);
     await giveBack(id, 'first');
     await shop.post(id, 'cancel');
-    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', expected]);
+    expect([await shop.settledEnd(), refunds()]).toEqual([total > 0 ? 'refunded' : 'released', expected]);
   });
 
-  it('of all goods is followed by a cancellation that refunds the fee', async () => {
-    const { id, url } = await shop.checkout({ tea: 1 });
-    stripe.pay(url, { total: 800 });
+  it('of all goods is followed by a cancellation that refunds what rounding has left', async () => {
+    const { id, url } = await shop.checkout({ tea: 2 });
+    stripe.pay(url, { total: 801 });
     await shop.report();
     await coordinator.advance(SECOND);
     await giveBack(id, 'first');
+    await giveBack(id, 'second');
     await shop.post(id, 'cancel');
-    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [500, 300]]);
+    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [400, 400, 1]]);
   });
 
   it.each<[string, (id: string) => Promise<unknown>]>([

@@ -12,7 +12,8 @@ export class Order {
   @Column('varchar', { default: 'cart' }) status!: 'cart' | 'pending' | 'paid' | 'shipped' | 'cancelled';
   /** One for each product. */
   @Column('simple-json') lines!: Line[];
-  @Column('simple-json') returns!: (Line & { id: string })[];
+  /** `amount` is what was refunded for the return. */
+  @Column('simple-json') returns!: (Line & { id: string; amount: number })[];
   @Column('simple-json', { nullable: true }) payment!: Payment | null;
 }
 

@@ -40,6 +40,6 @@ export class ShopController {
 function viewOf(order: Order) {
   const { id, status, lines, returns, payment } = order;
   const kept = status === 'cancelled' ? [] : keptLines(order);
-  const refundCents = payment === null ? 0 : payment.amount - totalOf(kept);
+  const refundCents = status === 'cancelled' ? (payment?.amount ?? 0) : returns.reduce((sum, { amount }) => sum + amount, 0);
   return { id, status, lines, returns, kept, totalCents: totalOf(lines), refundCents };
 }

@@ -1,4 +1,4 @@
-/** Cancels an order, or takes a part of it back. */
+/** Cancels an order, or takes a part back. */
 import { Injectable } from '@nestjs/common';
 import { Action, type BranchContext, BusinessRejection, Outbox, Saga, type SagaContext, SagaStep } from 'assent/participant';
 import { refund } from 'assent/payments';
@@ -10,7 +10,7 @@ import { keptLines, lockOrder, Order } from './order.entity.js';
 /** Without `part`, it cancels the order. */
 export type TakeBackRequest = { id: string; part?: Return };
 
-/** Books the request in the order's row, and returns what is due, which is nothing for a repeated request. */
+/** Books the request in the order's row, and returns what is due. A repeated request gets nothing. */
 @SagaStep('order.book', { pivot: true })
 export class Book {
   constructor(private readonly outbox: Outbox) {}
@@ -29,7 +29,7 @@ export class Book {
     await this.outbox.publish(manager, 'order.cancelled', { id }, { key: id });
     if (!payment) return null; // A checkout that is still running undoes its own steps.
     // The rest could include a return whose refund is still on its way.
-    const amount = returns.length === 0 ? ('rest' as const) : Math.max(0, payment.amount - totalOf(returns));
+    const amount = returns.length === 0 ? ('rest' as const) : returns.reduce((rest, one) => rest - one.amount, payment.amount);
     return { lines: keptLines(order), payment, amount };
   }
 
@@ -41,8 +41,10 @@ export class Book {
     const line = keptLines(order).find(({ sku, quantity }) => sku === part.sku && quantity >= part.quantity);
     if (!line || !payment || status === 'cancelled') throw new BusinessRejection('NOT_RETURNABLE', 'The order has no such goods');
     const returned = { ...line, ...part };
-    await manager.update(Order, { id }, { returns: [...returns, returned] });
-    return { lines: [returned], payment, amount: totalOf([returned]) };
+    // This includes tax and coupons.
+    const amount = Math.floor((payment.amount * totalOf([returned])) / (totalOf(order.lines) || 1));
+    await manager.update(Order, { id }, { returns: [...returns, { ...returned, amount }] });
+    return { lines: [returned], payment, amount };
   }
 }
 
