@@ -216,7 +216,7 @@ describe('a return', () => {
   it.each([
     ['tax', 2_618, [595, 2_023]],
     ['a coupon', 1_000, [227, 773]],
-    ['a coupon that leaves less than its price', 400, [90, 310]],
+    ['a coupon that leaves less than its price', 400, [91, 309]],
     ['a coupon that leaves nothing', 0, []],
   ])('gets its share of a total with %s, and a cancellation the rest', async (_title, total, expected) => {
     const { id, url } = await shop.checkout();
@@ -228,15 +228,17 @@ describe('a return', () => {
     expect([await shop.settledEnd(), refunds()]).toEqual([total > 0 ? 'refunded' : 'released', expected]);
   });
 
-  it('of all goods is followed by a cancellation that refunds what rounding has left', async () => {
+  it('of all goods in parts adds up to the payment, and leaves nothing for a cancellation', async () => {
     const { id, url } = await shop.checkout({ tea: 2 });
     stripe.pay(url, { total: 801 });
     await shop.report();
     await coordinator.advance(SECOND);
     await giveBack(id, 'first');
     await giveBack(id, 'second');
+    await coordinator.advance(SECOND);
+    expect(refunds()).toEqual([401, 400]);
     await shop.post(id, 'cancel');
-    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [400, 400, 1]]);
+    expect([await shop.settledEnd(), refunds()]).toEqual(['refunded', [401, 400]]);
   });
 
   it.each<[string, (id: string) => Promise<unknown>]>([

@@ -12,7 +12,7 @@ export class Order {
   @Column('varchar', { default: 'cart' }) status!: 'cart' | 'pending' | 'paid' | 'shipped' | 'cancelled';
   /** One for each product. */
   @Column('simple-json') lines!: Line[];
-  /** `amount` is what was refunded for the return. */
+  /** `amount` is the refund that is due for the return. */
   @Column('simple-json') returns!: (Line & { id: string; amount: number })[];
   @Column('simple-json', { nullable: true }) payment!: Payment | null;
 }
@@ -27,4 +27,8 @@ export function lockOrder(manager: EntityManager, id: string): Promise<Order> {
 export function keptLines({ lines, returns }: Order): Line[] {
   const returned = (sku: string) => returns.filter((one) => one.sku === sku).reduce((sum, { quantity }) => sum + quantity, 0);
   return lines.map((line) => ({ ...line, quantity: line.quantity - returned(line.sku) })).filter(({ quantity }) => quantity > 0);
+}
+
+export function amountOf(returns: Order['returns']): number {
+  return returns.reduce((sum, { amount }) => sum + amount, 0);
 }

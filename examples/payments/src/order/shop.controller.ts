@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { totalOf } from '../shared/order.js';
 import { CustomerId } from './access.js';
 import { Cart, OrderId, priced } from './catalogue.js';
-import { keptLines, type Order } from './order.entity.js';
+import { amountOf, keptLines, type Order } from './order.entity.js';
 import { Orders } from './orders.js';
 import { SHOP_PAGE } from './shop-page.js';
 
@@ -40,6 +40,6 @@ export class ShopController {
 function viewOf(order: Order) {
   const { id, status, lines, returns, payment } = order;
   const kept = status === 'cancelled' ? [] : keptLines(order);
-  const refundCents = status === 'cancelled' ? (payment?.amount ?? 0) : returns.reduce((sum, { amount }) => sum + amount, 0);
+  const refundCents = status === 'cancelled' ? (payment?.amount ?? 0) : amountOf(returns);
   return { id, status, lines, returns, kept, totalCents: totalOf(lines), refundCents };
 }

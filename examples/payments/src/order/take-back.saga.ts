@@ -5,7 +5,7 @@ import { refund } from 'assent/payments';
 import type { EntityManager } from 'typeorm';
 import { totalOf } from '../shared/order.js';
 import type { Return } from './catalogue.js';
-import { keptLines, lockOrder, Order } from './order.entity.js';
+import { amountOf, keptLines, lockOrder, Order } from './order.entity.js';
 
 /** Without `part`, it cancels the order. */
 export type TakeBackRequest = { id: string; part?: Return };
@@ -29,7 +29,7 @@ export class Book {
     await this.outbox.publish(manager, 'order.cancelled', { id }, { key: id });
     if (!payment) return null; // A checkout that is still running undoes its own steps.
     // The rest could include a return whose refund is still on its way.
-    const amount = returns.length === 0 ? ('rest' as const) : returns.reduce((rest, one) => rest - one.amount, payment.amount);
+    const amount = returns.length === 0 ? ('rest' as const) : payment.amount - amountOf(returns);
     return { lines: keptLines(order), payment, amount };
   }
 
@@ -41,8 +41,9 @@ export class Book {
     const line = keptLines(order).find(({ sku, quantity }) => sku === part.sku && quantity >= part.quantity);
     if (!line || !payment || status === 'cancelled') throw new BusinessRejection('NOT_RETURNABLE', 'The order has no such goods');
     const returned = { ...line, ...part };
-    // This includes tax and coupons.
-    const amount = Math.floor((payment.amount * totalOf([returned])) / (totalOf(order.lines) || 1));
+    // Tax, coupons and shipping are spread evenly.
+    const share = totalOf([...returns, returned]) / (totalOf(order.lines) || 1);
+    const amount = Math.round(payment.amount * share) - amountOf(returns);
     await manager.update(Order, { id }, { returns: [...returns, { ...returned, amount }] });
     return { lines: [returned], payment, amount };
   }
